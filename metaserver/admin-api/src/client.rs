@@ -13,6 +13,7 @@ use futures::stream::BoxStream;
 use futures::{Stream, StreamExt as _, TryStreamExt as _};
 use http_body_util::BodyExt as _;
 use metafs_cluster_key::{ClusterKey, Purpose, Secret};
+use metafs_namespace::settings::DatanodeSettings;
 use parking_lot::Mutex;
 use reqwest::{Method, header, redirect};
 use serde::Serialize;
@@ -22,14 +23,15 @@ use serde_json::Value;
 use crate::body::{CODING, Chain, sign_stream, verify_stream};
 use crate::signature::{RequestLine, is_token, sign};
 use crate::{
-    ApiError, CHALLENGE_HEADER, CompactRequest, Done, ErrorCode, InitRequest, LearnerRequest,
-    LogLevel, NodeId, RoleRequest, Status, TransferRequest, VERSION, VERSION_HEADER, VotersRequest,
+    ApiError, CHALLENGE_HEADER, CompactRequest, DatanodesStatus, Done, ErrorCode, InitRequest,
+    LearnerRequest, LogLevel, NodeId, Orphans, RoleRequest, Status, TransferRequest, VERSION,
+    VERSION_HEADER, VotersRequest,
 };
 
 /// Maximum size of a response in bytes.
 const MAX_RESPONSE: usize = 256 << 10;
-/// The same for settings, which have the groups of all users.
-const MAX_SETTINGS: usize = 8 << 20;
+/// The same for settings, which have the groups of all users, and for other long lists.
+const MAX_LIST: usize = 8 << 20;
 /// Maximum length of a text in a status or an error, in characters.
 const MAX_TEXT: usize = 1000;
 /// Timeout of an export or import. It is long, as their duration depends on the namespace.
@@ -130,7 +132,11 @@ impl Client {
     /// # Errors
     /// All calls return a [`ClientError`].
     pub async fn status(&self) -> Result<Status, ClientError> {
-        let mut status: Value = self.call(Method::GET, "/v1/status", None::<&()>).await?;
+        self.get_truncated("/v1/status").await
+    }
+
+    async fn get_truncated<A: DeserializeOwned>(&self, path: &str) -> Result<A, ClientError> {
+        let mut status: Value = self.call(Method::GET, path, None::<&()>).await?;
         truncate_texts(&mut status);
         serde_json::from_value(status).map_err(|error| self.invalid(error))
     }
@@ -188,6 +194,29 @@ impl Client {
         self.call(Method::DELETE, "/v1/roles", None::<&()>).await
     }
 
+    /// Gets what the server knows about DataNodes and blocks. Long texts in it are truncated.
+    pub async fn datanodes(&self) -> Result<DatanodesStatus, ClientError> {
+        self.get_truncated("/v1/datanodes").await
+    }
+
+    /// Replaces the replicated settings about DataNodes.
+    pub async fn put_datanode_settings(
+        &self,
+        settings: &DatanodeSettings,
+    ) -> Result<Done, ClientError> {
+        self.call(Method::PUT, "/v1/datanodes/settings", Some(settings)).await
+    }
+
+    /// Lists the blocks that the former cluster wrote after its last backup.
+    pub async fn orphans(&self) -> Result<Orphans, ClientError> {
+        self.call(Method::GET, "/v1/orphans", None::<&()>).await
+    }
+
+    /// Lets the DataNodes delete these blocks.
+    pub async fn delete_orphans(&self) -> Result<Done, ClientError> {
+        self.call(Method::DELETE, "/v1/orphans", None::<&()>).await
+    }
+
     /// Gets the log filter.
     pub async fn log_level(&self) -> Result<LogLevel, ClientError> {
         self.call(Method::GET, "/v1/log-level", None::<&()>).await
@@ -236,7 +265,10 @@ impl Client {
         let deadline = Instant::now() + self.timeout;
         let body = body.map(serde_json::to_vec).transpose().map_err(|error| self.invalid(error))?;
         let response = self.send(Call { method: &method, path }, body, deadline).await?;
-        let limit = if path == "/v1/settings" { MAX_SETTINGS } else { MAX_RESPONSE };
+        let limit = match path {
+            "/v1/settings" | "/v1/datanodes" | "/v1/orphans" => MAX_LIST,
+            _ => MAX_RESPONSE,
+        };
         self.read(response, limit).await
     }
 

@@ -21,6 +21,10 @@
 //! | PUT /v1/settings | [`metafs_namespace::Settings`] -> [`Done`] | the leader |
 //! | PUT /v1/roles/{name} | [`RoleRequest`] -> [`Done`] | the leader |
 //! | DELETE /v1/roles | -> [`Done`] | the leader |
+//! | GET /v1/datanodes | -> [`DatanodesStatus`] | every member |
+//! | PUT /v1/datanodes/settings | `DatanodeSettings` -> [`Done`] | the leader |
+//! | GET /v1/orphans | -> [`Orphans`] | the leader |
+//! | DELETE /v1/orphans | -> [`Done`] | the leader |
 //! | GET /v1/log-level, PUT /v1/log-level | [`LogLevel`] | every server |
 //! | GET /v1/export | -> the export as a byte stream | the leader |
 //! | POST /v1/import | the export as a byte stream -> [`Done`] | the leader |
@@ -32,6 +36,7 @@
 mod backup;
 mod body;
 mod client;
+mod datanodes;
 mod server;
 mod signature;
 mod status;
@@ -41,6 +46,7 @@ pub use backup::{
     RecoveryStatus, UploadPhase, UploadStatus,
 };
 pub use client::{Client, ClientError, sign_request};
+pub use datanodes::{AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus, Orphan, Orphans};
 pub use metafs_cluster_key::ClusterKey;
 pub use server::{ForgedRequest, Guard, authenticate};
 pub use status::{

@@ -3,6 +3,7 @@
 //! The operator or `metactl` writes them as one value through the admin API. A server serves no
 //! clients before it has applied the first one.
 
+mod datanodes;
 mod tablestore;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +14,7 @@ use crate::caller::Caller;
 use crate::error::{ErrorKind, FsError};
 use crate::principal::check_name;
 
+pub use datanodes::{DatanodeSettings, HostSettings, Service};
 pub use tablestore::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
 
 /// Largest valid [`Settings::inline_limit`], bytes.
