@@ -24,8 +24,8 @@ use crate::body::{CODING, Chain, sign_stream, verify_stream};
 use crate::signature::{RequestLine, is_token, sign};
 use crate::{
     ApiError, CHALLENGE_HEADER, CompactRequest, DatanodesStatus, Done, ErrorCode, InitRequest,
-    LearnerRequest, LogLevel, NodeId, Orphans, RoleRequest, Status, TransferRequest, VERSION,
-    VERSION_HEADER, VotersRequest,
+    LearnerRequest, LogLevel, NodeId, Orphans, RoleRequest, SafeMode, Status, TransferRequest,
+    VERSION, VERSION_HEADER, VotersRequest,
 };
 
 /// Maximum size of a response in bytes.
@@ -205,6 +205,11 @@ impl Client {
         settings: &DatanodeSettings,
     ) -> Result<Done, ClientError> {
         self.call(Method::PUT, "/v1/datanodes/settings", Some(settings)).await
+    }
+
+    /// Enters or leaves safe mode.
+    pub async fn set_safe_mode(&self, action: SafeMode) -> Result<Done, ClientError> {
+        self.call(Method::PUT, "/v1/safe-mode", Some(&action)).await
     }
 
     /// Lists the blocks that the former cluster wrote after its last backup.

@@ -110,3 +110,14 @@ pub struct Orphan {
     /// Host names and data ports of the DataNodes that have it.
     pub datanodes: Vec<String>,
 }
+
+/// The body of `PUT /v1/safe-mode`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SafeMode {
+    /// Clients cannot change the namespace, and no replica is copied or deleted.
+    Enter,
+    /// Ends that.
+    Leave,
+    /// Also turns blocks that are newer than the namespace into orphans.
+    ForceExit,
+}

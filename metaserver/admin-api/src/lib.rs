@@ -23,6 +23,7 @@
 //! | DELETE /v1/roles | -> [`Done`] | the leader |
 //! | GET /v1/datanodes | -> [`DatanodesStatus`] | every member |
 //! | PUT /v1/datanodes/settings | `DatanodeSettings` -> [`Done`] | the leader |
+//! | PUT /v1/safe-mode | [`SafeMode`] -> [`Done`] | the leader |
 //! | GET /v1/orphans | -> [`Orphans`] | the leader |
 //! | DELETE /v1/orphans | -> [`Done`] | the leader |
 //! | GET /v1/log-level, PUT /v1/log-level | [`LogLevel`] | every server |
@@ -46,7 +47,9 @@ pub use backup::{
     RecoveryStatus, UploadPhase, UploadStatus,
 };
 pub use client::{Client, ClientError, sign_request};
-pub use datanodes::{AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus, Orphan, Orphans};
+pub use datanodes::{
+    AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus, Orphan, Orphans, SafeMode,
+};
 pub use metafs_cluster_key::ClusterKey;
 pub use server::{ForgedRequest, Guard, authenticate};
 pub use status::{

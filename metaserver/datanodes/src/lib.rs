@@ -5,20 +5,33 @@
 //! blocks of files, belongs to the namespace ([`metafs_namespace::blocks`]).
 //!
 //! - [`Datanodes`]: the entry point, thread-safe. The RPC frontend feeds it and asks it.
+//! - [`Manager`]: runs on the leader, and orders DataNodes to copy, recover and delete replicas.
+//! - `rules`: the decisions of the manager. Pure.
 //! - [`replicas`]: which storages have a replica of a block, in a few bytes for each block.
 //! - [`placement`]: chooses storages for a new block. Pure.
 //! - [`report`]: decodes the block lists of full reports. Pure.
 
+mod block_set;
+mod commands;
+mod datanode;
 mod leases;
+mod lookup;
+mod manager;
+mod orders;
 pub mod placement;
 mod registry;
 pub mod replicas;
 pub mod report;
+mod rules;
 mod state;
 mod storage_numbers;
 
 use std::net::IpAddr;
 
+use metafs_namespace::blocks::Block;
+
+pub use manager::{Manager, Outcome, Progress};
+pub use metafs_admin_api::{AdminState, BlocksStatus};
 pub use registry::Datanodes;
 pub use state::{FullReportError, RegistrationError};
 
@@ -70,13 +83,57 @@ pub struct Heartbeat {
     pub transfers: u32,
     /// The DataNode asks whether it may send a full report.
     pub wants_report_lease: bool,
+    /// The term of this server if it answers as the active one.
+    pub term: Option<u64>,
 }
 
 /// What the server answers to a heartbeat.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HeartbeatReply {
     /// Not 0: the DataNode sends a full report now, with this number.
     pub report_lease: u64,
+    pub commands: Commands,
+}
+
+/// What a DataNode has to do.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Commands {
+    /// Register again. This is the only way to ask for a full report.
+    pub register: bool,
+    pub delete: Vec<Block>,
+    pub copy: Vec<CopyCommand>,
+    pub recover: Vec<RecoveryCommand>,
+    /// Bytes a second.
+    pub balancer_bandwidth: Option<u64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CopyCommand {
+    pub block: Block,
+    pub targets: Vec<Location>,
+}
+
+/// Makes the replicas of a block agree, and commits the result.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RecoveryCommand {
+    pub block: Block,
+    /// The new generation stamp.
+    pub stamp: u64,
+    /// Whether the replicas are cut to the block's length. Otherwise they determine the length.
+    pub truncates: bool,
+    pub participants: Vec<Location>,
+}
+
+/// The replicas of a block on live DataNodes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BlockHealth {
+    /// Readable ones on DataNodes in service.
+    pub in_service: usize,
+    /// Readable ones on DataNodes that are decommissioned or in maintenance, or will be.
+    pub leaving: usize,
+    pub corrupt: usize,
+    /// All are in one rack, although there are several.
+    pub is_misplaced: bool,
 }
 
 /// The DataNode is not registered with this server. It has to register again.
@@ -84,14 +141,17 @@ pub struct HeartbeatReply {
 #[error("the DataNode is not registered")]
 pub struct NotRegistered;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ReplicaState {
     /// Complete.
+    #[default]
     Finalized,
     /// A client is writing it.
     BeingWritten,
     /// Its DataNode stopped while it was written.
     WaitingForRecovery,
+    /// Its DataNode reports it as finalized, but a reader has found a wrong checksum.
+    Damaged,
 }
 
 /// A replica in a report.
@@ -133,6 +193,19 @@ pub struct DatanodeInfo {
     pub is_live: bool,
     /// Replicas on all its storages.
     pub replicas: u64,
+    /// Time since it last registered, ms.
+    pub registered_ms: u64,
+    /// Whether it has sent a full report since then.
+    pub is_reported: bool,
+    pub rack: String,
+    pub admin_state: AdminState,
+}
+
+impl DatanodeInfo {
+    /// Adds up a field of all storages.
+    pub fn total(&self, field: fn(&StorageReport) -> u64) -> u64 {
+        self.storages.iter().map(field).fold(0, u64::saturating_add)
+    }
 }
 
 /// Totals of all live DataNodes, bytes.

@@ -15,7 +15,7 @@ use rand::seq::SliceRandom;
 
 use crate::{Registration, StorageKind, StorageReport};
 
-/// The rack of all DataNodes, as long as racks cannot be configured.
+/// The rack of DataNodes for which the settings name none.
 pub const DEFAULT_RACK: &str = "/default-rack";
 
 /// What a new block needs, or a pipeline that lost a DataNode.
@@ -73,7 +73,7 @@ pub fn choose_storage<'a>(
 /// Returns the DataNodes for new replicas in the order of the pipeline. They may be fewer than the
 /// request wants.
 ///
-/// `candidates` are all DataNodes that are not dead.
+/// `candidates` are all DataNodes in service that are not dead.
 pub fn choose<'a>(
     request: &Request,
     mut candidates: Vec<Candidate<'a>>,
@@ -188,13 +188,7 @@ impl<'r, 'a> Policy<'r, 'a> {
         if self.favored.is_empty() {
             return usize::MAX;
         }
-        let Registration { ip, host_name, data_port, .. } = candidate.registration;
-        let names = [
-            host_name.clone(),
-            format!("{host_name}:{data_port}"),
-            ip.to_string(),
-            format!("{ip}:{data_port}"),
-        ];
+        let names = candidate.registration.names();
         let positions = names.iter().filter_map(|name| self.favored.get(name.as_str()));
         positions.min().copied().unwrap_or(usize::MAX)
     }

@@ -1,19 +1,20 @@
 //! The state of [`Datanodes`](crate::Datanodes). Callers hold a lock, so no method takes long.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use metafs_namespace::blocks::Block;
+use metafs_namespace::settings::DatanodeSettings;
 
+use crate::datanode::{Datanode, Storage};
 use crate::leases::ReportLeases;
-use crate::placement::{self, Candidate, DEFAULT_RACK};
+use crate::orders::{Leadership, Orders};
 use crate::replicas::{ReplicaMap, StorageNumber};
 use crate::report::{MAX_REPLICAS, ReportError};
+use crate::rules::Holder;
 use crate::storage_numbers::{StorageId, StorageNumbers};
 use crate::{
-    DatanodeInfo, Location, NotRegistered, Registration, Replica, ReplicaEvent, StorageKind,
-    StorageReport,
+    NotRegistered, Registration, Replica, ReplicaEvent, ReplicaState, StorageKind, StorageReport,
 };
 
 /// Limit of DataNodes.
@@ -24,10 +25,6 @@ const MAX_STORAGES: usize = 100;
 
 /// Limit of the length of a UUID, a host name, and a storage id, bytes.
 const MAX_NAME: usize = 255;
-
-/// Time without a heartbeat after which a DataNode is stale
-/// (`dfs.namenode.stale.datanode.interval`).
-const STALE_AFTER: Duration = Duration::from_secs(30);
 
 /// Why a DataNode cannot register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -52,72 +49,6 @@ pub enum FullReportError {
     Superseded,
 }
 
-#[derive(Debug)]
-pub(crate) struct Storage {
-    pub report: StorageReport,
-    /// `None`: its replicas are not recorded, because it has failed or there are too many storages.
-    pub number: Option<StorageNumber>,
-}
-
-#[derive(Debug)]
-pub(crate) struct Datanode {
-    pub registration: Registration,
-    /// By id.
-    pub storages: BTreeMap<String, Storage>,
-    transfers: u32,
-    /// The time of its last heartbeat, or of its registration.
-    last_seen: Instant,
-    /// Size of the blocks that were placed here since the last heartbeat, bytes.
-    scheduled: AtomicU64,
-    /// Size of those between the last two heartbeats. The DataNode may not have reserved space for
-    /// them when it sent the last one.
-    scheduled_before: u64,
-}
-
-impl Datanode {
-    fn new(registration: Registration, now: Instant) -> Self {
-        Self {
-            registration,
-            storages: BTreeMap::new(),
-            transfers: 0,
-            last_seen: now,
-            scheduled: AtomicU64::new(0),
-            scheduled_before: 0,
-        }
-    }
-
-    fn silence(&self, now: Instant) -> Duration {
-        now.saturating_duration_since(self.last_seen)
-    }
-
-    pub fn is_stale(&self, now: Instant) -> bool {
-        self.silence(now) >= STALE_AFTER
-    }
-
-    /// Returns this DataNode as a candidate for a new block.
-    pub fn candidate(&self, block_size: u64, now: Instant) -> Candidate<'_> {
-        let scheduled =
-            self.scheduled.load(Ordering::Relaxed).saturating_add(self.scheduled_before);
-        let reports = self.storages.values().map(|storage| &storage.report);
-        Candidate {
-            registration: &self.registration,
-            rack: DEFAULT_RACK,
-            transfers: self.transfers,
-            is_stale: self.is_stale(now),
-            storage: placement::choose_storage(reports, block_size, scheduled),
-        }
-    }
-
-    /// Records that a client will write a block here.
-    pub fn schedule(&self, block_size: u64) {
-        self.scheduled.fetch_add(block_size, Ordering::Relaxed);
-    }
-
-    fn numbers(&self) -> impl Iterator<Item = StorageNumber> {
-        self.storages.values().filter_map(|storage| storage.number)
-    }
-}
-
 /// A full report of a storage that is being processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct FullReport {
@@ -128,10 +59,12 @@ pub(crate) struct FullReport {
 
 #[derive(Debug)]
 pub(crate) struct State {
-    /// Time without a heartbeat after which a DataNode is dead.
-    dead_after: Duration,
+    pub settings: DatanodeSettings,
+    /// When the first DataNode registered. Until then, when the server started.
+    pub started: Instant,
+    pub leadership: Option<Leadership>,
     /// By UUID.
-    pub datanodes: HashMap<String, Datanode>,
+    pub datanodes: BTreeMap<String, Datanode>,
     numbers: StorageNumbers,
     pub replicas: ReplicaMap,
     pub leases: ReportLeases,
@@ -143,16 +76,24 @@ pub(crate) struct State {
 }
 
 impl State {
-    pub fn new(dead_after: Duration) -> Self {
+    pub fn new(now: Instant) -> Self {
         Self {
-            dead_after,
-            datanodes: HashMap::new(),
+            settings: DatanodeSettings::default(),
+            started: now,
+            leadership: None,
+            datanodes: BTreeMap::new(),
             numbers: StorageNumbers::default(),
             replicas: ReplicaMap::default(),
             leases: ReportLeases::default(),
             reports: HashMap::new(),
             last_report: 0,
         }
+    }
+
+    /// Starts or ends a term as the leader. All earlier orders end.
+    pub fn set_term(&mut self, term: Option<u64>) {
+        self.leadership = term.map(|term| Leadership { term, ..Leadership::default() });
+        self.datanodes.values_mut().for_each(|datanode| datanode.orders = Orders::default());
     }
 
     /// Returns storages that are gone; see [`Self::remove_replicas`].
@@ -165,21 +106,28 @@ impl State {
         if let Some((field, name)) = names.into_iter().find(|(_, name)| name.len() > MAX_NAME) {
             return Err(RegistrationError::NameTooLong { field, length: name.len() });
         }
-        if let Some(datanode) = self.datanodes.get_mut(&registration.uuid) {
-            datanode.registration = registration;
-            datanode.last_seen = now;
-            return Ok(Vec::new());
-        }
         let mut gone = Vec::new();
-        if self.datanodes.len() >= MAX_DATANODES {
-            let dead = self.datanodes.values().filter(|datanode| !self.is_live(datanode, now));
+        if self.datanodes.len() >= MAX_DATANODES && !self.datanodes.contains_key(&registration.uuid)
+        {
+            let dead = self.datanodes.values().filter(|datanode| !datanode.is_live(now));
             let oldest = dead.min_by_key(|datanode| datanode.last_seen);
             let uuid = oldest.map(|datanode| datanode.registration.uuid.clone());
             let removed = uuid.and_then(|uuid| self.datanodes.remove(&uuid));
             gone.extend(removed.ok_or(RegistrationError::TooManyDatanodes)?.numbers());
             self.end_reports(&gone);
         }
-        self.datanodes.insert(registration.uuid.clone(), Datanode::new(registration, now));
+        if self.datanodes.is_empty() {
+            self.started = now;
+        }
+        // A DataNode that has lost its disks returns with another UUID.
+        for Datanode { registration: other, is_replaced, .. } in self.datanodes.values_mut() {
+            *is_replaced |= other.data_port == registration.data_port
+                && other.host_name == registration.host_name;
+        }
+        let entry = self.datanodes.entry(registration.uuid.clone());
+        let datanode = entry.or_insert_with(|| Datanode::new(registration.clone(), now));
+        datanode.register(registration, now);
+        datanode.configure(&self.settings);
         Ok(gone)
     }
 
@@ -192,9 +140,7 @@ impl State {
         now: Instant,
     ) -> Result<Vec<StorageNumber>, NotRegistered> {
         let datanode = self.datanodes.get_mut(uuid).ok_or(NotRegistered)?;
-        datanode.transfers = transfers;
-        datanode.last_seen = now;
-        datanode.scheduled_before = std::mem::take(datanode.scheduled.get_mut());
+        datanode.heartbeat(transfers, now);
 
         let mut missing = std::mem::take(&mut datanode.storages);
         let mut gone = Vec::new();
@@ -243,7 +189,9 @@ impl State {
         let next = if gone.iter().all(|storage| self.replicas.count(*storage) == 0) {
             None
         } else {
-            self.replicas.retain(start, |_, storage| !gone.contains(&storage))
+            self.replicas.retain(start, |block, storage| {
+                note_unless(!gone.contains(&storage), &mut self.leadership, block)
+            })
         };
         if next.is_none() {
             self.numbers.free(gone);
@@ -291,22 +239,44 @@ impl State {
         if let Err(error) = room {
             tracing::warn!(datanode = uuid, %error, "new replicas are ignored");
         }
+        let siblings = self.siblings(storage);
+        let datanode = self.datanodes.get_mut(uuid).ok_or(NotRegistered)?;
         let mut changed = self.reports.get_mut(&storage).map(|(_, changed)| changed);
         for (replica, event) in events {
+            let id = replica.block;
+            let is_known = self.replicas.replicas(id).any(|(other, _)| other == storage);
+            if *event == ReplicaEvent::Received {
+                datanode.unschedule();
+            }
             match event {
-                ReplicaEvent::Received if room.is_ok() => {
-                    self.replicas.insert(&block(replica), storage);
+                ReplicaEvent::Deleted if is_known => {
+                    self.replicas.remove(id, storage);
+                    datanode.orders.deletions.remove(&id);
                 }
-                ReplicaEvent::Received => {}
-                ReplicaEvent::Receiving | ReplicaEvent::Deleted => {
-                    self.replicas.remove(replica.block, storage);
+                ReplicaEvent::Received | ReplicaEvent::Receiving if is_known || room.is_ok() => {
+                    record(&mut self.replicas, replica, storage, &siblings);
+                    if !datanode.orders.is_deleting(replica) {
+                        datanode.orders.deletions.remove(&id);
+                    }
                 }
+                _ => {}
             }
             if let Some(changed) = &mut changed {
-                changed.insert(replica.block);
+                changed.insert(id);
+            }
+            if let Some(leadership) = &mut self.leadership
+                && (is_known || (room.is_ok() && *event != ReplicaEvent::Deleted))
+            {
+                leadership.changed.insert(id);
             }
         }
         Ok(())
+    }
+
+    /// Returns the other storages of the same DataNode.
+    fn siblings(&self, storage: StorageNumber) -> Vec<StorageNumber> {
+        let all = self.storage(storage).into_iter().flat_map(|(datanode, _)| datanode.numbers());
+        all.filter(|other| *other != storage).collect()
     }
 
     /// Returns an error if the DataNode of a storage has too many replicas for `more`.
@@ -345,16 +315,24 @@ impl State {
         }
     }
 
-    /// Adds finalized replicas from a full report.
+    /// Adds replicas from a full report.
     pub fn add_reported(
         &mut self,
         report: FullReport,
-        blocks: &[Block],
+        replicas: &[Replica],
     ) -> Result<(), FullReportError> {
-        self.check_room(report.storage, blocks.len())?;
+        self.check_room(report.storage, replicas.len())?;
         let changed = Self::changed_since(&self.reports, report)?;
-        for block in blocks.iter().filter(|block| !changed.contains(&block.id)) {
-            self.replicas.insert(block, report.storage);
+        let siblings = self.siblings(report.storage);
+        for replica in replicas.iter().filter(|replica| !changed.contains(&replica.block)) {
+            // A DataNode keeps reporting a damaged replica as finalized.
+            let damaged = Replica { state: ReplicaState::Damaged, ..*replica };
+            let is_same =
+                |(at, known)| at == report.storage && [*replica, damaged].contains(&known);
+            if !self.replicas.replicas(replica.block).any(is_same) {
+                record(&mut self.replicas, replica, report.storage, &siblings);
+                note_unless(false, &mut self.leadership, replica.block);
+            }
         }
         Ok(())
     }
@@ -375,9 +353,10 @@ impl State {
             return Ok(None);
         }
         Ok(self.replicas.retain(start, |block, storage| {
-            storage != report.storage
+            let is_kept = storage != report.storage
                 || reported.binary_search(&block).is_ok()
-                || changed.contains(&block)
+                || changed.contains(&block);
+            note_unless(is_kept, &mut self.leadership, block)
         }))
     }
 
@@ -396,37 +375,39 @@ impl State {
         (storage.number == Some(number)).then_some((datanode, storage))
     }
 
-    /// Returns the DataNodes that are not dead.
-    pub fn live_datanodes(&self, now: Instant) -> impl Iterator<Item = &Datanode> {
-        self.datanodes.values().filter(move |datanode| self.is_live(datanode, now))
+    /// Returns the UUID of a holder's DataNode.
+    pub fn uuid(&self, holder: &Holder) -> &str {
+        self.numbers.storage(holder.storage).map_or("", |id| &id.datanode)
     }
 
-    pub fn is_live(&self, datanode: &Datanode, now: Instant) -> bool {
-        datanode.silence(now) < self.dead_after
+    pub fn orders(&mut self, holder: &Holder) -> Option<&mut Orders> {
+        let id = self.numbers.storage(holder.storage)?;
+        self.datanodes.get_mut(&id.datanode).map(|datanode| &mut datanode.orders)
     }
 
-    fn count_replicas(&self, datanode: &Datanode) -> u64 {
+    pub fn count_replicas(&self, datanode: &Datanode) -> u64 {
         datanode.numbers().map(|storage| self.replicas.count(storage)).sum()
     }
+}
 
-    pub fn info(&self, datanode: &Datanode, now: Instant) -> DatanodeInfo {
-        DatanodeInfo {
-            registration: datanode.registration.clone(),
-            storages: datanode.storages.values().map(|storage| storage.report.clone()).collect(),
-            transfers: datanode.transfers,
-            silent_ms: u64::try_from(datanode.silence(now).as_millis()).unwrap_or(u64::MAX),
-            is_live: self.is_live(datanode, now),
-            replicas: self.count_replicas(datanode),
-        }
+/// Adds a replica in place of any other one of its DataNode.
+///
+/// A DataNode that moves a replica to another disk reports the old one as gone much later. If both
+/// counted, the leader would delete the only one as an excess replica.
+fn record(map: &mut ReplicaMap, replica: &Replica, at: StorageNumber, siblings: &[StorageNumber]) {
+    let former = map.replicas(replica.block).find(|(other, _)| siblings.contains(other));
+    if let Some((other, _)) = former {
+        map.remove(replica.block, other);
     }
+    map.insert(replica, at);
+}
 
-    pub fn location(&self, datanode: &Datanode, storage: &StorageReport, now: Instant) -> Location {
-        Location {
-            datanode: self.info(datanode, now),
-            storage: storage.storage.clone(),
-            kind: storage.kind,
-        }
+/// Lets the manager check a block, unless it `is_unchanged`. Returns that value.
+fn note_unless(is_unchanged: bool, leadership: &mut Option<Leadership>, block: u64) -> bool {
+    if let (false, Some(leadership)) = (is_unchanged, leadership) {
+        leadership.bulk_changed.insert(block);
     }
+    is_unchanged
 }
 
 pub(crate) fn block(replica: &Replica) -> Block {

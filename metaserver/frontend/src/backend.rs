@@ -3,9 +3,9 @@
 use std::future::Future;
 use std::sync::Arc;
 
-use metafs_admin_api::Role;
+use metafs_admin_api::{Role, SafeMode};
 use metafs_datanodes::Datanodes;
-use metafs_namespace::blocks::BlockPool;
+use metafs_namespace::blocks::{Block, BlockPool};
 use metafs_namespace::{CallId, Caller, Failure, FsError, Mutation, Reply, Rows, Settings, View};
 
 /// A view of committed rows, independent of how they are stored.
@@ -88,6 +88,21 @@ pub trait Backend: Send + Sync + 'static {
 
     /// Returns what this server knows about DataNodes.
     fn datanodes(&self) -> &Datanodes;
+
+    /// Returns Raft's term if this server is the active one.
+    fn leader_term(&self) -> Option<u64>;
+
+    /// Replicates the result of a block's recovery.
+    ///
+    /// # Errors
+    /// As [`Self::mutate`].
+    fn commit_recovery(&self, block: Block) -> impl Future<Output = Result<(), FsError>> + Send;
+
+    /// Enters or leaves safe mode on all servers. Any server can do this.
+    ///
+    /// # Errors
+    /// Retriable if the leader cannot do it now.
+    fn set_safe_mode(&self, action: SafeMode) -> impl Future<Output = Result<(), FsError>> + Send;
 
     /// Returns what identifies the cluster for DataNodes. The leader creates it at the first call.
     ///

@@ -24,5 +24,5 @@ pub use connections::{
     UNRESERVED_MEMORY,
 };
 pub use ha::{HaError, HaService};
-pub use metafs_admin_api::Role;
+pub use metafs_admin_api::{Role, SafeMode};
 pub use metrics::{GaugeGuard, PortMetrics};

@@ -5,14 +5,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use metafs_datanodes::Datanodes;
-use metafs_namespace::blocks::{BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
+use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
+use metafs_namespace::command::BlockOp;
 use metafs_namespace::{
     Batch, CallId, Caller, Command, ErrorKind, Failure, FsError, MemoryRows, Mutation, Op, Reply,
     Rows, RowsError, Settings, View,
 };
 use parking_lot::RwLock;
 
-use crate::{Backend, CommittedView, Freshness, HaError, HaService, Role, Space};
+use crate::{Backend, CommittedView, Freshness, HaError, HaService, Role, SafeMode, Space};
 
 /// A server without Raft. It is active unless a test changes its state.
 #[derive(Default)]
@@ -156,6 +157,19 @@ impl Backend for MemoryBackend {
         &self.datanodes
     }
 
+    fn leader_term(&self) -> Option<u64> {
+        (self.ha_state() == Role::Active).then_some(1)
+    }
+
+    async fn commit_recovery(&self, block: Block) -> Result<(), FsError> {
+        self.check("WRITE", Freshness::Linearizable)?;
+        self.apply(Op::Blocks(BlockOp::CommitRecovery(block))).map(drop)
+    }
+
+    async fn set_safe_mode(&self, action: SafeMode) -> Result<(), FsError> {
+        self.apply(Op::Blocks(BlockOp::SetSafeMode(action == SafeMode::Enter))).map(drop)
+    }
+
     async fn block_pool(&self) -> Result<BlockPool, FsError> {
         let find = || self.run(|view| Ok(view.block_pool()?));
         if let Some(pool) = find()? {
@@ -168,6 +182,7 @@ impl Backend for MemoryBackend {
             pool_id: "BP-7-127.0.0.1-7".into(),
             last_block: LAST_RESERVED_BLOCK,
             last_generation_stamp: LAST_RESERVED_STAMP,
+            gaps: Vec::new(),
         })))?;
         find()?.ok_or_else(|| FsError::new(ErrorKind::Retriable, "There is no block pool"))
     }

@@ -1,11 +1,13 @@
 //! Applies commands to committed rows, and collects the changes.
 //!
 //! [`crate::ops`] implements the operations. Each one first checks everything, in HDFS's order, and
-//! then changes the overlay. So a command that fails changes nothing.
+//! then changes the overlay. So a command that fails changes nothing. The one exception is that of
+//! HDFS: a client that gets a RecoveryInProgressException may have started this recovery.
 
 use std::sync::Arc;
 
 use crate::backup;
+use crate::blocks::BlockChanges;
 use crate::caller::{CallId, Caller};
 use crate::command::{Command, Mutation, Op};
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
@@ -36,6 +38,7 @@ pub struct Batch<'a, R: Rows + ?Sized> {
     pub(crate) max_entries_in_apply: u64,
     /// Set if a command recorded how far the backup is complete.
     pub(crate) backed_up_index: Option<u64>,
+    pub(crate) block_changes: BlockChanges,
 }
 
 /// How a command checks the permissions below a directory that it removes; see [`crate::subtree`].
@@ -94,6 +97,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             removal_check: RemovalCheck::default(),
             max_entries_in_apply: MAX_ENTRIES_IN_APPLY,
             backed_up_index: None,
+            block_changes: BlockChanges::default(),
         })
     }
 
@@ -148,6 +152,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             }
             Op::Admit(admission) => self.admit(*admission),
             Op::CreateBlockPool(pool) => self.housekeeping(|batch| batch.create_block_pool(pool)),
+            Op::Blocks(op) => self.manage_blocks(op),
         };
         match result {
             Ok(reply) => Ok(Ok(reply)),
@@ -174,6 +179,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         self.state.checksum = self.state.checksum.wrapping_add(checksum.all);
         self.state.backup_checksum = self.state.backup_checksum.wrapping_add(checksum.backup);
         changes.backed_up_index = self.backed_up_index;
+        changes.blocks = self.block_changes;
         if self.state != self.committed {
             let value = keys::encode(&self.state)?;
             changes.rows.push((keys::STATE_KEY.to_vec(), Some(value)));
@@ -202,7 +208,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
     /// Runs a step of the leader's housekeeping.
     ///
     /// It fails during an import: the rows must not change until their checksum is compared.
-    fn housekeeping(
+    pub(crate) fn housekeeping(
         &mut self,
         step: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
     ) -> Result<Reply, Failure> {
@@ -233,6 +239,9 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         };
         self.check_no_import()?;
         self.check_writable(&settings)?;
+        if !matches!(mutation, Mutation::RenewLease { .. }) {
+            self.check_safe_mode()?;
+        }
         check_name(&caller.user)?;
         mutation.check()?;
         let effective = permission::effective_caller(caller, &settings, Some(mutation));

@@ -8,6 +8,7 @@
 //! length is what the client has recorded of it so far, for example with `hflush`.
 
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +22,9 @@ pub const LAST_RESERVED_BLOCK: u64 = 1 << 30;
 
 /// The generation stamp before the first block (`GenerationStamp`).
 pub const LAST_RESERVED_STAMP: u64 = 1000;
+
+/// Has the lease of all files whose last block is being recovered.
+pub const RECOVERY_HOLDER: &str = "HDFS_NameNode";
 
 /// A version of a block.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,11 +69,76 @@ pub struct FileBlock {
     /// Only the last block of an open file can have one. It is empty after an append until the
     /// client has built a pipeline (`updatePipeline`). Until then all replicas are finalized.
     pub pipeline: Option<Vec<Target>>,
+    /// Set until the DataNodes have agreed on the block's length.
+    pub recovery: Option<Recovery>,
 }
 
 impl FileBlock {
+    /// Returns a block whose length is final.
+    pub fn committed(block: Block) -> Self {
+        Self { block, pipeline: None, recovery: None }
+    }
+
+    /// Returns a block that a client writes.
+    pub fn written(block: Block, pipeline: Vec<Target>) -> Self {
+        Self { block, pipeline: Some(pipeline), recovery: None }
+    }
+
     pub fn is_being_written(&self) -> bool {
         self.pipeline.is_some()
+    }
+}
+
+/// The recovery of a block.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Recovery {
+    /// The generation stamp of the latest attempt. Only this attempt can commit its result.
+    pub stamp: Option<u64>,
+    /// Whether the replicas are cut to the block's length. Otherwise they determine the length.
+    pub truncates: bool,
+}
+
+/// Where a block is in the namespace: the value of a row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BlockOwner {
+    /// The inode id of its file.
+    pub file: u64,
+    /// Its position among the file's blocks.
+    pub index: u32,
+}
+
+/// A block that was found by its id.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoredBlock {
+    /// The inode id of its file.
+    pub file: u64,
+    pub replication: u16,
+    pub block: FileBlock,
+    /// It is one of the last two blocks of an open file, so it may not be reported yet.
+    pub is_recent: bool,
+}
+
+/// The blocks that commands have changed. The leader checks their replicas.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct BlockChanges {
+    /// Ids of blocks that were changed or removed.
+    pub blocks: Vec<u64>,
+    /// Inode ids of files with another replication.
+    pub files: Vec<u64>,
+    /// There were too many changes to list.
+    pub overflowed: bool,
+}
+
+impl BlockChanges {
+    const MAX: usize = 1 << 20;
+
+    /// Adds later changes.
+    pub fn extend(&mut self, later: Self) {
+        self.blocks.extend(later.blocks);
+        self.files.extend(later.files);
+        if later.overflowed || self.blocks.len() + self.files.len() > Self::MAX {
+            *self = Self { overflowed: true, ..Self::default() };
+        }
     }
 }
 
@@ -91,6 +160,9 @@ pub struct BlockPool {
     pub pool_id: String,
     pub last_block: u64,
     pub last_generation_stamp: u64,
+    /// Block ids that were skipped because a former cluster may have used them. Such blocks are
+    /// *orphans*: no file has them, but only an administrator deletes them.
+    pub gaps: Vec<RangeInclusive<u64>>,
 }
 
 /// A block that was added to a file, for the client that writes it.

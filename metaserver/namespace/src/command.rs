@@ -12,11 +12,11 @@ use serde::{Deserialize, Serialize};
 use crate::acl::{self, AclChange};
 use crate::admission::Admission;
 use crate::backup::{BackupTotals, UploadProgress};
-use crate::blocks::{Block, BlockPool, Target};
+use crate::blocks::{Block, BlockPool, RECOVERY_HOLDER, Target};
 use crate::caller::{CallId, Caller};
 use crate::error::{ErrorKind, FsError};
 use crate::principal::check_name;
-use crate::settings::{MAX_XATTR_SIZE, MemberRole, Settings};
+use crate::settings::{DatanodeSettings, MAX_XATTR_SIZE, MemberRole, Settings};
 use crate::xattr::{self, XAttrName};
 
 /// An operation with the leader's time.
@@ -107,6 +107,26 @@ pub enum Op {
     Admit(Admission),
     /// Sets what identifies the cluster for DataNodes. Does nothing if it is set already.
     CreateBlockPool(Box<BlockPool>),
+    Blocks(BlockOp),
+}
+
+/// An operation with which the leader, a DataNode or an administrator manages blocks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BlockOp {
+    /// Starts another attempt to recover this version of a block, with a new generation stamp.
+    ///
+    /// A block whose length is final keeps it: replicas with more data are cut.
+    StartRecovery(Block),
+    /// Gives a block the version that its replicas have after a recovery, and closes its file
+    /// (`commitBlockSynchronization`). An empty block is removed.
+    CommitRecovery(Block),
+    SetSettings(DatanodeSettings),
+    /// Turns safe mode on or off. In safe mode, clients cannot change the namespace.
+    SetSafeMode(bool),
+    /// Skips at least so many block ids and generation stamps; see [`BlockPool::gaps`].
+    Skip(u64),
+    /// Forgets [`BlockPool::gaps`], so that the blocks in them are deleted.
+    DeleteOrphans,
 }
 
 /// A step of a restore; see [`crate::backup`].
@@ -243,7 +263,7 @@ pub enum Mutation {
     RenewLease {
         holder: String,
     },
-    /// Closes a file that another client has open. Returns true if it is closed.
+    /// Closes a file that another client has open. Returns false until its last block is recovered.
     RecoverLease {
         path: String,
         holder: String,
@@ -260,7 +280,7 @@ pub enum Mutation {
         /// Whether a directory may have entries.
         recursive: bool,
     },
-    /// Shortens a file. Returns true when done.
+    /// Shortens a file. Returns false if it stays open until DataNodes have cut its last block.
     Truncate {
         path: String,
         /// The new length, at most the present one.
@@ -418,21 +438,13 @@ impl Mutation {
             | Self::Abandon { holder, .. }
             | Self::RenewLease { holder }
             | Self::RecoverLease { holder, .. }
-            | Self::AddBlock { holder, .. }
             | Self::AbandonBlock { holder, .. }
             | Self::CompleteBlocks { holder, .. }
             | Self::SyncBlock { holder, .. }
-            | Self::NewGenerationStamp { holder, .. }
-            | Self::UpdatePipeline { holder, .. }
-                if holder.len() > MAX_HOLDER =>
-            {
-                let message = format!(
-                    "Invalid lease holder: it has {} bytes, and at most {MAX_HOLDER} are allowed",
-                    holder.len()
-                );
-                Err(FsError::new(ErrorKind::HadoopIllegalArgument, message))
-            }
-            Self::AddBlock { pipeline, .. } | Self::UpdatePipeline { pipeline, .. } => {
+            | Self::NewGenerationStamp { holder, .. } => check_client_name(holder),
+            Self::AddBlock { holder, pipeline, .. }
+            | Self::UpdatePipeline { holder, pipeline, .. } => {
+                check_client_name(holder)?;
                 check_pipeline(pipeline)
             }
             Self::Concat { target: _, sources } => check_sources(sources),
@@ -443,6 +455,17 @@ impl Mutation {
             _ => Ok(()),
         }
     }
+}
+
+fn check_client_name(holder: &str) -> Result<(), FsError> {
+    let problem = if holder.len() > MAX_HOLDER {
+        format!("it has {} bytes, and at most {MAX_HOLDER} are allowed", holder.len())
+    } else if holder == RECOVERY_HOLDER {
+        format!("the name {holder} is reserved")
+    } else {
+        return Ok(());
+    };
+    Err(FsError::new(ErrorKind::HadoopIllegalArgument, format!("Invalid lease holder: {problem}")))
 }
 
 fn check_pipeline(pipeline: &[Target]) -> Result<(), FsError> {

@@ -34,6 +34,7 @@ pub enum ErrorKind {
     XAttrNotFound,
     /// No DataNode has reported the block before; the client retries.
     NotReplicatedYet,
+    SafeMode,
 }
 
 impl ErrorKind {
@@ -67,6 +68,7 @@ impl ErrorKind {
             Standby => "org.apache.hadoop.ipc.StandbyException",
             Retriable => "org.apache.hadoop.ipc.RetriableException",
             XAttrNotFound => "org.apache.hadoop.hdfs.protocol.XAttrNotFoundException",
+            SafeMode => "org.apache.hadoop.hdfs.server.namenode.SafeModeException",
             NotReplicatedYet => "org.apache.hadoop.hdfs.server.namenode.NotReplicatedYetException",
         }
     }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 
 use crate::acl::AclEntry;
-use crate::blocks::FileBlock;
+use crate::blocks::{BlockChanges, FileBlock};
 use crate::error::RowsError;
 use crate::inode::{Dentry, Inode};
 use crate::keys;
@@ -72,6 +72,7 @@ pub struct Changes {
     pub log_for_backup: bool,
     /// The backup is complete up to this log index, so the change log may forget earlier changes.
     pub backed_up_index: Option<u64>,
+    pub blocks: BlockChanges,
 }
 
 /// Reads a row and decodes it.

@@ -1,16 +1,19 @@
 //! Converts between types of [`metafs_datanodes`] and Hadoop's messages, for several protocols.
 
 use std::net::IpAddr;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use metafs_datanodes::placement::DEFAULT_RACK;
-use metafs_datanodes::{DatanodeInfo, Registration, StorageKind, StorageReport};
+use metafs_datanodes::{
+    AdminState, DatanodeInfo, Location, Registration, StorageKind, StorageReport,
+};
+use metafs_frontend::Backend;
+use metafs_namespace::blocks::Block;
 
-use crate::context::ConnectionContext;
-use crate::proto::hdfs::datanode_info_proto::AdminState;
+use crate::call::{Call, CallResult, decode_nested};
+use crate::proto::hdfs::datanode_info_proto::AdminState as AdminStateProto;
 use crate::proto::hdfs::{
-    DatanodeIdProto, DatanodeInfoProto, DatanodeStorageProto, LocatedBlockProto,
-    StorageReportProto, StorageTypeProto,
+    BlockProto, DatanodeIdProto, DatanodeInfoProto, DatanodeStorageProto, ExtendedBlockProto,
+    LocatedBlockProto, ReportBadBlocksRequestProto, StorageReportProto, StorageTypeProto,
 };
 
 /// Returns the identity of a DataNode with the address of its connection.
@@ -112,10 +115,13 @@ pub(crate) fn storage_report_to_proto(report: StorageReport) -> StorageReportPro
 
 /// Returns a DataNode with the totals of its storages.
 pub(crate) fn datanode_info(datanode: DatanodeInfo) -> DatanodeInfoProto {
-    let DatanodeInfo { registration, storages, transfers, silent_ms, is_live: _, replicas } =
-        datanode;
-    let sum = |field: fn(&StorageReport) -> u64| {
-        Some(storages.iter().map(field).fold(0, u64::saturating_add))
+    let sum = |field: fn(&StorageReport) -> u64| Some(datanode.total(field));
+    let admin_state = match datanode.admin_state {
+        AdminState::InService => AdminStateProto::Normal,
+        AdminState::Decommissioning => AdminStateProto::DecommissionInprogress,
+        AdminState::Decommissioned => AdminStateProto::Decommissioned,
+        AdminState::EnteringMaintenance => AdminStateProto::EnteringMaintenance,
+        AdminState::InMaintenance => AdminStateProto::InMaintenance,
     };
     DatanodeInfoProto {
         capacity: sum(|storage| storage.capacity),
@@ -123,31 +129,80 @@ pub(crate) fn datanode_info(datanode: DatanodeInfo) -> DatanodeInfoProto {
         remaining: sum(|storage| storage.remaining),
         block_pool_used: sum(|storage| storage.block_pool_used),
         non_dfs_used: sum(|storage| storage.non_dfs_used),
-        last_update: Some(now_ms().saturating_sub(silent_ms)),
-        xceiver_count: Some(transfers),
-        location: Some(DEFAULT_RACK.to_owned()),
-        admin_state: Some(AdminState::Normal.into()),
-        num_blocks: Some(u32::try_from(replicas).unwrap_or(u32::MAX)),
-        id: datanode_id(registration),
+        last_update: Some(now_ms().saturating_sub(datanode.silent_ms)),
+        xceiver_count: Some(datanode.transfers),
+        location: Some(datanode.rack),
+        admin_state: Some(admin_state.into()),
+        num_blocks: Some(u32::try_from(datanode.replicas).unwrap_or(u32::MAX)),
+        id: datanode_id(datanode.registration),
         ..DatanodeInfoProto::default()
     }
 }
 
-/// Maximum number of damaged blocks that are logged for one call.
-const MAX_LOGGED: usize = 100;
+/// How long a call waits for the report of a replica that was just written.
+///
+/// DataNodes send it within milliseconds. Clients that get an error or false pause for 400 ms.
+pub(crate) const REPORT_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// Logs damaged replicas that a client or a DataNode has found. Nothing else happens yet.
-pub(crate) fn log_bad_blocks(context: &ConnectionContext, blocks: &[LocatedBlockProto]) {
-    for LocatedBlockProto { b: block, locs, .. } in blocks.iter().take(MAX_LOGGED) {
-        let datanodes: Vec<&str> = locs.iter().map(|node| node.id.datanode_uuid.as_str()).collect();
-        tracing::warn!(
-            reporter = %context.ip,
-            block = block.block_id,
-            generation_stamp = block.generation_stamp,
-            ?datanodes,
-            "a damaged replica was reported"
-        );
+pub(crate) fn block(proto: &ExtendedBlockProto) -> Block {
+    Block {
+        id: proto.block_id,
+        generation_stamp: proto.generation_stamp,
+        length: proto.num_bytes(),
     }
+}
+
+pub(crate) fn block_to_proto(block: Block) -> BlockProto {
+    let Block { id, generation_stamp, length } = block;
+    BlockProto { block_id: id, gen_stamp: generation_stamp, num_bytes: Some(length) }
+}
+
+/// Returns a block with its DataNodes, and with an empty token.
+pub(crate) fn located_block(
+    pool: &str,
+    offset: u64,
+    block: Block,
+    locations: Vec<Location>,
+) -> LocatedBlockProto {
+    let Block { id, generation_stamp, length } = block;
+    let b = ExtendedBlockProto {
+        pool_id: pool.to_owned(),
+        block_id: id,
+        generation_stamp,
+        num_bytes: Some(length),
+    };
+    let mut located = LocatedBlockProto { b, offset, ..LocatedBlockProto::default() };
+    add_locations(&mut located, locations);
+    located
+}
+
+/// Adds DataNodes to a block. Each one needs a storage type and a storage id, which writers use.
+pub(crate) fn add_locations(block: &mut LocatedBlockProto, locations: Vec<Location>) {
+    for Location { datanode, storage, kind } in locations {
+        block.locs.push(datanode_info(datanode));
+        block.storage_types.push(storage_type(kind).into());
+        block.storage_ids.push(storage);
+    }
+}
+
+/// Marks the replicas that a client or a DataNode has found damaged. Both send the same request.
+///
+/// Only the active server accepts it, as in HDFS.
+pub(crate) async fn report_bad_blocks<B: Backend>(
+    call: &mut Call<'_, B>,
+    request: &[u8],
+) -> CallResult {
+    let ReportBadBlocksRequestProto { blocks } = decode_nested(request)?;
+    call.read_active(|_, _| Ok(())).await?;
+    for LocatedBlockProto { b, locs, .. } in blocks {
+        let (block, reporter) = (block(&b), call.context.ip);
+        for datanode in locs.iter().map(|location| &location.id.datanode_uuid) {
+            if call.backend().datanodes().mark_damaged(datanode, &block, Instant::now()) {
+                tracing::warn!(%reporter, %block, datanode, "a replica is corrupt");
+            }
+        }
+    }
+    Ok(Vec::new())
 }
 
 /// Returns the time in milliseconds since the epoch.

@@ -1,20 +1,88 @@
 //! `NamenodeProtocol`, as far as Hadoop's tools need it.
 
-use metafs_frontend::Backend;
+use std::sync::Arc;
+use std::time::Instant;
 
-use crate::call::{Call, CallResult, encode};
+use metafs_datanodes::Location;
+use metafs_frontend::Backend;
+use metafs_namespace::blocks::{Block, FileBlock};
+
+use crate::call::{Call, CallResult, decode, encode};
+use crate::datanodes::{block_to_proto, storage_type};
+use crate::error::RpcError;
 use crate::method_table::method_table;
 use crate::namespace_info::namespace_info;
-use crate::proto::hdfs::VersionResponseProto;
+use crate::proto::hdfs::namenode::{
+    GetBlockKeysResponseProto, GetBlocksRequestProto, GetBlocksResponseProto,
+    IsRollingUpgradeResponseProto, IsUpgradeFinalizedResponseProto,
+};
+use crate::proto::hdfs::{
+    BlockWithLocationsProto, BlocksWithLocationsProto, ExportedBlockKeysProto, VersionResponseProto,
+};
+
+/// Limit of blocks in one answer to the Balancer. It asks again for more.
+const MAX_BLOCKS: usize = 500;
 
 method_table! {
     /// Runs a method of `NamenodeProtocol`.
     fn dispatch {
         "versionRequest" => version,
+        "getBlocks" => blocks,
+        "getBlockKeys" => block_keys,
+        "isUpgradeFinalized" => is_upgrade_finalized,
+        "isRollingUpgrade" => is_rolling_upgrade,
     }
 }
 
 async fn version<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     encode(&VersionResponseProto { info: namespace_info(call.backend()).await? })
+}
+
+/// Returns random blocks of a DataNode, of which the Balancer moves some.
+async fn blocks<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+    call.require_superuser()?;
+    let request: GetBlocksRequestProto = decode(request)?;
+    let (mut wanted, min_length) = (request.size, request.min_block_size());
+    let (backend, uuid) = (Arc::clone(&call.server.backend), request.datanode.datanode_uuid);
+    let sample = move || backend.datanodes().sample(&uuid, min_length, MAX_BLOCKS);
+    let stopped = |_| RpcError::io("The server is stopping");
+    let sample = tokio::task::spawn_blocking(sample).await.map_err(stopped)?;
+    let (datanodes, now) = (call.backend().datanodes(), Instant::now());
+    let blocks = call.read_active(|view, _| {
+        let mut blocks = Vec::new();
+        for block in sample {
+            let committed = FileBlock::committed(block);
+            if wanted > 0 && view.block_by_id(block.id)?.is_some_and(|s| s.block == committed) {
+                wanted = wanted.saturating_sub(block.length);
+                blocks.push(with_locations(block, datanodes.locations(&block, now)));
+            }
+        }
+        Ok(blocks)
+    });
+    encode(&GetBlocksResponseProto { blocks: BlocksWithLocationsProto { blocks: blocks.await? } })
+}
+
+fn with_locations(block: Block, locations: Vec<Location>) -> BlockWithLocationsProto {
+    let mut proto = BlockWithLocationsProto { block: block_to_proto(block), ..Default::default() };
+    for Location { datanode, storage, kind } in locations {
+        proto.datanode_uuids.push(datanode.registration.uuid);
+        proto.storage_uuids.push(storage);
+        proto.storage_types.push(storage_type(kind).into());
+    }
+    proto
+}
+
+/// Returns that block tokens are off.
+async fn block_keys<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+    call.require_superuser()?;
+    encode(&GetBlockKeysResponseProto { keys: Some(ExportedBlockKeysProto::default()) })
+}
+
+async fn is_upgrade_finalized<B: Backend>(_call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+    encode(&IsUpgradeFinalizedResponseProto { is_upgrade_finalized: true })
+}
+
+async fn is_rolling_upgrade<B: Backend>(_call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+    encode(&IsRollingUpgradeResponseProto { is_rolling_upgrade: false })
 }

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use metafs_consensus::{KeyFile, Node, ProposeError};
 use metafs_datanodes::Datanodes;
-use metafs_frontend::{Backend, CommittedView, Freshness, Role, Space};
-use metafs_namespace::blocks::{BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
+use metafs_frontend::{Backend, CommittedView, Freshness, HaError, Role, SafeMode, Space};
+use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
+use metafs_namespace::command::BlockOp;
 use metafs_namespace::{
     CallId, Caller, ErrorKind, Failure, FsError, Mutation, Op, Reply, Rows, RowsError, Settings,
     View,
@@ -17,9 +18,9 @@ use metafs_namespace::{
 use uuid::Uuid;
 
 use crate::read_wait_queue::ReadWaitQueue;
-use crate::roles;
 use crate::state::{ServerState, now_ms};
 use crate::subtree_removal::{self, Removal, RemovalError, WalkLimiter};
+use crate::{block_manager, roles};
 
 /// The namespace that Raft replicates.
 #[derive(Clone)]
@@ -28,7 +29,6 @@ pub struct RaftBackend {
     node: Arc<Node>,
     key: Arc<KeyFile>,
     waiting_reads: Arc<ReadWaitQueue>,
-    datanodes: Arc<Datanodes>,
     walks: Arc<WalkLimiter>,
 }
 
@@ -39,9 +39,8 @@ impl RaftBackend {
         node: Arc<Node>,
         key: Arc<KeyFile>,
         waiting_reads: Arc<ReadWaitQueue>,
-        datanodes: Arc<Datanodes>,
     ) -> Self {
-        Self { server, node, key, waiting_reads, datanodes, walks: Arc::default() }
+        Self { server, node, key, waiting_reads, walks: Arc::default() }
     }
 
     pub(crate) fn server(&self) -> &ServerState {
@@ -98,6 +97,11 @@ impl RaftBackend {
         self.node.view(|view| f(&View::new(view.rows() as &dyn Rows)?))?
     }
 
+    async fn propose(&self, op: Op) -> Result<(), FsError> {
+        let unavailable = |error| unavailable(error, Category::Write, self.ha_state());
+        self.server.propose(op).await.map_err(unavailable)?.reply.map(drop)
+    }
+
     /// Returns the block pool that this server has applied.
     fn applied_block_pool(&self) -> Result<Option<BlockPool>, FsError> {
         self.committed(|view| {
@@ -123,6 +127,7 @@ fn new_block_pool() -> BlockPool {
         pool_id: format!("BP-{}-127.0.0.1-{}", random(), now_ms()),
         last_block: LAST_RESERVED_BLOCK,
         last_generation_stamp: LAST_RESERVED_STAMP,
+        gaps: Vec::new(),
     }
 }
 
@@ -255,7 +260,24 @@ impl Backend for RaftBackend {
     }
 
     fn datanodes(&self) -> &Datanodes {
-        &self.datanodes
+        self.server.datanodes()
+    }
+
+    fn leader_term(&self) -> Option<u64> {
+        block_manager::leader_term(&self.node)
+    }
+
+    async fn commit_recovery(&self, block: Block) -> Result<(), FsError> {
+        self.propose(Op::Blocks(BlockOp::CommitRecovery(block))).await
+    }
+
+    async fn set_safe_mode(&self, action: SafeMode) -> Result<(), FsError> {
+        self.ask_leader_for_safe_mode(action).await.map_err(|error| match error {
+            HaError::Failed(reason) | HaError::Unhealthy(reason) => {
+                FsError::new(ErrorKind::Retriable, reason)
+            }
+            HaError::Refused(error) => error,
+        })
     }
 
     async fn block_pool(&self) -> Result<BlockPool, FsError> {
@@ -270,9 +292,7 @@ impl Backend for RaftBackend {
         if self.ha_state() != Role::Active {
             return Err(missing());
         }
-        let op = Op::CreateBlockPool(Box::new(new_block_pool()));
-        let unavailable = |error| unavailable(error, Category::Write, self.ha_state());
-        self.server.propose(op).await.map_err(unavailable)?.reply?;
+        self.propose(Op::CreateBlockPool(Box::new(new_block_pool()))).await?;
         self.applied_block_pool()?.ok_or_else(missing)
     }
 }

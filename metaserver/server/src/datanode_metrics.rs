@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Instant;
 
-use metafs_datanodes::{Capacity, Datanodes};
+use metafs_datanodes::{AdminState, BlocksStatus, Capacity, Datanodes};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
@@ -22,20 +22,72 @@ impl Collector for DatanodeMetrics {
         let help = "DataNodes that have registered with this server";
         let mut family =
             encoder.encode_descriptor("metafs_datanodes", help, None, MetricType::Gauge)?;
-        for (state, count) in [("live", live), ("dead", datanodes.len() - live)] {
+        let count = |state| datanodes.iter().filter(|d| d.admin_state == state).count();
+        for (state, count) in [
+            ("live", live),
+            ("dead", datanodes.len() - live),
+            ("decommissioning", count(AdminState::Decommissioning)),
+            ("decommissioned", count(AdminState::Decommissioned)),
+            (
+                "maintenance",
+                count(AdminState::EnteringMaintenance) + count(AdminState::InMaintenance),
+            ),
+        ] {
             gauge(count as u64).encode(family.encode_family(&[("state", state)])?)?;
         }
         let Capacity { capacity, used, remaining } = self.0.capacity(now);
-        for (name, help, value) in [
+        let space = [
             ("metafs_datanodes_capacity_bytes", "Size of all live DataNodes", capacity),
             ("metafs_datanodes_used_bytes", "Bytes of replicas on live DataNodes", used),
             ("metafs_datanodes_remaining_bytes", "Free space of all live DataNodes", remaining),
-        ] {
+        ];
+        let blocks = self.0.blocks_status().into_iter().flat_map(block_metrics);
+        for (name, help, value) in space.into_iter().chain(blocks) {
             let metric = gauge(value);
             metric.encode(encoder.encode_descriptor(name, help, None, metric.metric_type())?)?;
         }
         Ok(())
     }
+}
+
+/// Returns the name, the description and the value of each metric that only the leader has.
+fn block_metrics(blocks: BlocksStatus) -> [(&'static str, &'static str, u64); 10] {
+    [
+        (
+            "metafs_blocks_under_replicated",
+            "Blocks with too few replicas, or with all in one rack",
+            blocks.under_replicated,
+        ),
+        ("metafs_blocks_missing", "Blocks without a good replica", blocks.missing),
+        ("metafs_blocks_corrupt", "Blocks with a corrupt replica", blocks.corrupt),
+        ("metafs_blocks_pending_copies", "Blocks that are being copied", blocks.pending_copies),
+        (
+            "metafs_blocks_pending_deletions",
+            "Replicas that DataNodes have to delete",
+            blocks.pending_deletions,
+        ),
+        (
+            "metafs_blocks_waiting_for_backup",
+            "Removed blocks that are kept until the backup has their removal",
+            blocks.waiting_for_backup,
+        ),
+        (
+            "metafs_blocks_deleting_ahead_of_backup",
+            "1 if blocks were deleted that the backup still needs",
+            blocks.deleting_ahead_of_backup.into(),
+        ),
+        (
+            "metafs_blocks_orphaned",
+            "Blocks that a former cluster wrote after its last backup",
+            blocks.orphaned,
+        ),
+        (
+            "metafs_blocks_from_future",
+            "Blocks that are newer than the namespace",
+            blocks.from_future,
+        ),
+        ("metafs_blocks_paused", "1 while the leader copies no replicas", blocks.paused.into()),
+    ]
 }
 
 #[cfg(test)]

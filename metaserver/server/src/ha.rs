@@ -3,7 +3,7 @@
 //! A transition to or from *active* transfers the leadership in Raft. Transitions between
 //! *observer* and *standby* change the replicated settings, through the leader.
 
-use metafs_admin_api::{Client, ClientError, NodeId, Role, RoleRequest, TransferRequest};
+use metafs_admin_api::{Client, ClientError, NodeId, Role, RoleRequest, SafeMode, TransferRequest};
 use metafs_consensus::{ClusterError, Role as RaftRole};
 use metafs_frontend::{Backend as _, HaError, HaService};
 use metafs_namespace::settings::MemberRole;
@@ -134,6 +134,12 @@ fn failed(error: ClientError) -> HaError {
 }
 
 impl RaftBackend {
+    /// Changes safe mode through the leader's admin API, and waits until this server knows it.
+    pub(crate) async fn ask_leader_for_safe_mode(&self, action: SafeMode) -> Result<(), HaError> {
+        let done = self.leader()?.set_safe_mode(action).await.map_err(failed)?;
+        self.wait_until_applied(done.applied_index.unwrap_or(0)).await
+    }
+
     /// Returns a client of the leader's admin API.
     fn leader(&self) -> Result<Client, HaError> {
         let leader = self.node().role().borrow().leader.clone();

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metafs_consensus::{Node, Role};
-use metafs_namespace::settings::TablestoreMode;
 use metafs_namespace::{Op, Reply, RowsError};
 
 use crate::clock::Leadership;
@@ -25,7 +24,7 @@ const IDLE_PAUSE: Duration = Duration::from_secs(1);
 struct Observed {
     /// This server is the confirmed leader.
     is_leader: bool,
-    /// The namespace is being imported, or is being or was restored, and must not change.
+    /// The namespace must not change.
     is_read_only: bool,
     /// Deleted trees are not removed yet.
     reap_pending: bool,
@@ -87,8 +86,7 @@ fn observe(server: &ServerState, node: &Node) -> Result<Observed, RowsError> {
     node.view(|view| {
         Ok(Observed {
             is_leader,
-            is_read_only: view.is_importing()
-                || view.tablestore_mode()? == TablestoreMode::Recovery,
+            is_read_only: view.is_read_only()?,
             reap_pending: view.pending_reap(),
             leases_expired: view.leases_expired(server.clock().time(view.time_ms()))?,
         })

@@ -7,12 +7,13 @@
 //! - [`state`]: what all parts of a server share.
 //! - [`backend`], [`ha`]: the traits through which the frontends use the namespace.
 //! - [`admin`], [`health`]: the admin API; health checks and metrics.
-//! - [`housekeeping`], [`backup`], [`roles`]: the tasks that run all the time.
+//! - [`housekeeping`], [`block_manager`], [`backup`], [`roles`]: the tasks that run all the time.
 //! - [`metactl`]: the command line tool.
 
 pub mod admin;
 pub mod backend;
 pub mod backup;
+pub mod block_manager;
 pub mod clock;
 pub mod config;
 mod datanode_metrics;

@@ -10,7 +10,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metafs_consensus::{CacheSizes, KeyFile, LogLimits, Node, NodeConfig, Timings, purge_stopped};
-use metafs_datanodes::Datanodes;
 use metafs_frontend::{Connections, PortMetrics};
 use metafs_rpc::RpcMetrics;
 use metafs_webhdfs::WebMetrics;
@@ -35,7 +34,7 @@ use crate::read_wait_queue::{ObserverMetrics, ReadWaitQueue};
 use crate::resources::{self, Resources};
 use crate::state::ServerState;
 use crate::tasks::Tasks;
-use crate::{housekeeping, http_port, listen, roles};
+use crate::{block_manager, housekeeping, http_port, listen, roles};
 
 /// Interval at which the free space of the volume is checked.
 const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -130,7 +129,6 @@ async fn serve(config: Config, log_filter: LogFilter) -> Result<(), RunError> {
     let node = start_node(&server, raft_listener, key.clone(), resources.for_caches()).await?;
     let (web_metrics, rpc_metrics) = (WebMetrics::default(), RpcMetrics::default());
     let observer_metrics = ObserverMetrics::default();
-    let datanodes = Arc::new(Datanodes::default());
     {
         let mut registry = registry.write();
         node.register_metrics(&mut registry);
@@ -140,7 +138,7 @@ async fn serve(config: Config, log_filter: LogFilter) -> Result<(), RunError> {
         server.clock().register(&mut registry);
         let backup_metrics = BackupMetrics::new(node.clone(), server.backup().clone());
         registry.register_collector(Box::new(backup_metrics));
-        registry.register_collector(Box::new(DatanodeMetrics(datanodes.clone())));
+        registry.register_collector(Box::new(DatanodeMetrics(server.datanodes().clone())));
     }
     let election_max = Duration::from_millis(server.config().timings.election_max_ms);
     roles::initialise(&node, election_max);
@@ -154,6 +152,7 @@ async fn serve(config: Config, log_filter: LogFilter) -> Result<(), RunError> {
 
     let mut tasks = Tasks::default();
     tasks.spawn("housekeeping", housekeeping::run(server.clone(), node.clone()));
+    tasks.spawn("the block manager", block_manager::run(server.clone(), node.clone()));
     let backup = backup::run(
         server.clone(),
         node.clone(),
@@ -170,8 +169,7 @@ async fn serve(config: Config, log_filter: LogFilter) -> Result<(), RunError> {
     let rpc_listener = listen("Hadoop RPC", server.config().rpc)?;
     tracing::info!(name = server.config().own.name, id = format!("{:016x}", node.id()), "serving");
     let (close_frontends, closing) = watch::channel(false);
-    let backend =
-        Arc::new(RaftBackend::new(server.clone(), node.clone(), key, waiting_reads, datanodes));
+    let backend = Arc::new(RaftBackend::new(server.clone(), node.clone(), key, waiting_reads));
     let web_limits = metafs_webhdfs::Limits {
         rest_csrf: server.config().webhdfs.rest_csrf_enabled,
         ..Default::default()

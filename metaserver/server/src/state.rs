@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use metafs_consensus::{Applied, Node, ProposeError};
+use metafs_datanodes::Datanodes;
 use metafs_namespace::{Command, Op};
 
 use crate::backup::LiveStatus;
@@ -17,6 +18,7 @@ pub struct ServerState {
     node: OnceLock<Arc<Node>>,
     stopped: parking_lot::RwLock<Option<String>>,
     backup: Arc<LiveStatus>,
+    datanodes: Arc<Datanodes>,
     clock: Clock,
 }
 
@@ -28,6 +30,7 @@ impl ServerState {
             node: OnceLock::new(),
             stopped: parking_lot::RwLock::new(None),
             backup: Arc::default(),
+            datanodes: Arc::default(),
             clock: Clock::default(),
         }
     }
@@ -44,6 +47,10 @@ impl ServerState {
     /// The status of an upload or a restore that runs on this server.
     pub fn backup(&self) -> &Arc<LiveStatus> {
         &self.backup
+    }
+
+    pub fn datanodes(&self) -> &Arc<Datanodes> {
+        &self.datanodes
     }
 
     pub fn clock(&self) -> &Clock {

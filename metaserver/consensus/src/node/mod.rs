@@ -24,6 +24,7 @@ mod tests;
 use std::sync::Arc;
 use std::time::Duration;
 
+use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::{RowsError, Settings, View};
 use openraft::async_runtime::WatchReceiver;
 use parking_lot::Mutex;
@@ -219,6 +220,12 @@ impl Node {
     /// Runs a long `scan` on a snapshot of the current rows. Blocks, but not the state machine.
     pub fn with_snapshot<T>(&self, scan: impl FnOnce(&SnapshotRows<'_>) -> T) -> T {
         self.store.with_snapshot(scan)
+    }
+
+    /// Returns the blocks that log entries have changed since the last call. Later views and
+    /// snapshots contain these changes.
+    pub fn take_block_changes(&self) -> BlockChanges {
+        self.store.take_block_changes()
     }
 
     /// The index of the last applied entry; 0 if there is none.

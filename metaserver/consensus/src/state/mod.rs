@@ -28,10 +28,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::state::State;
 use metafs_namespace::{Batch, RowsError, Settings, keys, read_settings, read_state};
 use openraft::EntryPayload;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{DB, FlushOptions, Options, WriteBatch};
 use tokio::sync::watch;
@@ -62,6 +63,7 @@ pub struct StateStore {
     applied_total: Total,
     /// The part of `applied_total` that is flushed.
     flushed_total: Total,
+    block_changes: Mutex<BlockChanges>,
     fatal: Fatal,
     metrics: ConsensusMetrics,
     /// Keeps the volume's lock for as long as the database is open.
@@ -154,6 +156,7 @@ impl StateStore {
             caches,
             applied_total: Total::default(),
             flushed_total: Total::default(),
+            block_changes: Mutex::default(),
             fatal,
             metrics,
             _volume: volume,
@@ -189,6 +192,11 @@ impl StateStore {
             SnapshotRows { snapshot: database.db().snapshot(), applied: index(&current.meta) };
         drop(current);
         scan(&rows)
+    }
+
+    /// Returns the blocks that log entries have changed since the last call.
+    pub fn take_block_changes(&self) -> BlockChanges {
+        std::mem::take(&mut self.block_changes.lock())
     }
 
     /// The last applied entry and membership.
@@ -350,6 +358,7 @@ impl StateStore {
         *self.summary.write() = Summary::new(&current);
         drop(current);
 
+        self.block_changes.lock().extend(changes.blocks);
         self.applied.send_replace(last.index);
         let total = self.applied_total.get();
         self.applied_total.raise((total.0 + outcomes.len() as u64, total.1 + bytes as u64));

@@ -7,6 +7,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::StorageReport;
 
+const DEAD_AFTER: Duration = Duration::from_secs(630);
 const TIMEOUT: Duration = Duration::from_millis(300);
 
 fn registration(uuid: &str) -> Registration {
@@ -50,7 +51,11 @@ fn replica(id: u64) -> Replica {
 }
 
 fn report(datanodes: &Datanodes, uuid: &str, storage: &str, id: u64, event: ReplicaEvent) {
-    let events = [(replica(id), event)];
+    let state = match event {
+        ReplicaEvent::Receiving => ReplicaState::BeingWritten,
+        _ => ReplicaState::Finalized,
+    };
+    let events = [(Replica { state, ..replica(id) }, event)];
     datanodes.incremental_report(uuid, storage, StorageKind::Disk, &events).unwrap();
 }
 
@@ -290,6 +295,41 @@ fn blocks_need_room_beside_those_placed_since_the_last_but_one_heartbeat() {
     assert!(datanodes.choose(&request, now + DEAD_AFTER).is_empty());
 }
 
+#[test]
+fn finished_blocks_give_back_the_room_that_was_reserved_for_them() {
+    let now = Instant::now();
+    let datanodes = registered(&["a"], now);
+    let request = placement::Request { replicas: 1, block_size: 400, ..Default::default() };
+    for id in 0..9 {
+        assert_eq!(datanodes.choose(&request, now).len(), 1);
+        report(&datanodes, "a", "a", id, ReplicaEvent::Received);
+    }
+}
+
+#[test]
+fn datanode_is_dead_while_another_one_has_its_name_and_port() {
+    let now = Instant::now();
+    let datanodes = registered(&["a"], now);
+    datanodes.register(Registration { uuid: "b".into(), ..registration("a") }, now).unwrap();
+    let live = || ["a", "b"].map(|uuid| datanodes.datanode(uuid, now).unwrap().is_live);
+    assert_eq!(live(), [false, true]);
+    datanodes.heartbeat("a", heartbeat(&["a"]), now).unwrap();
+    assert_eq!(live(), [true, true]);
+}
+
+#[test]
+fn damaged_replicas_are_the_last_resort_also_after_a_full_report() {
+    let now = Instant::now();
+    let datanodes = registered(&["a", "b"], now);
+    report(&datanodes, "a", "a", 1, ReplicaEvent::Received);
+    assert!(datanodes.mark_damaged("a", &block(&replica(1)), now));
+    assert_eq!(locations(&datanodes, 1, now), ["a"]);
+    for uuid in ["a", "b"] {
+        full_report(&datanodes, uuid, uuid, [replica(1)]).unwrap();
+    }
+    assert_eq!(locations(&datanodes, 1, now), ["b"]);
+}
+
 #[tokio::test(start_paused = true)]
 async fn wait_for_a_replica_ends_with_its_report_or_the_timeout() {
     let datanodes = Arc::new(registered(&["a"], Instant::now()));
@@ -342,6 +382,7 @@ proptest! {
         let datanodes = registered(&["a", "b"], now);
         let mut model: BTreeMap<(&str, &str), BTreeSet<u64>> = BTreeMap::new();
         for (uuid, storage, step) in steps {
+            let other = if storage == "x" { "y" } else { "x" };
             let blocks = model.entry((uuid, storage)).or_default();
             match step {
                 Step::Received(id) => {
@@ -358,11 +399,13 @@ proptest! {
                     *blocks = ids;
                 }
                 Step::Lost => {
-                    let other = if storage == "x" { "y" } else { "x" };
                     datanodes.heartbeat(uuid, heartbeat(&[other]), now).unwrap();
                     blocks.clear();
                 }
             }
+            // A DataNode has one replica of a block, on the storage that reported it last.
+            let here = blocks.clone();
+            model.entry((uuid, other)).or_default().retain(|id| !here.contains(id));
             for id in 0..9 {
                 let holders = model.iter().filter(|(_, blocks)| blocks.contains(&id));
                 let expected: BTreeSet<&str> = holders.map(|((uuid, _), _)| *uuid).collect();

@@ -54,6 +54,7 @@ fn add_block_file(rows: &mut MemoryRows) {
         pool_id: "BP-1-127.0.0.1-1".into(),
         last_block: LAST_RESERVED_BLOCK,
         last_generation_stamp: LAST_RESERVED_STAMP,
+        gaps: Vec::new(),
     };
     apply(rows, Op::CreateBlockPool(Box::new(pool))).unwrap();
     let (path, holder) = ("/blocks".to_owned(), "b".to_owned());
@@ -165,9 +166,12 @@ fn imports_bring_the_block_pool_and_skip_block_ids() {
     for chunk in chunks(&export(&original, 1000), 1000).unwrap() {
         apply(&mut copy, Op::Import(chunk)).unwrap();
     }
+    let gap = pool(&copy).unwrap().last_block - before.last_block;
+    assert!(gap >= 1 << 30);
     let after = BlockPool {
-        last_block: before.last_block + (1 << 30),
-        last_generation_stamp: before.last_generation_stamp + (1 << 20),
+        last_block: before.last_block + gap,
+        last_generation_stamp: before.last_generation_stamp + gap,
+        gaps: vec![before.last_block + 1..=before.last_block + gap],
         ..before
     };
     assert_eq!(pool(&copy), Some(after));

@@ -49,7 +49,7 @@ pub mod table {
     pub const ACL: u8 = 0x09;
     /// (id, index) -> a block of a file on DataNodes.
     pub const BLOCK: u8 = 0x0A;
-    /// block id -> the inode id of the block's file.
+    /// block id -> the block's file, and its index there.
     pub const BLOCK_OWNER: u8 = 0x0B;
     /// The last tag of the namespace.
     pub const LAST: u8 = BLOCK_OWNER;
@@ -70,6 +70,10 @@ pub const UPLOAD_KEY: &[u8] = b"\x00uploaded";
 /// It is not in the checksum, but in exports and in the backup: DataNodes only serve a cluster that
 /// has the identity of their blocks.
 pub const BLOCK_POOL_KEY: &[u8] = b"\x00blocks";
+/// Key of [`crate::settings::DatanodeSettings`].
+pub const DATANODES_KEY: &[u8] = b"\x00datanodes";
+/// Key of a row that exists while an administrator has turned safe mode on.
+pub const SAFE_MODE_KEY: &[u8] = b"\x00safemode";
 /// Prefix of the keys of the retry cache.
 pub(crate) const RETRY_PREFIX: &[u8] = b"\x00retry";
 /// Value of rows whose key contains all information.

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use super::*;
 use crate::acl::{AclEntry, AclScope, AclType};
 use crate::admission::Admission;
-use crate::blocks::{Block, BlockPool, Blocks, FileBlock, LAST_RESERVED_BLOCK, Target};
+use crate::blocks::{
+    Block, BlockOwner, BlockPool, Blocks, FileBlock, LAST_RESERVED_BLOCK, Recovery, Target,
+};
 use crate::caller::Caller;
 use crate::inode::{Body, Dentry, DirectoryBody, FileBody, Inode, Kind, OpenFile, ROOT, Usage};
 use crate::state::{ImportProgress, Lease, RetryCacheGenerations, State, SubtreeCheck};
@@ -117,12 +119,14 @@ fn values_keep_their_bytes() {
     };
     let block = Block { id: LAST_RESERVED_BLOCK + 1, generation_stamp: 1001, length: 300 };
     let target = Target { datanode: "d".into(), storage: "s".into() };
+    let recovery = Some(Recovery { stamp: Some(9), truncates: true });
     let pool = BlockPool {
         namespace_id: 7,
         cluster_id: "c".into(),
         pool_id: "p".into(),
         last_block: LAST_RESERVED_BLOCK,
         last_generation_stamp: 1000,
+        gaps: vec![3..=4],
     };
     let lease = Lease { last_renewed_ms: 300, files: 2 };
     let entry = Dentry { child: 16400, kind: Kind::File };
@@ -140,12 +144,13 @@ fn values_keep_their_bytes() {
             encode(&block_file()).unwrap(),
             "01908001818001016603616e6e057374616666a40380a0abfef96201000202ac020380808040010263310102",
         ),
-        (encode(&FileBlock { block, pipeline: None }).unwrap(), "018180808004e907ac0200"),
+        (encode(&FileBlock::committed(block)).unwrap(), "018180808004e907ac020000"),
         (
-            encode(&FileBlock { block, pipeline: Some(vec![target]) }).unwrap(),
-            "018180808004e907ac02010101640173",
+            encode(&FileBlock { block, pipeline: Some(vec![target]), recovery }).unwrap(),
+            "018180808004e907ac0201010164017301010901",
         ),
-        (encode(&pool).unwrap(), "0107016301708080808004e807"),
+        (encode(&pool).unwrap(), "0107016301708080808004e807010304"),
+        (encode(&BlockOwner { file: 5, index: 2 }).unwrap(), "010502"),
         (encode(&lease).unwrap(), "01d80402"),
         (
             encode(&state).unwrap(),

@@ -105,6 +105,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         verify_total(resolved.ancestors(), delta)?;
         self.add_usage(&ids(resolved.ancestors()), delta)?;
         self.overlay.edit(inode.id)?.file_mut()?.replication = replication;
+        if copies != 0 && inode.block_count() > 0 {
+            self.block_changes.files.push(inode.id);
+        }
         Ok(Reply::Bool(true))
     }
 }

@@ -8,35 +8,26 @@ use std::sync::Arc;
 
 use super::{fail, ids};
 use crate::batch::Batch;
-use crate::blocks::{
-    AddedBlock, Block, BlockPool, FileBlock, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP, MAX_BLOCKS,
-    Target,
-};
+use crate::blocks::{AddedBlock, Block, BlockOwner, BlockPool, FileBlock, MAX_BLOCKS, Target};
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::inode::{FileBody, Inode};
 use crate::keys;
 use crate::reply::Reply;
-use crate::resolve::not_formed;
 use crate::rows::Rows;
 use crate::usage::{Delta, verify_quota, verify_total};
 
-/// Added to the last block id after an import or a restore; see [`Batch::skip_blocks`].
-const SKIPPED_BLOCKS: u64 = 1 << 30;
-/// Added to the last generation stamp after an import or a restore.
-const SKIPPED_STAMPS: u64 = 1 << 20;
-
 /// A file that a client writes.
-struct WrittenFile {
+pub(super) struct WrittenFile {
     /// The directories above it, from the root on.
-    ancestors: Vec<Arc<Inode>>,
-    inode: Arc<Inode>,
-    body: FileBody,
-    last: Option<FileBlock>,
+    pub ancestors: Vec<Arc<Inode>>,
+    pub inode: Arc<Inode>,
+    pub body: FileBody,
+    pub last: Option<FileBlock>,
 }
 
 impl WrittenFile {
     /// The file's length if its last block had `length` bytes.
-    fn length_with(&self, length: u64) -> u64 {
+    pub fn length_with(&self, length: u64) -> u64 {
         let present = self.last.as_ref().map_or(0, |last| last.block.length);
         self.body.length.saturating_sub(present).saturating_add(length)
     }
@@ -80,7 +71,7 @@ fn commit(last: &FileBlock, written: Block, block_size: u64) -> Result<FileBlock
         format!("Commit block with mismatching GS. NN has {stored}, client submits {written}")
     } else {
         check_length(stored, written.length, block_size)?;
-        return Ok(FileBlock { block: written, pipeline: None });
+        return Ok(FileBlock::committed(written));
     };
     Err(FsError::new(ErrorKind::Io, message))
 }
@@ -91,53 +82,15 @@ fn shown(block: Option<Block>) -> String {
 }
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
-    /// Sets what identifies the cluster for DataNodes, unless it is set.
-    pub(crate) fn create_block_pool(&mut self, pool: &BlockPool) -> Result<Reply, Failure> {
-        if self.settings.is_none() {
-            return Err(not_formed().into());
-        }
-        if self.overlay.raw(keys::BLOCK_POOL_KEY)?.is_none() {
-            self.set_block_pool(&BlockPool {
-                last_block: pool.last_block.max(LAST_RESERVED_BLOCK),
-                last_generation_stamp: pool.last_generation_stamp.max(LAST_RESERVED_STAMP),
-                ..pool.clone()
-            })?;
-        }
-        Ok(Reply::Done)
-    }
-
-    fn block_pool(&mut self) -> Result<BlockPool, Failure> {
-        let key = keys::BLOCK_POOL_KEY;
-        match self.overlay.raw(key)? {
-            Some(value) => Ok(keys::decode(key, &value)?),
-            None => {
-                let message = "The cluster has no block pool yet, and no DataNodes; retry";
-                fail(ErrorKind::Retriable, message.into())
-            }
+    pub(super) fn block_owner(&mut self, block: u64) -> Result<BlockOwner, Failure> {
+        let key = keys::block_owner(block);
+        match self.overlay.raw(&key)? {
+            Some(value) => Ok(keys::decode(&key, &value)?),
+            None => fail(ErrorKind::Io, format!("blk_{block} does not exist.")),
         }
     }
 
-    fn set_block_pool(&mut self, pool: &BlockPool) -> Result<(), RowsError> {
-        let value = keys::encode(pool)?;
-        self.overlay.set_raw(keys::BLOCK_POOL_KEY.to_vec(), Some(value))
-    }
-
-    /// Skips many block ids and generation stamps after an import or a restore.
-    ///
-    /// The former cluster may have written blocks after the export or the last upload, and
-    /// DataNodes may still have them. New blocks must differ from them.
-    pub(super) fn skip_blocks(&mut self) -> Result<(), RowsError> {
-        let key = keys::BLOCK_POOL_KEY;
-        let Some(value) = self.overlay.raw(key)? else { return Ok(()) };
-        let pool: BlockPool = keys::decode(key, &value)?;
-        self.set_block_pool(&BlockPool {
-            last_block: pool.last_block.saturating_add(SKIPPED_BLOCKS),
-            last_generation_stamp: pool.last_generation_stamp.saturating_add(SKIPPED_STAMPS),
-            ..pool
-        })
-    }
-
-    fn block(&mut self, id: u64, index: u32) -> Result<FileBlock, RowsError> {
+    pub(super) fn block(&mut self, id: u64, index: u32) -> Result<FileBlock, RowsError> {
         let key = keys::block(id, index);
         match self.overlay.raw(&key)? {
             Some(value) => keys::decode(&key, &value),
@@ -146,11 +99,17 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Replaces an existing block.
-    fn set_block(&mut self, id: u64, index: u32, block: &FileBlock) -> Result<(), RowsError> {
+    pub(super) fn set_block(
+        &mut self,
+        id: u64,
+        index: u32,
+        block: &FileBlock,
+    ) -> Result<(), RowsError> {
+        self.block_changes.blocks.push(block.block.id);
         self.overlay.set_raw(keys::block(id, index), Some(keys::encode(block)?))
     }
 
-    fn last_block(&mut self, inode: &Inode) -> Result<Option<FileBlock>, RowsError> {
+    pub(super) fn last_block(&mut self, inode: &Inode) -> Result<Option<FileBlock>, RowsError> {
         let index = inode.block_count().checked_sub(1);
         index.map(|index| self.block(inode.id, index)).transpose()
     }
@@ -161,7 +120,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(self.read_written(ancestors, id)?)
     }
 
-    fn read_written(
+    pub(super) fn read_written(
         &mut self,
         ancestors: Vec<Arc<Inode>>,
         id: u64,
@@ -177,11 +136,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Finds the file of a block that `holder` writes (`checkUCBlock`).
     fn file_of_block(&mut self, block: u64, holder: &str) -> Result<WrittenFile, Failure> {
-        let key = keys::block_owner(block);
-        let Some(value) = self.overlay.raw(&key)? else {
-            return fail(ErrorKind::Io, format!("blk_{block} does not exist."));
-        };
-        let id: u64 = keys::decode(&key, &value)?;
+        let id = self.block_owner(block)?.file;
         let Some(ancestors) = self.find_ancestors(id)? else {
             let message = format!(
                 "The file blk_{block} belonged to does not exist or it is not under construction."
@@ -205,7 +160,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Replaces the last block of a file, and updates the file's length and the counts above it.
-    fn replace_last(&mut self, file: &WrittenFile, last: &FileBlock) -> Result<(), Failure> {
+    pub(super) fn replace_last(
+        &mut self,
+        file: &WrittenFile,
+        last: &FileBlock,
+    ) -> Result<(), Failure> {
         let (id, count) = (file.inode.id, file.inode.block_count());
         let length = file.length_with(last.block.length);
         let delta = Delta::resize(&file.body, length);
@@ -267,9 +226,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             last_generation_stamp: block.generation_stamp,
             ..pool
         })?;
-        let value = keys::encode(&FileBlock { block, pipeline: Some(pipeline.to_vec()) })?;
+        let value = keys::encode(&FileBlock::written(block, pipeline.to_vec()))?;
         self.overlay.set_known_raw(keys::block(id, count), None, Some(value));
-        self.overlay.new_raw(keys::block_owner(block.id), keys::encode(&id)?);
+        let owner = keys::encode(&BlockOwner { file: id, index: count })?;
+        self.overlay.new_raw(keys::block_owner(block.id), owner);
         self.overlay.edit(id)?.set_blocks(count.saturating_add(1), offset)?;
         Ok(Reply::BlockAdded(Box::new(AddedBlock { block, offset, pipeline: pipeline.to_vec() })))
     }
@@ -291,7 +251,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             (previous, penultimate) => previous.is_none() && penultimate.is_none(),
         };
         match &file.last {
-            Some(FileBlock { block, pipeline: Some(pipeline) })
+            Some(FileBlock { block, pipeline: Some(pipeline), .. })
                 if repeated && block.length == 0 =>
             {
                 let (offset, pipeline) = (file.body.length, pipeline.clone());
@@ -387,12 +347,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         length: u64,
     ) -> Result<Reply, Failure> {
         let file = self.written_file(path, id, holder)?;
-        if let Some(FileBlock { block, pipeline: Some(pipeline) }) = &file.last
+        if let Some(FileBlock { block, pipeline: Some(pipeline), .. }) = &file.last
             && length > block.length
         {
             check_length(*block, length, file.body.block_size)?;
-            let (block, pipeline) = (Block { length, ..*block }, Some(pipeline.clone()));
-            self.replace_last(&file, &FileBlock { block, pipeline })?;
+            let block = Block { length, ..*block };
+            self.replace_last(&file, &FileBlock::written(block, pipeline.clone()))?;
         }
         Ok(Reply::Done)
     }
@@ -403,10 +363,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         block: u64,
     ) -> Result<Reply, Failure> {
         self.file_of_block(block, holder)?;
-        let pool = self.block_pool()?;
-        let last_generation_stamp = pool.last_generation_stamp.saturating_add(1);
-        self.set_block_pool(&BlockPool { last_generation_stamp, ..pool })?;
-        Ok(Reply::GenerationStamp(last_generation_stamp))
+        Ok(Reply::GenerationStamp(self.next_generation_stamp()?))
     }
 
     pub(super) fn update_pipeline(
@@ -434,19 +391,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             )
         } else {
             check_length(stored, next.length, file.body.block_size)?;
-            let pipeline = Some(pipeline.to_vec());
-            self.replace_last(&file, &FileBlock { block: next, pipeline })?;
+            self.replace_last(&file, &FileBlock::written(next, pipeline.to_vec()))?;
             return Ok(Reply::Done);
         };
         fail(ErrorKind::Io, message)
     }
 
-    /// Ends the last block of a file that is closed without a commit, for example because its lease
-    /// has expired.
-    ///
-    /// The block keeps the length that the client has recorded last, or is removed if that is 0. A
-    /// DataNode may have more data, or only a replica with another generation stamp or length. Only
-    /// a recovery of the block could settle that, and there is none yet.
+    /// Ends the last block of a file that its writer closes without a commit, having written
+    /// nothing to DataNodes. The block keeps its length, or is removed if that is 0.
     pub(super) fn end_last_block(&mut self, id: u64) -> Result<(), RowsError> {
         let Some(inode) = self.overlay.inode(id)? else { return Ok(()) };
         let (Some(last), Some(file)) = (self.last_block(&inode)?, inode.file()) else {
@@ -463,20 +415,17 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Finds the block that an append to the file continues: the last one, if it is not full.
-    ///
-    /// Ignores an empty block that another client writes, as [`Batch::end_last_block`] removes it.
     pub(super) fn unfinished_block(
         &mut self,
         inode: &Inode,
-    ) -> Result<Option<(u32, FileBlock)>, RowsError> {
+    ) -> Result<Option<(u32, FileBlock)>, Failure> {
         let block_size = inode.file().map_or(0, |file| file.block_size);
-        for index in (0..inode.block_count()).rev() {
-            let last = self.block(inode.id, index)?;
-            if !last.is_being_written() || last.block.length > 0 {
-                return Ok((last.block.length < block_size).then_some((index, last)));
+        match self.last_block(inode)?.filter(|last| last.block.length < block_size) {
+            Some(FileBlock { block, recovery: Some(_), .. }) => {
+                fail(ErrorKind::Retriable, format!("{block} is being recovered; retry"))
             }
+            last => Ok(last.map(|last| (inode.block_count() - 1, last))),
         }
-        Ok(None)
     }
 
     /// Continues a block of a file that was opened for append.
@@ -491,16 +440,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.set_block(id, index, &FileBlock { pipeline: Some(Vec::new()), ..block })
     }
 
-    /// Counts the blocks at the start of a file that have `length` bytes together.
-    ///
-    /// # Errors
-    /// Unsupported if `length` is inside a block. To shorten a block, DataNodes must recover it.
+    /// Counts the blocks that contain the first `length` bytes of a file. Also returns how many
+    /// more bytes the last one has.
     pub(super) fn blocks_before(
         &mut self,
-        path: &str,
         inode: &Inode,
         length: u64,
-    ) -> Result<u32, Failure> {
+    ) -> Result<(u32, u64), RowsError> {
         let prefix = keys::block_prefix(inode.id);
         let rows = self.overlay.scan_raw(&prefix, inode.block_count() as usize)?;
         let (mut count, mut end) = (0, 0_u64);
@@ -512,14 +458,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             end = end.saturating_add(block.block.length);
             count += 1;
         }
-        if end == length {
-            return Ok(count);
-        }
-        let message = format!(
-            "Cannot truncate {path} to {length} bytes: files on DataNodes can only be truncated at \
-             the end of a block yet, and the next one is at {end}"
-        );
-        fail(ErrorKind::Unsupported, message)
+        Ok((count, end.saturating_sub(length)))
     }
 
     /// Keeps the first `count` blocks of a file, which have `length` bytes, and updates the counts
@@ -542,11 +481,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn remove_blocks(&mut self, inode: &Inode, first: u32) -> Result<u32, RowsError> {
         let (prefix, from) = (keys::block_prefix(inode.id), keys::block(inode.id, first));
         let limit = inode.block_count().saturating_sub(first);
-        let owner = keys::encode(&inode.id)?;
-        for (key, value) in self.overlay.scan_raw_from(&prefix, &from, limit as usize)? {
+        let rows = self.overlay.scan_raw_from(&prefix, &from, limit as usize)?;
+        for (index, (key, value)) in (first..).zip(rows) {
+            let owner = keys::encode(&BlockOwner { file: inode.id, index })?;
             let FileBlock { block, .. } = keys::decode(&key, &value)?;
             self.overlay.set_known_raw(key, Some(value), None);
-            self.overlay.set_known_raw(keys::block_owner(block.id), Some(owner.clone()), None);
+            self.overlay.set_known_raw(keys::block_owner(block.id), Some(owner), None);
+            self.block_changes.blocks.push(block.id);
         }
         Ok(limit)
     }
@@ -563,14 +504,15 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if count == 0 {
             return Ok(source.clone());
         }
-        let (from, to) = (keys::encode(&source.id)?, keys::encode(&target)?);
         let rows = self.overlay.scan_raw(&keys::block_prefix(source.id), count as usize)?;
         for (index, (key, value)) in (first..).zip(rows) {
             let FileBlock { block, .. } = keys::decode(&key, &value)?;
             self.overlay.set_known_raw(key, Some(value.clone()), None);
             self.overlay.set_known_raw(keys::block(target, index), None, Some(value));
-            let owner = keys::block_owner(block.id);
-            self.overlay.set_known_raw(owner, Some(from.clone()), Some(to.clone()));
+            let from = keys::encode(&BlockOwner { file: source.id, index: index - first })?;
+            let to = keys::encode(&BlockOwner { file: target, index })?;
+            self.overlay.set_known_raw(keys::block_owner(block.id), Some(from), Some(to));
+            self.block_changes.blocks.push(block.id);
         }
         let emptied = self.overlay.edit(source.id)?;
         emptied.set_blocks(0, 0)?;

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use super::fail;
 use crate::acl::AclEntry;
 use crate::batch::Batch;
-use crate::blocks::{BlockPool, FileBlock};
+use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::ImportChunk;
 use crate::error::{ErrorKind, Failure, RowsError};
 use crate::inode::{Dentry, Inode, ROOT};
@@ -78,7 +78,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if chunk.finish.is_some() {
             // Clients could not renew leases during the import.
             self.state.leases_restarted_ms = self.state.time_ms;
-            self.skip_blocks()?;
+            // An export has no time, but it is not older than its root.
+            let root_ms = self.overlay.inode(ROOT)?.map_or(0, |root| root.mtime);
+            self.skip_blocks(root_ms)?;
         }
         Ok(Reply::Done)
     }
@@ -215,7 +217,7 @@ fn decode_row(key: &Bytes, value: &Bytes) -> Result<Row, RowsError> {
         }
         Some(table::BLOCK_OWNER) => {
             id(key)?;
-            let owner: u64 = keys::decode(key, value)?;
+            let owner: BlockOwner = keys::decode(key, value)?;
             exact(keys::encode(&owner)?)?;
         }
         _ if **key == *keys::BLOCK_POOL_KEY => {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use crate::access::Access;
 use crate::batch::{Actor, Batch};
+use crate::blocks::RECOVERY_HOLDER;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::inode::{Inode, OpenFile, ROOT};
 use crate::keys;
@@ -118,6 +119,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Checks whether `client` may open a file: it must be closed, or its lease older than the soft
     /// limit. In the latter case the caller closes the file for the returned holder first.
+    /// If that holder was writing a block, this starts its recovery, and the client must retry.
     pub(super) fn check_open(
         &mut self,
         attempt: OpenAttempt,
@@ -133,22 +135,35 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             OpenAttempt::Append => "APPEND_FILE",
             OpenAttempt::Truncate => "TRUNCATE_FILE",
         };
-        let busy = |reason: String| {
-            let message = format!("Failed to {attempt} {path} for {client} because {reason}");
-            fail(ErrorKind::AlreadyBeingCreated, message)
+        let busy = |kind, reason: &str| {
+            fail(kind, format!("Failed to {attempt} {path} for {client} because {reason}"))
         };
         if open.holder == client {
-            return busy(format!("{client} is already the current lease holder."));
+            let reason = format!("{client} is already the current lease holder.");
+            return busy(ErrorKind::AlreadyBeingCreated, &reason);
         }
         let soft_ms = self.settings().map_or(0, |s| i64::from(s.lease_soft_limit_seconds) * 1000);
         let restarted_ms = self.state.leases_restarted_ms;
         let oldest_allowed = self.now().saturating_sub(soft_ms);
-        match self.lease(&open.holder)? {
-            Some(lease) if lease.last_renewed_ms.max(restarted_ms) >= oldest_allowed => {
-                busy(format!("this file lease is currently owned by {}", open.holder))
-            }
-            _ => Ok(Some(open.holder.clone())),
+        let is_valid = |lease: Lease| lease.last_renewed_ms.max(restarted_ms) >= oldest_allowed;
+        if open.holder != RECOVERY_HOLDER && self.lease(&open.holder)?.is_some_and(is_valid) {
+            let reason = format!("this file lease is currently owned by {}", open.holder);
+            return busy(ErrorKind::AlreadyBeingCreated, &reason);
         }
+        if self.recover_last_block(&open.holder, inode.id)? {
+            let reason = "lease recovery is in progress. Try again later.";
+            return busy(ErrorKind::RecoveryInProgress, reason);
+        }
+        Ok(Some(open.holder.clone()))
+    }
+
+    /// Takes a file from its writer. Returns false if it stays open for the recovery of a block.
+    fn release_file(&mut self, holder: &str, id: u64) -> Result<bool, RowsError> {
+        let is_recovering = self.recover_last_block(holder, id)?;
+        if !is_recovering {
+            self.close_file(holder, id)?;
+        }
+        Ok(!is_recovering)
     }
 
     /// Checks that `holder` has the file `id` open (`checkLease`).
@@ -237,8 +252,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         check_holder(holder)?;
         let write = Checks { target: Some(Access::WRITE), ..Checks::default() };
         check_access(actor.effective, &resolved, write)?;
-        self.close_file(&open.holder, inode.id)?;
-        Ok(Reply::Bool(true))
+        Ok(Reply::Bool(self.release_file(&open.holder, inode.id)?))
     }
 
     /// Closes the files of leases that are older than the hard limit.
@@ -258,6 +272,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             if renewed >= oldest_allowed {
                 break;
             }
+            if holder == RECOVERY_HOLDER {
+                // The leader retries recoveries until they succeed.
+                self.renew_lease(holder)?;
+                continue;
+            }
             let room = max_files.saturating_sub(done);
             if room == 0 {
                 return Ok(Reply::Progress { done, more: true });
@@ -271,7 +290,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 let Some(id) = keys::trailing_id(&key) else {
                     return Err(keys::corrupt(&key, "no inode id".into()).into());
                 };
-                self.close_file(holder, id)?;
+                self.release_file(holder, id)?;
                 done += 1;
             }
         }

@@ -7,6 +7,7 @@
 mod acls;
 mod append;
 mod attributes;
+mod block_pool;
 mod blocks;
 mod concat;
 mod create;
@@ -16,6 +17,7 @@ mod leases;
 mod mkdirs;
 mod quota;
 mod reap;
+mod recovery;
 mod rename;
 mod restore;
 mod roles;

@@ -6,7 +6,7 @@
 //! hard limit if their holders do not renew them.
 //!
 //! The restored cluster has the block pool of the former one, so that DataNodes serve it. Blocks
-//! that clients wrote after the last upload are lost.
+//! that clients wrote after the last upload belong to no file; see [`BlockPool::gaps`].
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::acl::AclEntry;
 use crate::admission::Admission;
 use crate::backup::{self, BackupTotals, RestorePhase, RestoreState, UploadProgress};
 use crate::batch::Batch;
-use crate::blocks::{BlockPool, FileBlock};
+use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{RestoreAction, RestoreStep};
 use crate::error::{ErrorKind, Failure, RowsError};
 use crate::inode::{Dentry, Inode, MAX_NUMBER, ROOT};
@@ -159,7 +159,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 }
                 self.state.next_inode = self.state.next_inode.max(totals.next_inode);
                 self.state.state_id_base = totals.state_id.saturating_add(STATE_ID_MARGIN);
-                self.skip_blocks()?;
+                self.skip_blocks(totals.time_ms)?;
                 // The leader need not look for a backup any more.
                 self.state.admission = Admission::Open;
                 // Clients could not renew leases during the restore.
@@ -398,7 +398,7 @@ fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Row, RowsError> {
         }
         Some(table::BLOCK_OWNER) => {
             id()?;
-            value.map(|value| keys::decode::<u64>(key, value)).transpose()?;
+            value.map(|value| keys::decode::<BlockOwner>(key, value)).transpose()?;
             Ok(Row::Raw)
         }
         _ if **key == *keys::BLOCK_POOL_KEY => {

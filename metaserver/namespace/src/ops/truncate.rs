@@ -1,12 +1,12 @@
 //! Truncates files, with the rules of `FSDirTruncateOp`.
 //!
-//! Unlike in HDFS, the result is there at once: contents are rows, and files on DataNodes can only
-//! be truncated at the end of a block.
+//! If the new end is inside a block, the file stays open until DataNodes have cut its replicas.
 
 use super::leases::OpenAttempt;
 use super::{fail, ids};
 use crate::access::Access;
 use crate::batch::{Actor, Batch};
+use crate::blocks::FileBlock;
 use crate::error::{ErrorKind, Failure};
 use crate::permission::Checks;
 use crate::reply::Reply;
@@ -24,9 +24,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let write = Checks { target: Some(Access::WRITE), ..Checks::default() };
         check_access(actor.effective, &resolved, write)?;
         let inode = resolved.file()?;
+        let present = inode.file().map_or(0, |file| file.length);
+        let last = self.last_block(inode)?.filter(FileBlock::is_being_written);
+        if length == present && last.and_then(|last| last.recovery).is_some_and(|r| r.truncates) {
+            // The same truncation is in progress.
+            return Ok(Reply::Bool(false));
+        }
         let user = &actor.caller.user;
         let former_holder = self.check_open(OpenAttempt::Truncate, path, inode, user)?;
-        let present = inode.file().map_or(0, |file| file.length);
         if length > present {
             return fail(
                 ErrorKind::HadoopIllegalArgument,
@@ -38,15 +43,18 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         let kept_blocks = match inode.block_count() {
             0 => None,
-            _ => Some(self.blocks_before(path, inode, length)?),
+            _ => Some(self.blocks_before(inode, length)?),
         };
         if let Some(holder) = former_holder {
             self.close_file(&holder, inode.id)?;
         }
         if length < present {
             let above = ids(resolved.ancestors());
-            if let Some(count) = kept_blocks {
+            if let Some((count, excess)) = kept_blocks {
                 self.keep_blocks(&above, inode, count, length)?;
+                if excess > 0 {
+                    self.truncate_block(inode.id, count - 1, excess)?;
+                }
             } else {
                 let content = self.content(inode)?;
                 // The content has the present length, so this never takes all of it.
@@ -56,6 +64,6 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let now = self.now();
             self.overlay.edit(inode.id)?.mtime = now;
         }
-        Ok(Reply::Bool(true))
+        Ok(Reply::Bool(kept_blocks.is_none_or(|(_, excess)| excess == 0)))
     }
 }

@@ -3,13 +3,14 @@
 use std::ops::{Bound, ControlFlow};
 
 use super::View;
-use crate::blocks::{BlockPool, FileBlock, FileBlocks};
+use crate::blocks::{BlockOwner, BlockPool, FileBlock, FileBlocks, RECOVERY_HOLDER, StoredBlock};
 use crate::caller::Caller;
 use crate::error::{Failure, RowsError};
 use crate::inode::Inode;
 use crate::keys;
 use crate::reply::FileEnd;
 use crate::rows::{Rows, read_block, read_row};
+use crate::settings::DatanodeSettings;
 
 impl<R: Rows + ?Sized> View<'_, R> {
     /// What identifies the cluster for DataNodes; `None`: the leader has not created it yet.
@@ -18,6 +19,62 @@ impl<R: Rows + ?Sized> View<'_, R> {
     /// If the row cannot be read.
     pub fn block_pool(&self) -> Result<Option<BlockPool>, RowsError> {
         read_row(self.rows, keys::BLOCK_POOL_KEY)
+    }
+
+    /// # Errors
+    /// If the row cannot be read.
+    pub fn datanode_settings(&self) -> Result<DatanodeSettings, RowsError> {
+        Ok(read_row(self.rows, keys::DATANODES_KEY)?.unwrap_or_default())
+    }
+
+    /// Whether an administrator has turned safe mode on.
+    ///
+    /// # Errors
+    /// If the row cannot be read.
+    pub fn is_in_safe_mode(&self) -> Result<bool, RowsError> {
+        Ok(self.rows.get(keys::SAFE_MODE_KEY)?.is_some())
+    }
+
+    /// Finds a block. `None`: no file has it.
+    ///
+    /// # Errors
+    /// If rows cannot be read, or contradict each other.
+    pub fn block_by_id(&self, id: u64) -> Result<Option<StoredBlock>, RowsError> {
+        let key = keys::block_owner(id);
+        let Some(BlockOwner { file, index }) = read_row(self.rows, &key)? else { return Ok(None) };
+        let (block, inode) = (read_block(self.rows, file, index)?, self.rows.inode(file)?);
+        let found = inode.as_ref().and_then(|inode| Some((inode.file()?, inode.block_count())));
+        let Some((body, count)) = found.filter(|_| block.block.id == id) else {
+            return Err(keys::corrupt(&key, "its file does not have the block".into()));
+        };
+        let is_recent = body.lease.is_some() && count.saturating_sub(index) <= 2;
+        Ok(Some(StoredBlock { file, replication: body.replication, block, is_recent }))
+    }
+
+    /// Lists up to `limit` ids of blocks in order, after the id `after`.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn block_ids(&self, after: u64, limit: usize) -> Result<Vec<u64>, RowsError> {
+        let after = keys::block_owner(after);
+        self.ids(&[keys::table::BLOCK_OWNER], Bound::Excluded(&after), limit)
+    }
+
+    /// Lists up to `limit` inode ids of files that wait for the recovery of their last block.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn recovering_files(&self, limit: usize) -> Result<Vec<u64>, RowsError> {
+        self.ids(&keys::lease_file_prefix(RECOVERY_HOLDER), Bound::Unbounded, limit)
+    }
+
+    fn ids(&self, prefix: &[u8], from: Bound<&[u8]>, limit: usize) -> Result<Vec<u64>, RowsError> {
+        let mut ids = Vec::new();
+        self.rows.scan(prefix, from, &mut |key, _| {
+            ids.extend(keys::trailing_id(key));
+            if ids.len() < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        })?;
+        Ok(ids)
     }
 
     /// `getBlockLocations`: the blocks that overlap a part of a file, and its last block.

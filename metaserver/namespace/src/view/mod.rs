@@ -162,6 +162,17 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         self.state.import.is_some()
     }
 
+    /// Whether the namespace must not change: during an import, during and after a restore, and in
+    /// safe mode.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn is_read_only(&self) -> Result<bool, RowsError> {
+        Ok(self.is_importing()
+            || self.tablestore_mode()? == TablestoreMode::Recovery
+            || self.is_in_safe_mode()?)
+    }
+
     /// Whether the leader must propose [`crate::Op::ExpireLeases`]: a lease is older than the hard
     /// limit. `now_ms`: replicated time, continued by the leader.
     ///

@@ -1,8 +1,8 @@
 //! Tests files whose blocks are on DataNodes, with the exceptions and messages of HDFS.
 
 use metafs_namespace::blocks::{AddedBlock, Block, BlockPool, FileBlock, FileBlocks, Target};
-use metafs_namespace::command::{CreateOptions, Mutation, QuotaChange};
-use metafs_namespace::{ErrorKind, Failure, Op, Reply};
+use metafs_namespace::command::{BlockOp, CreateOptions, Mutation, QuotaChange};
+use metafs_namespace::{ErrorKind, Failure, FsError, Op, Reply};
 
 use crate::check;
 use crate::files::reap_steps;
@@ -93,7 +93,7 @@ fn closed_files_return_the_blocks_of_a_range() {
     write(&mut fs, "/f", &[100, 100, 30]);
     let all = [(0, block(1, 1001, 100)), (100, block(2, 1002, 100)), (200, block(3, 1003, 30))];
     assert_eq!(blocks(&fs, "/f"), all);
-    let last = Some((200, FileBlock { block: all[2].1, pipeline: None }));
+    let last = Some((200, FileBlock::committed(all[2].1)));
     for (offset, length, found) in [
         (0, 0, 0..0),
         (0, 100, 0..1),
@@ -129,7 +129,10 @@ fn open_files_show_the_pipeline_and_the_recorded_length() {
         let file = locate(&fs, "/f", 0, 1000);
         assert_eq!((file.length, file.under_construction), (100, true));
         let pipeline = Some(pipeline("d"));
-        assert_eq!(file.last, Some((100, FileBlock { block: block(2, 1002, 40), pipeline })));
+        assert_eq!(
+            file.last,
+            Some((100, FileBlock { block: block(2, 1002, 40), pipeline, recovery: None }))
+        );
         assert_eq!(fs.status("/f").unwrap().length, 140);
     }
     let end = fs.view().file_end(inode).unwrap().unwrap();
@@ -227,7 +230,7 @@ fn clients_continue_with_another_pipeline_and_a_new_generation_stamp() {
     }
     fs.must(update(1002, 60));
     let (_, last) = locate(&fs, "/f", 0, 1).last.unwrap();
-    assert_eq!(last, FileBlock { block: block(1, 1002, 60), pipeline: Some(pipeline("other")) });
+    assert_eq!(last, FileBlock::written(block(1, 1002, 60), pipeline("other")));
     assert!(fs.mutate(complete(inode, Some(Block { length: 70, ..first }))).is_err());
     fs.must(complete(inode, Some(block(1, 1002, 70))));
     assert_error(
@@ -265,25 +268,85 @@ fn files_without_blocks_are_inline() {
 }
 
 #[test]
-fn files_that_are_closed_without_a_commit_keep_their_recorded_length() {
+fn files_of_lost_writers_get_the_length_that_the_recovery_finds() {
     let mut fs = with_pool();
-    for (path, recorded, length) in [("/f", 0, 100), ("/g", 40, 140)] {
+    for (path, length) in [("/f", 0), ("/g", 55)] {
         let inode = create(&mut fs, path);
         let first = added(fs.must(add(inode, None))).block;
-        fs.must(add(inode, Some(Block { length: 100, ..first })));
-        fs.must(sync(inode, recorded));
-        if recorded == 0 {
-            let recover = Mutation::RecoverLease { path: path.into(), holder: "x".into() };
-            assert_eq!(fs.must(recover), Reply::Bool(true));
-        } else {
+        let last = added(fs.must(add(inode, Some(Block { length: 100, ..first })))).block;
+        let start = Op::Blocks(BlockOp::StartRecovery(last));
+        assert!(fs.apply(start).is_err(), "the writer still has its lease");
+        let recover = Mutation::RecoverLease { path: path.into(), holder: "x".into() };
+        if length == 0 {
+            assert_eq!(fs.must(recover.clone()), Reply::Bool(false));
+        }
+        for _ in 0..2 {
             fs.now += 1_300_000;
             fs.apply(Op::ExpireLeases { max_files: 9 }).unwrap();
+            assert_eq!(fs.view().recovering_files(9).unwrap(), [inode]);
         }
+        assert_eq!(
+            fs.mutate(complete(inode, Some(last))).unwrap_err().kind,
+            ErrorKind::LeaseExpired
+        );
+        let [earlier, latest] = [(); 2].map(|()| Block { length, ..start_recovery(&mut fs, last) });
+        assert!(commit_recovery(&mut fs, earlier).is_err());
+        commit_recovery(&mut fs, latest).unwrap();
+        assert_eq!(fs.must(recover), Reply::Bool(true));
         let file = locate(&fs, path, 0, 1000);
-        assert_eq!((file.length, file.under_construction), (length, false));
-        assert_eq!(file.blocks.len(), if recorded == 0 { 1 } else { 2 });
+        assert_eq!((file.length, file.under_construction), (100 + length, false));
+        assert_eq!(file.blocks.len(), if length == 0 { 1 } else { 2 });
         check::check_rows(&fs.rows);
     }
+}
+
+/// Returns the block with the generation stamp of a new attempt.
+fn start_recovery(fs: &mut Fs, block: Block) -> Block {
+    match fs.apply(Op::Blocks(BlockOp::StartRecovery(block))) {
+        Ok(Reply::GenerationStamp(generation_stamp)) => Block { generation_stamp, ..block },
+        other => panic!("{other:?}"),
+    }
+}
+
+fn commit_recovery(fs: &mut Fs, block: Block) -> Result<Reply, FsError> {
+    fs.apply(Op::Blocks(BlockOp::CommitRecovery(block)))
+}
+
+#[test]
+fn a_truncation_inside_a_block_keeps_the_file_open_until_its_recovery() {
+    let mut fs = with_pool();
+    let written = write(&mut fs, "/f", &[100, 100, 30]);
+    let truncate = |length| Mutation::Truncate { path: "/f".into(), length };
+    for _ in 0..2 {
+        assert_eq!(fs.must(truncate(150)), Reply::Bool(false));
+    }
+    assert_eq!(fs.mutate(truncate(140)).unwrap_err().kind, ErrorKind::RecoveryInProgress);
+    let cut = start_recovery(&mut fs, Block { length: 50, ..written[1] });
+    for length in [0, 100] {
+        assert!(commit_recovery(&mut fs, Block { length, ..cut }).is_err());
+    }
+    for _ in 0..2 {
+        commit_recovery(&mut fs, cut).unwrap();
+    }
+    assert_eq!(blocks(&fs, "/f"), [(0, written[0]), (100, cut)]);
+    assert!(!fs.status("/f").unwrap().under_construction);
+    check::check_rows(&fs.rows);
+}
+
+#[test]
+fn clients_cannot_use_the_lease_of_recoveries() {
+    let renew = Mutation::RenewLease { holder: "HDFS_NameNode".into() };
+    assert_eq!(with_pool().mutate(renew).unwrap_err().kind, ErrorKind::HadoopIllegalArgument);
+}
+
+#[test]
+fn safe_mode_allows_clients_only_to_renew_leases() {
+    let mut fs = Fs::new();
+    fs.apply(Op::Blocks(BlockOp::SetSafeMode(true))).unwrap();
+    assert_eq!(fs.mutate(mkdirs("/d")).unwrap_err().kind, ErrorKind::SafeMode);
+    fs.must(Mutation::RenewLease { holder: "c".into() });
+    fs.apply(Op::Blocks(BlockOp::SetSafeMode(false))).unwrap();
+    fs.must(mkdirs("/d"));
 }
 
 #[test]
@@ -292,7 +355,7 @@ fn appends_continue_a_block_that_is_not_full() {
     let written = write(&mut fs, "/f", &[100, 30]);
     let inode = append(&mut fs, "/f");
     let last = fs.view().file_end(inode).unwrap().unwrap().last;
-    assert_eq!(last, Some(FileBlock { block: written[1], pipeline: Some(Vec::new()) }));
+    assert_eq!(last, Some(FileBlock::written(written[1], Vec::new())));
     fs.must(complete(inode, Some(Block { length: 100, ..written[1] })));
     assert_eq!(fs.status("/f").unwrap().length, 200);
     // The last block is full now, so the client adds another one without naming it.
@@ -310,12 +373,6 @@ fn truncates_work_at_the_end_of_a_block() {
     let mut fs = with_pool();
     write(&mut fs, "/f", &[100, 100, 30]);
     let truncate = |length| Mutation::Truncate { path: "/f".into(), length };
-    assert_error(
-        fs.mutate(truncate(150)),
-        ErrorKind::Unsupported,
-        "Cannot truncate /f to 150 bytes: files on DataNodes can only be truncated at the end of a \
-         block yet, and the next one is at 200",
-    );
     for (length, count) in [(230, 3), (100, 1), (0, 0)] {
         assert_eq!(fs.must(truncate(length)), Reply::Bool(true));
         assert_eq!(fs.status("/f").unwrap().length, length);

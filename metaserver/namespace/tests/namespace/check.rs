@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::blocks::{BlockOwner, FileBlock};
 use metafs_namespace::inode::{Dentry, Inode, Kind, ROOT, Usage};
 use metafs_namespace::keys::{self, table};
 use metafs_namespace::state::Lease;
@@ -131,7 +131,8 @@ fn check_blocks(rows: &MemoryRows, inodes: &BTreeMap<u64, Inode>) {
             let last = index + 1 == inode.block_count();
             assert!(!block.is_being_written() || last && file.lease.is_some(), "{block:?}");
             length += block.block.length;
-            expected.insert(keys::block_owner(block.block.id), keys::encode(&inode.id).unwrap());
+            let owner = keys::encode(&BlockOwner { file: inode.id, index }).unwrap();
+            expected.insert(keys::block_owner(block.block.id), owner);
             expected.insert(key.clone(), rows.rows[&key].clone());
         }
         assert_eq!(file.length, length, "length of inode {}", inode.id);

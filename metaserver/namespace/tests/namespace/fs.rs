@@ -89,6 +89,7 @@ pub fn block_pool() -> BlockPool {
         pool_id: "BP-1-127.0.0.1-1".into(),
         last_block: LAST_RESERVED_BLOCK,
         last_generation_stamp: LAST_RESERVED_STAMP,
+        gaps: Vec::new(),
     }
 }
 

@@ -8,7 +8,9 @@ use crate::steps::{Handle, Step, USERS, settings, steps};
 use metafs_namespace::blocks::{FileBlock, FileBlocks};
 use metafs_namespace::inode::Kind;
 use metafs_namespace::keys::table;
-use metafs_namespace::{Batch, Command, FsError, MemoryRows, Op, Reply, View, read_state};
+use metafs_namespace::{
+    Batch, Command, ErrorKind, FsError, MemoryRows, Op, Reply, View, read_state,
+};
 use proptest::prelude::*;
 use proptest::test_runner::FileFailurePersistence;
 
@@ -30,13 +32,16 @@ pub fn formed() -> MemoryRows {
     rows
 }
 
-/// Applies a command in a batch of its own. A command that fails must not change rows.
+/// Applies a command in a batch of its own. A command that fails must not change rows, unless it
+/// starts a recovery.
 fn apply_one(rows: &mut MemoryRows, command: &Command) -> Result<Reply, FsError> {
     let mut batch = Batch::new(&*rows).unwrap();
     let result = batch.apply(command).unwrap();
     let changes = batch.finish().unwrap();
     check::check_changes(&changes);
-    if let Err(error) = &result {
+    if let Err(error) = &result
+        && error.kind != ErrorKind::RecoveryInProgress
+    {
         let rows: Vec<_> = changes.rows.iter().filter(|(k, _)| k[0] != table::META).collect();
         assert!(rows.is_empty(), "{error} changed {rows:?}");
     }
@@ -253,5 +258,5 @@ fn random_sequences_contain_all_operations_and_errors() {
         assert!(results.get("Ok") > Some(&30), "{action}: {results:?}");
     }
     let results: BTreeSet<_> = seen.values().flat_map(|results| results.keys().cloned()).collect();
-    assert_eq!(results.len(), 16, "{results:?}");
+    assert_eq!(results.len(), 17, "{results:?}");
 }

@@ -140,14 +140,18 @@ fn restored_clusters_keep_their_block_pool_and_skip_block_ids() {
     let mut fs = restoring();
     step(&mut fs, 0, RestoreAction::Begin { afresh: false }).unwrap();
     step(&mut fs, 1, RestoreAction::Fresh(rows)).unwrap();
+    // The backup is an hour old at the next command.
+    fs.now = totals.time_ms + 3_599_000;
+    let gap = (1 << 30) + 64 * 3_600_000;
     step(&mut fs, 2, RestoreAction::Complete(totals)).unwrap();
     assert_eq!(phase(&fs), RestorePhase::Finished);
     let blocks = |fs: &Fs| fs.view().file_blocks(&fs.hdfs(), "/a/open", 0, 1).unwrap();
     assert_eq!(blocks(&fs), blocks(&source));
     let pool = fs.view().block_pool().unwrap();
     let expected = BlockPool {
-        last_block: block_pool().last_block + 1 + (1 << 30),
-        last_generation_stamp: block_pool().last_generation_stamp + 1 + (1 << 20),
+        last_block: block_pool().last_block + 1 + gap,
+        last_generation_stamp: block_pool().last_generation_stamp + 1 + gap,
+        gaps: vec![block_pool().last_block + 2..=block_pool().last_block + 1 + gap],
         ..block_pool()
     };
     assert_eq!(pool, Some(expected));

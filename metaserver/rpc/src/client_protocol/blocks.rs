@@ -3,39 +3,26 @@
 //! The active server chooses the DataNodes of a new block. The namespace stores them as the block's
 //! pipeline, and assigns id and generation stamp.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use metafs_datanodes::{Location, placement};
 use metafs_frontend::Backend;
-use metafs_namespace::blocks::{Block, Target};
+use metafs_namespace::blocks::{LAST_RESERVED_BLOCK, Target};
 use metafs_namespace::command::Mutation;
 use metafs_namespace::reply::FileEnd;
 use metafs_namespace::{ErrorKind, FsError, Reply, path};
 
-use super::located::{Locator, add_locations};
-use crate::call::{Call, CallResult, decode, decode_nested, encode};
-use crate::datanodes;
+use super::located::Locator;
+use crate::call::{Call, CallResult, decode, encode};
+use crate::datanodes::{REPORT_TIMEOUT, add_locations, block};
 use crate::error::RpcError;
 use crate::proto::hdfs::{
     AbandonBlockRequestProto, AddBlockFlagProto, AddBlockRequestProto, AddBlockResponseProto,
     DatanodeInfoProto, ExtendedBlockProto, GetAdditionalDatanodeRequestProto,
-    GetAdditionalDatanodeResponseProto, LocatedBlockProto, ReportBadBlocksRequestProto,
-    StorageTypeProto, UpdateBlockForPipelineRequestProto, UpdateBlockForPipelineResponseProto,
+    GetAdditionalDatanodeResponseProto, LocatedBlockProto, StorageTypeProto,
+    UpdateBlockForPipelineRequestProto, UpdateBlockForPipelineResponseProto,
     UpdatePipelineRequestProto,
 };
-
-/// How long a call waits for the report of a replica that a client has just written.
-///
-/// DataNodes send it within milliseconds. Clients that get an error or false pause for 400 ms.
-pub(super) const REPORT_TIMEOUT: Duration = Duration::from_millis(300);
-
-pub(super) fn block(proto: &ExtendedBlockProto) -> Block {
-    Block {
-        id: proto.block_id,
-        generation_stamp: proto.generation_stamp,
-        length: proto.num_bytes(),
-    }
-}
 
 /// Returns the inode that a client has opened, from the id in its request.
 pub(super) async fn opened_inode<B: Backend>(
@@ -56,7 +43,7 @@ fn no_file(path: &str) -> FsError {
 }
 
 /// Returns the attributes and the last blocks of a file. Only the active server answers.
-async fn file_end<B: Backend>(
+pub(super) async fn file_end<B: Backend>(
     call: &Call<'_, B>,
     path: &str,
     inode: u64,
@@ -105,7 +92,7 @@ pub(super) async fn add_block<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
         excluded: uuids(&request.exclude_nodes),
         favored: request.favored_nodes,
     };
-    let pipeline = choose_pipeline(call, &path, &placement, previous.is_some())?;
+    let pipeline = choose_pipeline(call, &path, &placement)?;
     let holder = request.client_name;
     let mutation = Mutation::AddBlock { path, inode, holder, previous, pipeline };
     let Reply::BlockAdded(added) = call.write(mutation).await? else {
@@ -118,16 +105,25 @@ pub(super) async fn add_block<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
     encode(&AddBlockResponseProto { block })
 }
 
+/// Returns an error if DataNodes may already have the next block id or generation stamp.
+fn check_counters<B: Backend>(call: &Call<'_, B>) -> Result<(), FsError> {
+    if call.backend().datanodes().future_lead().is_none() {
+        return Ok(());
+    }
+    let message = "Cannot write blocks. Name node is in safe mode: DataNodes have blocks that are \
+                   newer than the namespace. Restore a newer namespace, or continue with this one \
+                   by \"hdfs dfsadmin -safemode forceExit\".";
+    Err(FsError::new(ErrorKind::SafeMode, message))
+}
+
 /// Chooses the DataNodes for a new block.
-///
-/// `has_blocks`: the client has written a block of the file before.
 fn choose_pipeline<B: Backend>(
     call: &Call<'_, B>,
     path: &str,
     placement: &placement::Request,
-    has_blocks: bool,
 ) -> Result<Vec<Target>, RpcError> {
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
+    check_counters(call)?;
     let chosen = datanodes.choose(placement, now);
     if !chosen.is_empty() {
         let target = |Location { datanode, storage, .. }| Target {
@@ -137,7 +133,8 @@ fn choose_pipeline<B: Backend>(
         return Ok(chosen.into_iter().map(target).collect());
     }
     let known = datanodes.datanodes(now);
-    if known.is_empty() && !has_blocks {
+    let pool = call.backend().peek(|view| Ok(view.block_pool()?)).flatten();
+    if known.is_empty() && pool.is_none_or(|pool| pool.last_block == LAST_RESERVED_BLOCK) {
         return Err(use_webhdfs(&call.settings()?.nameservice, path));
     }
     if known.iter().all(|datanode| datanode.storages.is_empty()) {
@@ -223,6 +220,7 @@ pub(super) async fn update_block_for_pipeline<B: Backend>(
     request: &[u8],
 ) -> CallResult {
     let UpdateBlockForPipelineRequestProto { block, client_name: holder } = decode(request)?;
+    check_counters(call)?;
     let mutation = Mutation::NewGenerationStamp { holder, block: block.block_id };
     let Reply::GenerationStamp(generation_stamp) = call.write(mutation).await? else {
         return Err(RpcError::io("The generation stamp was not returned"));
@@ -253,16 +251,5 @@ pub(super) async fn update_pipeline<B: Backend>(
         pipeline,
     };
     call.write_at_most_once(mutation).await?;
-    Ok(Vec::new())
-}
-
-/// Logs damaged replicas that a client has found.
-pub(super) async fn report_bad_blocks<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
-    let ReportBadBlocksRequestProto { blocks } = decode_nested(request)?;
-    call.read_active(|_, _| Ok(())).await?;
-    datanodes::log_bad_blocks(call.context, &blocks);
     Ok(Vec::new())
 }

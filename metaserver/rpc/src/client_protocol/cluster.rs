@@ -1,11 +1,9 @@
 //! Requests about the whole cluster: defaults, HA state, statistics, DataNodes.
-//!
-//! There is no safe mode, so it is always off. Missing and damaged replicas are not counted yet.
 
 use std::time::Instant;
 
-use metafs_datanodes::DatanodeInfo;
-use metafs_frontend::{Backend, Space};
+use metafs_datanodes::{AdminState, BlocksStatus, DatanodeInfo};
+use metafs_frontend::{Backend, SafeMode, Space};
 
 use super::convert;
 use crate::call::{Call, CallResult, decode, encode};
@@ -19,8 +17,10 @@ use crate::proto::hdfs::{
     GetFsEcBlockGroupStatsResponseProto, GetFsReplicatedBlockStatsResponseProto,
     GetFsStatsResponseProto, GetServerDefaultsResponseProto, GetStoragePoliciesResponseProto,
     HaServiceStateResponseProto, ListCacheDirectivesResponseProto, ListCachePoolsResponseProto,
-    ListCorruptFileBlocksResponseProto, ListEncryptionZonesResponseProto, SafeModeActionProto,
-    SetSafeModeRequestProto, SetSafeModeResponseProto, UpgradeStatusResponseProto,
+    ListCorruptFileBlocksResponseProto, ListEncryptionZonesResponseProto,
+    RollingUpgradeActionProto, RollingUpgradeRequestProto, SafeModeActionProto,
+    SetBalancerBandwidthRequestProto, SetSafeModeRequestProto, SetSafeModeResponseProto,
+    UpgradeStatusResponseProto,
 };
 
 pub(super) async fn server_defaults<B: Backend>(
@@ -67,7 +67,7 @@ pub(super) async fn ha_state<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]
     encode(&HaServiceStateResponseProto { state: state.into() })
 }
 
-/// Returns that safe mode is off. It cannot be entered.
+/// Enters or leaves safe mode, which holds for all servers. Returns whether it is on.
 pub(super) async fn set_safe_mode<B: Backend>(
     call: &mut Call<'_, B>,
     request: &[u8],
@@ -76,21 +76,68 @@ pub(super) async fn set_safe_mode<B: Backend>(
     if request.checked.unwrap_or(false) {
         call.read_active(|_, _| Ok(())).await?;
     }
-    match request.action() {
-        SafeModeActionProto::SafemodeGet => {}
-        SafeModeActionProto::SafemodeLeave | SafeModeActionProto::SafemodeForceExit => {
-            call.require_superuser()?;
-        }
-        SafeModeActionProto::SafemodeEnter => {
-            call.require_superuser()?;
-            return Err(RpcError::unsupported("Safe mode is not supported by metafs"));
-        }
+    let is_manual = || call.backend().peek(|view| Ok(view.is_in_safe_mode()?)) == Some(true);
+    let action = match request.action() {
+        SafeModeActionProto::SafemodeGet => None,
+        SafeModeActionProto::SafemodeEnter => Some(SafeMode::Enter),
+        SafeModeActionProto::SafemodeLeave => Some(SafeMode::Leave),
+        SafeModeActionProto::SafemodeForceExit => Some(SafeMode::ForceExit),
+    };
+    if let Some(action) = action {
+        call.require_superuser()?;
+        call.backend().set_safe_mode(action).await?;
     }
-    encode(&SetSafeModeResponseProto { result: false })
+    let is_behind =
+        action != Some(SafeMode::ForceExit) && call.backend().datanodes().future_lead().is_some();
+    encode(&SetSafeModeResponseProto { result: is_manual() || is_behind })
+}
+
+/// Does nothing: there are no host files, and the settings about DataNodes apply at once.
+pub(super) async fn refresh_nodes<B: Backend>(
+    call: &mut Call<'_, B>,
+    _request: &[u8],
+) -> CallResult {
+    call.require_superuser()?;
+    Ok(Vec::new())
+}
+
+/// Returns that there is no rolling upgrade. The Balancer asks before it starts.
+pub(super) async fn rolling_upgrade<B: Backend>(
+    call: &mut Call<'_, B>,
+    request: &[u8],
+) -> CallResult {
+    call.require_superuser()?;
+    match decode::<RollingUpgradeRequestProto>(request)?.action() {
+        RollingUpgradeActionProto::Query => Ok(Vec::new()),
+        _ => Err(RpcError::unsupported("rollingUpgrade is not supported by metafs")),
+    }
+}
+
+pub(super) async fn set_balancer_bandwidth<B: Backend>(
+    call: &mut Call<'_, B>,
+    request: &[u8],
+) -> CallResult {
+    call.require_superuser()?;
+    let SetBalancerBandwidthRequestProto { bandwidth } = decode(request)?;
+    let bandwidth = u64::try_from(bandwidth)
+        .map_err(|_| RpcError::illegal_argument("The bandwidth must not be negative"))?;
+    call.read_active(|_, _| Ok(())).await?;
+    call.backend().datanodes().set_balancer_bandwidth(bandwidth);
+    Ok(Vec::new())
+}
+
+/// Returns the counts of blocks. Only the active server knows them, so clients are sent there.
+async fn blocks_status<B: Backend>(call: &Call<'_, B>) -> Result<BlocksStatus, RpcError> {
+    let datanodes = call.backend().datanodes();
+    if datanodes.capacity(Instant::now()).capacity > 0 {
+        call.read_active(|_, _| Ok(())).await?;
+    }
+    Ok(datanodes.blocks_status().unwrap_or_default())
 }
 
 /// Returns the space of the DataNodes, or that of this server's volume if there are none.
 pub(super) async fn stats<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+    let blocks = blocks_status(call).await?;
     let total = call.backend().datanodes().capacity(Instant::now());
     let Space { capacity, used, remaining } = match total.capacity {
         0 => call.backend().space(),
@@ -101,17 +148,25 @@ pub(super) async fn stats<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -
         used,
         remaining,
         missing_repl_one_blocks: Some(0),
-        blocks_in_future: Some(0),
-        pending_deletion_blocks: Some(0),
-        ..GetFsStatsResponseProto::default()
+        under_replicated: blocks.under_replicated,
+        corrupt_blocks: blocks.corrupt,
+        missing_blocks: blocks.missing,
+        blocks_in_future: Some(blocks.from_future),
+        pending_deletion_blocks: Some(blocks.pending_deletions),
     })
 }
 
 pub(super) async fn replicated_block_stats<B: Backend>(
-    _call: &mut Call<'_, B>,
+    call: &mut Call<'_, B>,
     _request: &[u8],
 ) -> CallResult {
+    let blocks = blocks_status(call).await?;
     encode(&GetFsReplicatedBlockStatsResponseProto {
+        low_redundancy: blocks.under_replicated,
+        corrupt_blocks: blocks.corrupt,
+        missing_blocks: blocks.missing,
+        blocks_in_future: blocks.from_future,
+        pending_deletion_blocks: blocks.pending_deletions,
         highest_prio_low_redundancy_blocks: Some(0),
         ..GetFsReplicatedBlockStatsResponseProto::default()
     })
@@ -127,7 +182,7 @@ pub(super) async fn block_group_stats<B: Backend>(
     })
 }
 
-/// Returns the DataNodes in a state. None is ever decommissioned or in maintenance.
+/// Returns the DataNodes in a state.
 fn datanodes_in<B: Backend>(
     call: &Call<'_, B>,
     state: DatanodeReportTypeProto,
@@ -136,9 +191,13 @@ fn datanodes_in<B: Backend>(
         DatanodeReportTypeProto::All => true,
         DatanodeReportTypeProto::Live => datanode.is_live,
         DatanodeReportTypeProto::Dead => !datanode.is_live,
-        DatanodeReportTypeProto::Decommissioning
-        | DatanodeReportTypeProto::EnteringMaintenance
-        | DatanodeReportTypeProto::InMaintenance => false,
+        DatanodeReportTypeProto::Decommissioning => {
+            datanode.admin_state == AdminState::Decommissioning
+        }
+        DatanodeReportTypeProto::EnteringMaintenance => {
+            datanode.admin_state == AdminState::EnteringMaintenance
+        }
+        DatanodeReportTypeProto::InMaintenance => datanode.admin_state == AdminState::InMaintenance,
     };
     let known = call.backend().datanodes().datanodes(Instant::now());
     known.into_iter().filter(is_included).collect()

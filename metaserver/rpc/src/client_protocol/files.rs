@@ -6,10 +6,11 @@ use metafs_namespace::command::{CreateOptions, IfExists, Mutation};
 use metafs_namespace::reply::{FileEnd, FileStatus};
 use metafs_namespace::{ErrorKind, FsError, Reply, path};
 
-use super::blocks::{self, REPORT_TIMEOUT, opened_inode};
+use super::blocks::{self, opened_inode};
 use super::convert;
 use super::located::Locator;
 use crate::call::{Call, CallResult, decode, encode};
+use crate::datanodes::{self, REPORT_TIMEOUT};
 use crate::error::RpcError;
 use crate::proto::hdfs::{
     AppendRequestProto, AppendResponseProto, CompleteRequestProto, CompleteResponseProto,
@@ -134,7 +135,7 @@ pub(super) async fn complete<B: Backend>(call: &mut Call<'_, B>, request: &[u8])
     let path = path::normalize(&src)?;
     call.set_audit_path(&path);
     let inode = opened_inode(call, &path, file_id).await?;
-    let last = last.as_ref().map(blocks::block);
+    let last = last.as_ref().map(datanodes::block);
     if let Some(last) = &last
         && !is_replicated(call, inode, last).await?
     {
@@ -164,25 +165,19 @@ async fn is_replicated<B: Backend>(
 
 /// Records the length of the block that the client writes, so that readers see it.
 ///
-/// Without a length it only checks that the file exists: acknowledged changes are always on disk.
+/// Without a length it only checks the lease: acknowledged changes are always on disk.
 pub(super) async fn fsync<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let FsyncRequestProto { src, client: holder, last_block_length, file_id } = decode(request)?;
     let path = path::normalize(&src)?;
     call.set_audit_path(&path);
     let length = u64::try_from(last_block_length.unwrap_or(-1)).unwrap_or(0);
-    if length > 0 {
-        let inode = opened_inode(call, &path, file_id).await?;
+    let inode = opened_inode(call, &path, file_id).await?;
+    let is_open = |end: FileEnd| end.file.lease.is_some_and(|open| open.holder == holder);
+    // Without the lease, the mutation returns the right error.
+    if length > 0 || !is_open(blocks::file_end(call, &path, inode).await?) {
         call.write(Mutation::SyncBlock { path, inode, holder, length }).await?;
-        return Ok(Vec::new());
     }
-    let found = call.read_active(|view, caller| view.file_status(caller, &path)).await?;
-    match found {
-        Some(_) => Ok(Vec::new()),
-        None => {
-            let message = format!("File does not exist: {path}");
-            Err(FsError::new(ErrorKind::FileNotFound, message).into())
-        }
-    }
+    Ok(Vec::new())
 }
 
 pub(super) async fn renew_lease<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {

@@ -4,14 +4,13 @@ use std::time::Instant;
 
 use metafs_datanodes::{Datanodes, Location};
 use metafs_frontend::{Backend, CommittedView, Role};
-use metafs_namespace::RowsError;
 use metafs_namespace::blocks::{Block, FileBlock, FileBlocks};
+use metafs_namespace::{ErrorKind, FsError, RowsError};
 
 use crate::call::Call;
 use crate::datanodes;
 use crate::error::RpcError;
-use crate::proto::common::TokenProto;
-use crate::proto::hdfs::{ExtendedBlockProto, LocatedBlockProto, LocatedBlocksProto};
+use crate::proto::hdfs::{LocatedBlockProto, LocatedBlocksProto};
 
 /// Finds the replicas of blocks.
 pub(super) struct Locator<'a> {
@@ -64,49 +63,32 @@ impl<'a> Locator<'a> {
         block: Block,
         locations: Vec<Location>,
     ) -> LocatedBlockProto {
-        let Block { id, generation_stamp, length } = block;
-        let mut located = LocatedBlockProto {
-            b: ExtendedBlockProto {
-                pool_id: self.pool.clone(),
-                block_id: id,
-                generation_stamp,
-                num_bytes: Some(length),
-            },
-            offset,
-            corrupt: false,
-            // Block tokens are not used.
-            block_token: TokenProto::default(),
-            ..LocatedBlockProto::default()
-        };
-        add_locations(&mut located, locations);
-        located
+        datanodes::located_block(&self.pool, offset, block, locations)
     }
 }
 
-/// Adds DataNodes to a block. Each one needs a storage type and a storage id, which writers use.
-pub(super) fn add_locations(block: &mut LocatedBlockProto, locations: Vec<Location>) {
-    for Location { datanode, storage, kind } in locations {
-        block.locs.push(datanodes::datanode_info(datanode));
-        block.storage_types.push(datanodes::storage_type(kind).into());
-        block.storage_ids.push(storage);
-    }
-}
-
-/// Returns an error if this server is an observer that does not know all replicas.
+/// Returns an error if this server may not know all replicas yet.
 ///
-/// DataNodes report to it a moment later than to the active server, to which the client then turns
-/// (`checkBlockLocationsWhenObserver`).
+/// DataNodes report to an observer a moment later than to the active server, to which the client
+/// then turns (`checkBlockLocationsWhenObserver`). After a start, clients wait for the reports.
 pub(super) fn check_locations<'b, B: Backend>(
     call: &Call<'_, B>,
     path: &str,
     files: impl IntoIterator<Item = &'b LocatedBlocksProto>,
 ) -> Result<(), RpcError> {
     let mut blocks = files.into_iter().flat_map(|file| &file.blocks);
-    if call.backend().ha_state() == Role::Observer && blocks.any(|block| block.locs.is_empty()) {
+    if blocks.all(|block| !block.locs.is_empty()) {
+        return Ok(());
+    }
+    if call.backend().ha_state() == Role::Observer {
         return Err(RpcError::application(
             "org.apache.hadoop.ipc.ObserverRetryOnActiveException",
             format!("Zero blocklocations for {path}"),
         ));
+    }
+    if call.backend().datanodes().awaits_reports(Instant::now()) {
+        let message = format!("The DataNodes have not reported the blocks of {path} yet; retry");
+        return Err(FsError::new(ErrorKind::Retriable, message).into());
     }
     Ok(())
 }

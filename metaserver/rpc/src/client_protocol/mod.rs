@@ -18,6 +18,7 @@ mod write;
 use metafs_frontend::Backend;
 
 use crate::call::{Call, CallResult};
+use crate::datanodes;
 use crate::error::RpcError;
 use crate::method_table::method_table;
 
@@ -64,7 +65,7 @@ method_table! {
         "updateBlockForPipeline" => blocks::update_block_for_pipeline,
         "updatePipeline" => blocks::update_pipeline,
         "getAdditionalDatanode" => blocks::additional_datanode,
-        "reportBadBlocks" => blocks::report_bad_blocks,
+        "reportBadBlocks" => datanodes::report_bad_blocks,
 
         // ACLs and extended attributes
         "modifyAclEntries" audit "modifyAclEntries" => attributes::modify_acl,
@@ -94,11 +95,11 @@ method_table! {
         "saveNamespace" => unsupported(NOT_IN_METAFS),
         "rollEdits" => unsupported(NOT_IN_METAFS),
         "restoreFailedStorage" => unsupported(NOT_IN_METAFS),
-        "refreshNodes" => unsupported(NOT_IN_METAFS),
+        "refreshNodes" => cluster::refresh_nodes,
         "finalizeUpgrade" => unsupported(NOT_IN_METAFS),
-        "rollingUpgrade" => unsupported(NOT_IN_METAFS),
+        "rollingUpgrade" => cluster::rolling_upgrade,
         "metaSave" => unsupported(NOT_IN_METAFS),
-        "setBalancerBandwidth" => unsupported(NOT_IN_METAFS),
+        "setBalancerBandwidth" => cluster::set_balancer_bandwidth,
         "getCurrentEditLogTxid" => unsupported(NOT_IN_METAFS),
         "getEditsFromTxid" => unsupported(NOT_IN_METAFS),
 

@@ -1,35 +1,38 @@
 //! `DatanodeProtocol`, with which DataNodes register and report their replicas.
 //!
 //! A DataNode registers with every server, and sends its reports to all of them. Each server answers
-//! from its own state, without a state id and without ReadIndex.
+//! from its own state, without a state id and without ReadIndex. Only the active server sends
+//! commands that copy, recover or delete replicas.
 //!
 //! If a server does not know a DataNode, because one of them has restarted, it answers with the
 //! register command. The DataNode then registers again and sends a full report. An
 //! UnregisteredNodeException would end the DataNode's connection to this server for good, so only a
 //! DataNode of another cluster gets it.
 
+mod commands;
 mod reports;
 
 use std::time::Instant;
 
-use metafs_datanodes::{Heartbeat, NotRegistered};
+use metafs_datanodes::{Commands, Heartbeat, HeartbeatReply, NotRegistered};
 use metafs_frontend::Backend;
-use metafs_namespace::blocks::BlockPool;
+use metafs_namespace::blocks::{Block, BlockPool};
 
 use crate::call::{Call, CallResult, decode_nested, encode};
 use crate::datanodes;
 use crate::error::RpcError;
 use crate::method_table::method_table;
 use crate::namespace_info::{CREATION_TIME, ha_state, namespace_info};
-use crate::proto::hdfs::datanode::datanode_command_proto::Type as CommandType;
 use crate::proto::hdfs::datanode::{
-    DatanodeCommandProto, DatanodeRegistrationProto, ErrorReportRequestProto,
-    HeartbeatRequestProto, HeartbeatResponseProto, RegisterCommandProto,
-    RegisterDatanodeRequestProto, RegisterDatanodeResponseProto, ReportBadBlocksRequestProto,
+    CommitBlockSynchronizationRequestProto, DatanodeRegistrationProto, ErrorReportRequestProto,
+    HeartbeatRequestProto, HeartbeatResponseProto, RegisterDatanodeRequestProto,
+    RegisterDatanodeResponseProto,
 };
+use crate::proto::hdfs::nnha_status_heartbeat_proto::State;
 use crate::proto::hdfs::{
     ExportedBlockKeysProto, NnhaStatusHeartbeatProto, StorageInfoProto, VersionResponseProto,
 };
+use commands::register_command;
 
 method_table! {
     /// Runs a method of `DatanodeProtocol`.
@@ -41,7 +44,7 @@ method_table! {
         "blockReceivedAndDeleted" => reports::incremental,
         "cacheReport" => cache_report,
         "errorReport" => error_report,
-        "reportBadBlocks" => report_bad_blocks,
+        "reportBadBlocks" => datanodes::report_bad_blocks,
         "commitBlockSynchronization" => commit_block_synchronization,
     }
 }
@@ -51,16 +54,16 @@ async fn version<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallRes
     encode(&VersionResponseProto { info: namespace_info(call.backend()).await? })
 }
 
-/// Returns an error unless the DataNode belongs to this cluster.
+/// Checks that the DataNode belongs to this cluster. Returns the id of the block pool.
 async fn check_cluster<B: Backend>(
     call: &Call<'_, B>,
     registration: &DatanodeRegistrationProto,
-) -> Result<(), RpcError> {
-    let BlockPool { namespace_id, cluster_id, .. } = call.backend().block_pool().await?;
+) -> Result<String, RpcError> {
+    let BlockPool { namespace_id, cluster_id, pool_id, .. } = call.backend().block_pool().await?;
     let StorageInfoProto { namespce_id, cluster_id: theirs, c_time, layout_version: _ } =
         &registration.storage_info;
     if (*namespce_id, theirs, *c_time) == (namespace_id, &cluster_id, CREATION_TIME) {
-        return Ok(());
+        return Ok(pool_id);
     }
     let uuid = &registration.datanode_id.datanode_uuid;
     tracing::warn!(ip = %call.context.ip, uuid, cluster = theirs, "a DataNode of another cluster");
@@ -89,35 +92,36 @@ async fn register<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallRes
     encode(&RegisterDatanodeResponseProto { registration })
 }
 
-/// Returns the command after which a DataNode registers again and sends a full report.
-fn register_command() -> DatanodeCommandProto {
-    DatanodeCommandProto {
-        cmd_type: CommandType::RegisterCommand.into(),
-        register_cmd: Some(RegisterCommandProto {}),
-        ..DatanodeCommandProto::default()
-    }
-}
-
 async fn heartbeat<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let request: HeartbeatRequestProto = decode_nested(request)?;
-    check_cluster(call, &request.registration).await?;
+    let pool = check_cluster(call, &request.registration).await?;
+    let backend = call.backend();
+    // DataNodes follow the active server with the highest state id. The id must include an entry of
+    // this server's term, and none of a later one.
+    let (before, txid) = (backend.leader_term(), backend.state_id());
+    let term = backend.leader_term().filter(|term| before == Some(*term));
     let heartbeat = Heartbeat {
+        term,
         transfers: request.xceiver_count(),
         wants_report_lease: request.request_full_block_report_lease(),
         storages: request.reports.into_iter().map(datanodes::storage_report).collect(),
     };
     let uuid = &request.registration.datanode_id.datanode_uuid;
-    let backend = call.backend();
-    let (commands, lease) = match backend.datanodes().heartbeat(uuid, heartbeat, Instant::now()) {
-        Ok(reply) => (Vec::new(), reply.report_lease),
+    let (cmds, lease) = match backend.datanodes().heartbeat(uuid, heartbeat, Instant::now()) {
+        Ok(HeartbeatReply { report_lease, commands }) => {
+            if commands != Commands::default() {
+                // A leader that was frozen may not know yet that it was replaced.
+                call.read_active(|_, _| Ok(())).await?;
+            }
+            (commands::to_protos(commands, &pool), report_lease)
+        }
         Err(NotRegistered) => (vec![register_command()], 0),
     };
-    // DataNodes follow the active server with the highest state id. The role is read last, so the
-    // id does not include entries of a later leader.
-    let txid = backend.state_id();
+    // A report lease of this answer proves that the DataNode has seen this server as active.
+    let state = if term.is_some() { State::Active } else { ha_state(backend) };
     encode(&HeartbeatResponseProto {
-        cmds: commands,
-        ha_status: NnhaStatusHeartbeatProto { state: ha_state(backend).into(), txid },
+        cmds,
+        ha_status: NnhaStatusHeartbeatProto { state: state.into(), txid },
         // An upgrade that is not finalized would make DataNodes keep deleted replicas.
         rolling_upgrade_status: None,
         rolling_upgrade_status_v2: None,
@@ -139,19 +143,22 @@ async fn error_report<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> Cal
     Ok(Vec::new())
 }
 
-/// Logs damaged replicas. Only the active server accepts the report, as in HDFS.
-async fn report_bad_blocks<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
-    let ReportBadBlocksRequestProto { blocks } = decode_nested(request)?;
-    call.read_active(|_, _| Ok(())).await?;
-    datanodes::log_bad_blocks(call.context, &blocks);
-    Ok(Vec::new())
-}
-
-/// Returns an error: the server starts no recovery that a DataNode could finish.
+/// Commits the result of a block's recovery.
 async fn commit_block_synchronization<B: Backend>(
     call: &mut Call<'_, B>,
-    _request: &[u8],
+    request: &[u8],
 ) -> CallResult {
-    call.read_active(|_, _| Ok(())).await?;
-    Err(RpcError::io("commitBlockSynchronization is not supported yet"))
+    let request: CommitBlockSynchronizationRequestProto = decode_nested(request)?;
+    let (before, known) = (datanodes::block(&request.block), call.backend().datanodes());
+    let length = if request.delete_block { 0 } else { request.new_length };
+    let block = Block { id: before.id, generation_stamp: request.new_gen_stamp, length };
+    if length > 0 {
+        // Clients read the file as soon as it is closed.
+        known.wait_for_replica(&block, datanodes::REPORT_TIMEOUT).await;
+    } else if known.may_have_data(&before, Instant::now()) {
+        return Err(RpcError::io(format!("{before} is not empty: its recovery missed a replica")));
+    }
+    call.backend().commit_recovery(block).await?;
+    tracing::info!(%block, length, "recovered a block");
+    Ok(Vec::new())
 }

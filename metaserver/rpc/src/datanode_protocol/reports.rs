@@ -7,6 +7,7 @@
 //! replicas.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use metafs_datanodes::{
     Datanodes, FullReportError, NotRegistered, Replica, ReplicaEvent, ReplicaState, report,
@@ -113,7 +114,13 @@ pub(super) async fn incremental<B: Backend>(call: &mut Call<'_, B>, request: &[u
         let storage = storage_of(report)?;
         let kind = storage_kind(storage.storage_type());
         while !report.is_empty() {
-            let events = take_events(&mut report)?;
+            let infos = take_events(&mut report)?;
+            for ReceivedDeletedBlockInfoProto { block, delete_hint, .. } in &infos {
+                if let Some(source) = delete_hint.as_ref().filter(|uuid| !uuid.is_empty()) {
+                    datanodes.mark_moved(source, block.block_id, Instant::now());
+                }
+            }
+            let events: Vec<_> = infos.iter().map(event_of).collect();
             match datanodes.incremental_report(uuid, &storage.storage_uuid, kind, &events) {
                 Ok(()) => tokio::task::yield_now().await,
                 // The answer to its next heartbeat makes the DataNode send a full report.
@@ -140,11 +147,11 @@ fn storage_of(mut report: &[u8]) -> Result<DatanodeStorageProto, RpcError> {
 }
 
 /// Removes the next events from a `StorageReceivedDeletedBlocksProto`.
-fn take_events(report: &mut &[u8]) -> Result<Vec<(Replica, ReplicaEvent)>, RpcError> {
+fn take_events(report: &mut &[u8]) -> Result<Vec<ReceivedDeletedBlockInfoProto>, RpcError> {
     let mut events = Vec::new();
     while !report.is_empty() && events.len() < MAX_EVENTS {
         if let (2, event) = wire::take_field(report).map_err(undecodable)? {
-            events.push(event_of(&decode(event)?));
+            events.push(decode(event)?);
         }
     }
     Ok(events)
@@ -193,7 +200,7 @@ mod tests {
         assert_eq!(storage_of(&report).unwrap(), storage);
         let (mut rest, mut ids, mut parts) = (&report[..], Vec::new(), 0);
         while !rest.is_empty() {
-            ids.extend(take_events(&mut rest).unwrap().iter().map(|(replica, _)| replica.block));
+            ids.extend(take_events(&mut rest).unwrap().iter().map(|info| info.block.block_id));
             parts += 1;
         }
         assert_eq!((ids, parts), ((0..2500).collect(), 3));

@@ -1350,6 +1350,16 @@ pub struct SetSafeModeResponseProto {
     pub result: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetBalancerBandwidthRequestProto {
+    #[prost(int64, required, tag = "1")]
+    pub bandwidth: i64,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RollingUpgradeRequestProto {
+    #[prost(enumeration = "RollingUpgradeActionProto", required, tag = "1")]
+    pub action: i32,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct UpgradeStatusResponseProto {
     #[prost(bool, required, tag = "1")]
     pub upgrade_finalized: bool,
@@ -1662,6 +1672,35 @@ impl SafeModeActionProto {
             "SAFEMODE_ENTER" => Some(Self::SafemodeEnter),
             "SAFEMODE_GET" => Some(Self::SafemodeGet),
             "SAFEMODE_FORCE_EXIT" => Some(Self::SafemodeForceExit),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum RollingUpgradeActionProto {
+    Query = 1,
+    Start = 2,
+    Finalize = 3,
+}
+impl RollingUpgradeActionProto {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Query => "QUERY",
+            Self::Start => "START",
+            Self::Finalize => "FINALIZE",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "QUERY" => Some(Self::Query),
+            "START" => Some(Self::Start),
+            "FINALIZE" => Some(Self::Finalize),
             _ => None,
         }
     }

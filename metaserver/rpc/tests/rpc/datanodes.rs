@@ -426,6 +426,20 @@ fn flushed_data_of_an_open_file_counts() {
 }
 
 #[test]
+fn a_flush_follows_a_renamed_file_and_needs_its_lease() {
+    let server = start();
+    let mut writer = Writer::create(&server, "/f");
+    let fsync = |client: &str| FsyncRequestProto {
+        src: "/former-name".into(),
+        client: client.into(),
+        last_block_length: None,
+        file_id: writer.inode,
+    };
+    writer.client.call("fsync", &fsync(Writer::HOLDER)).message::<()>();
+    assert_eq!(writer.client.call("fsync", &fsync("other")).exception().0, "LeaseExpiredException");
+}
+
+#[test]
 fn a_datanode_that_is_not_registered_gets_the_register_command() {
     let first = start();
     let mut datanode = Datanode::start(&first, "a");

@@ -3,6 +3,7 @@
 //! `metafs-admin-api` has the messages. Most handlers only call [`metafs_consensus::Node`].
 
 mod audit;
+mod datanodes;
 mod export;
 mod members;
 mod roles;
@@ -23,6 +24,7 @@ use metafs_admin_api::{
     authenticate,
 };
 use metafs_consensus::{ClusterError, KeyFile, Node, Peer, ProposeError};
+use metafs_namespace::Op;
 use serde::de::DeserializeOwned;
 
 pub use status::readiness;
@@ -41,6 +43,14 @@ pub struct AdminState {
 }
 
 impl AdminState {
+    async fn propose(&self, op: Op) -> Result<axum::Json<Done>, AdminError> {
+        let applied = self.server.propose(op).await?;
+        match applied.reply {
+            Ok(_) => Ok(done(applied.index)),
+            Err(error) => Err(AdminError::new(ErrorCode::Conflict, error.message)),
+        }
+    }
+
     fn node(&self) -> Result<&Arc<Node>, AdminError> {
         self.server.node().ok_or_else(|| {
             let reason =
@@ -113,6 +123,10 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>) -> Router {
         .route("/v1/settings", get(settings::get).put(settings::put))
         .route("/v1/roles/{name}", put(roles::force))
         .route("/v1/roles", delete(roles::clear))
+        .route("/v1/datanodes", get(datanodes::get))
+        .route("/v1/datanodes/settings", put(datanodes::put_settings))
+        .route("/v1/safe-mode", put(datanodes::set_safe_mode))
+        .route("/v1/orphans", get(datanodes::orphans).delete(datanodes::delete_orphans))
         .route("/v1/log-level", get(log_level).put(set_log_level))
         .route("/v1/export", get(export::export))
         .layer(DefaultBodyLimit::max(MAX_BODY))

@@ -6,7 +6,7 @@ use axum::extract::{Path, State};
 use metafs_admin_api::{Done, ErrorCode, RoleRequest};
 use metafs_namespace::Op;
 
-use super::{AdminError, AdminState, done, parse};
+use super::{AdminError, AdminState, parse};
 
 /// `PUT /v1/roles/{name}`.
 pub async fn force(
@@ -20,18 +20,10 @@ pub async fn force(
         let message = format!("no member has the name {name}");
         return Err(AdminError::new(ErrorCode::BadRequest, message));
     }
-    propose(&admin, Op::ForceRole { name, role }).await
+    admin.propose(Op::ForceRole { name, role }).await
 }
 
 /// `DELETE /v1/roles`.
 pub async fn clear(State(admin): State<AdminState>) -> Result<Json<Done>, AdminError> {
-    propose(&admin, Op::ClearForcedRoles).await
-}
-
-async fn propose(admin: &AdminState, op: Op) -> Result<Json<Done>, AdminError> {
-    let applied = admin.server.propose(op).await?;
-    match applied.reply {
-        Ok(_) => Ok(done(applied.index)),
-        Err(error) => Err(AdminError::new(ErrorCode::Conflict, error.message)),
-    }
+    admin.propose(Op::ClearForcedRoles).await
 }

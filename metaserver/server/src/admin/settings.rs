@@ -6,7 +6,7 @@ use axum::extract::State;
 use metafs_admin_api::{Done, ErrorCode};
 use metafs_namespace::{Op, Settings};
 
-use super::{AdminError, AdminState, done, parse};
+use super::{AdminError, AdminState, parse};
 
 /// `GET /v1/settings`: the settings that this server has applied.
 pub async fn get(State(admin): State<AdminState>) -> Result<Json<Settings>, AdminError> {
@@ -26,9 +26,5 @@ pub fn check(settings: &Settings) -> Result<(), AdminError> {
 pub async fn put(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Done>, AdminError> {
     let settings: Settings = parse(&body)?;
     check(&settings)?;
-    let applied = admin.server.propose(Op::SetSettings(Box::new(settings))).await?;
-    match applied.reply {
-        Ok(_) => Ok(done(applied.index)),
-        Err(error) => Err(AdminError::new(ErrorCode::Conflict, error.message)),
-    }
+    admin.propose(Op::SetSettings(Box::new(settings))).await
 }

@@ -3,6 +3,7 @@
 mod backup;
 mod backup_status;
 pub(crate) mod cluster_client;
+mod datanodes;
 mod export;
 pub(crate) mod formation;
 mod render;
@@ -57,6 +58,9 @@ enum Command {
         #[command(subcommand)]
         change: Option<MemberChange>,
     },
+    /// Shows DataNodes and blocks, assigns racks, and takes DataNodes out of service.
+    #[command(subcommand)]
+    Datanodes(datanodes::Command),
     /// Shows the number of directories, files and bytes.
     Count {
         /// Output format.
@@ -167,6 +171,7 @@ async fn run_command(cli: Cli) -> anyhow::Result<String> {
         Command::Members { output: _, change: Some(change) } => {
             change_members(&cluster, change).await
         }
+        Command::Datanodes(command) => datanodes::run(&cluster.leader().await?.1, command).await,
         Command::Count { output } => {
             let (status, _) = cluster.leader().await?;
             let namespace = &status.namespace;

@@ -18,7 +18,7 @@ fn commit(blocks: &mut [FileBlock], written: Block) -> Check {
     if written.generation_stamp != stored.generation_stamp || !fits {
         return Err(Io);
     }
-    *last = FileBlock { block: written, pipeline: None };
+    *last = FileBlock::committed(written);
     Ok(())
 }
 
@@ -66,7 +66,7 @@ impl Model {
         if !same_version(previous, blocks.last()) && !follows_full {
             let repeated = same_version(previous, blocks.iter().rev().nth(1));
             return match blocks.last() {
-                Some(FileBlock { block, pipeline: Some(pipeline) })
+                Some(FileBlock { block, pipeline: Some(pipeline), .. })
                     if repeated && block.length == 0 =>
                 {
                     let (block, pipeline) = (*block, pipeline.clone());
@@ -81,7 +81,7 @@ impl Model {
         let offset = length(&blocks);
         let (id, generation_stamp) = (self.last_block + 1, self.last_stamp + 1);
         let mut block = Block { id, generation_stamp, length: BLOCK_SIZE };
-        blocks.push(FileBlock { block, pipeline: Some(pipeline.clone()) });
+        blocks.push(FileBlock::written(block, pipeline.clone()));
         self.check_quota(&names, |m| m.set_blocks(&names, blocks.clone()))?;
         block.length = 0;
         blocks.last_mut().expect("a block").block = block;
@@ -128,7 +128,7 @@ impl Model {
         let (path, _) = self.find_open(id, holder)?;
         let names: Vec<&str> = path.iter().map(String::as_str).collect();
         let mut blocks = self.blocks(id);
-        if let Some(FileBlock { block, pipeline: Some(_) }) = blocks.last_mut()
+        if let Some(FileBlock { block, pipeline: Some(_), .. }) = blocks.last_mut()
             && length > block.length
         {
             if length > BLOCK_SIZE {
@@ -188,7 +188,7 @@ impl Model {
         if !newer || !(last.block.length..=BLOCK_SIZE).contains(&next.length) {
             return Err(Io);
         }
-        *last = FileBlock { block: next, pipeline: Some(pipeline) };
+        *last = FileBlock::written(next, pipeline);
         self.set_blocks(&names, blocks);
         Ok(Outcome::Done)
     }

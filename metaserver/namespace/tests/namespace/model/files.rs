@@ -1,5 +1,7 @@
 //! Operations on files: create, write, leases, truncate, concat.
 
+use metafs_namespace::blocks::{RECOVERY_HOLDER, Recovery};
+
 use super::*;
 
 impl Model {
@@ -22,8 +24,8 @@ impl Model {
         match present {
             Some(node) if node.is_dir() => return Err(FileAlreadyExists),
             Some(node) if overwrite => require(Some(node), user, 2)?,
-            Some(node) => {
-                self.check_open(node, holder.unwrap_or(user.name))?;
+            Some(_) => {
+                self.check_open(&names, holder.unwrap_or(user.name))?;
                 return Err(FileAlreadyExists);
             }
             None if !parents && self.get(&names[..names.len() - 1]).is_none() => {
@@ -61,15 +63,28 @@ impl Model {
     }
 
     /// Checks whether `client` may open a file. Returns true if it must be closed first.
-    fn check_open(&self, node: &Node, client: &str) -> Result<bool, ErrorKind> {
-        match node.open() {
+    fn check_open(&mut self, names: &[&str], client: &str) -> Result<bool, ErrorKind> {
+        match self.get(names).and_then(Node::open).cloned() {
             None => Ok(false),
+            Some((holder, _)) if holder == RECOVERY_HOLDER => Err(RecoveryInProgress),
             Some((holder, _)) if holder == client => Err(AlreadyBeingCreated),
-            Some((holder, _)) if self.now - self.renewed[holder] <= SOFT_LIMIT_MS => {
+            Some((holder, _)) if self.now - self.renewed[&holder] <= SOFT_LIMIT_MS => {
                 Err(AlreadyBeingCreated)
             }
+            Some(_) if self.recover_block(names, false) => Err(RecoveryInProgress),
             Some(_) => Ok(true),
         }
+    }
+
+    /// Marks the last block for recovery. Returns false if it is not being written.
+    fn recover_block(&mut self, names: &[&str], truncates: bool) -> bool {
+        let Body::File { open, blocks, .. } = &mut self.get_mut(names).body else { return false };
+        let Some(last) = blocks.last_mut().filter(|last| last.pipeline.is_some()) else {
+            return false;
+        };
+        last.recovery.get_or_insert(Recovery { stamp: None, truncates });
+        *open = Some((RECOVERY_HOLDER.into(), true));
+        true
     }
 
     /// Closes a file. The last block keeps its recorded length, and disappears if that is 0.
@@ -102,7 +117,7 @@ impl Model {
         }
         require(Some(node), user, 2)?;
         let id = node.id;
-        let close = self.check_open(node, holder)?;
+        let close = self.check_open(&names, holder)?;
         // The quota must have room for the rest of the last block.
         self.check_quota(&names, |m| {
             if close {
@@ -220,6 +235,9 @@ impl Model {
         let node = self.file(&names)?;
         if node.open().is_some() {
             require(Some(node), user, 2)?;
+            if self.recover_block(&names, false) {
+                return Ok(Outcome::Bool(false));
+            }
             self.close(&names);
         }
         Ok(Outcome::Bool(true))
@@ -228,9 +246,11 @@ impl Model {
     /// Closes all files whose lease is older than the hard limit.
     pub fn expire(&mut self) {
         for (path, holder) in self.open_files() {
-            if self.now - self.renewed[&holder] > HARD_LIMIT_MS {
+            if holder != RECOVERY_HOLDER && self.now - self.renewed[&holder] > HARD_LIMIT_MS {
                 let names: Vec<&str> = path.iter().map(String::as_str).collect();
-                self.close(&names);
+                if !self.recover_block(&names, false) {
+                    self.close(&names);
+                }
             }
         }
     }
@@ -247,8 +267,12 @@ impl Model {
         self.traverse(user, &names, false)?;
         require(self.get(&names), user, 2)?;
         let node = self.file(&names)?;
-        let close = self.check_open(node, user.name)?;
-        let present = node.length();
+        let (present, node) = (node.length(), node.clone());
+        let recovery = node.blocks().last().and_then(|last| last.recovery);
+        if length == present && recovery.is_some_and(|recovery| recovery.truncates) {
+            return Ok(Outcome::Bool(false));
+        }
+        let close = self.check_open(&names, user.name)?;
         if length > present {
             return Err(HadoopIllegalArgument);
         }
@@ -256,9 +280,6 @@ impl Model {
         while end < length && kept < node.blocks().len() {
             end += node.blocks()[kept].block.length as usize;
             kept += 1;
-        }
-        if !node.blocks().is_empty() && end != length {
-            return Err(Unsupported);
         }
         if close {
             self.close(&names);
@@ -270,9 +291,13 @@ impl Model {
             if let Body::File { data, blocks, .. } = &mut node.body {
                 data.truncate(length);
                 blocks.truncate(kept);
+                if let Some(last) = blocks.last_mut().filter(|_| end > length) {
+                    last.block.length -= (end - length) as u64;
+                    last.pipeline = Some(Vec::new());
+                }
             }
         }
-        Ok(Outcome::Bool(true))
+        Ok(Outcome::Bool(!self.recover_block(&names, true)))
     }
 
     pub fn concat(&mut self, user: &User, target: &str, sources: &[String]) -> ModelResult {

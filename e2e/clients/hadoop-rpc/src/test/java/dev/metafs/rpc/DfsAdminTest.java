@@ -50,7 +50,13 @@ public class DfsAdminTest {
   public void safeMode() throws Exception {
     dfsadmin("-safemode", "get").mentions("Safe mode is OFF");
     dfsadmin("-safemode", "wait").mentions("Safe mode is OFF");
-    dfsadmin("-safemode", "leave").mentions("Safe mode is OFF");
+    try {
+      dfsadmin("-safemode", "enter").mentions("Safe mode is ON");
+      hadoop("-mkdir", "/in-safe-mode").refuses("Name node is in safe mode");
+      hadoop("-ls", "/").succeeds();
+    } finally {
+      dfsadmin("-safemode", "leave").mentions("Safe mode is OFF");
+    }
   }
 
   @Test
@@ -92,7 +98,6 @@ public class DfsAdminTest {
   @Test
   public void whatIsNotOffered() throws Exception {
     dfsadmin("-allowSnapshot", "/").refuses("snapshot");
-    dfsadmin("-safemode", "enter").refuses("Safe mode is not supported");
     dfsadmin("-saveNamespace").refuses("saveNamespace");
   }
 }

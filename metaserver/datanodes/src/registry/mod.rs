@@ -1,24 +1,23 @@
 //! The thread-safe entry point.
 
-use std::collections::HashSet;
+mod blocks;
+
 use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::{Block, Target};
-use parking_lot::RwLock;
+use metafs_namespace::settings::DatanodeSettings;
+use parking_lot::{RwLock, RwLockWriteGuard};
 use rand::seq::SliceRandom;
 use tokio::sync::Notify;
 
-use crate::placement::{self, Candidate};
+use crate::placement;
 use crate::replicas::StorageNumber;
 use crate::report::ReportError;
 use crate::state::{FullReport, FullReportError, RegistrationError, State, block};
 use crate::{
-    Capacity, DatanodeInfo, Heartbeat, HeartbeatReply, Location, NotRegistered, Registration,
-    Replica, ReplicaEvent, ReplicaState, StorageKind,
+    Capacity, Commands, DatanodeInfo, Heartbeat, HeartbeatReply, Location, NotRegistered,
+    Registration, Replica, ReplicaEvent, ReplicaState, StorageKind,
 };
-
-/// Time without a heartbeat after which HDFS counts a DataNode as dead.
-const DEAD_AFTER: Duration = Duration::from_secs(630);
 
 /// Number of replicas that are processed before the lock is released for other calls.
 const SLICE: usize = 4096;
@@ -29,21 +28,25 @@ const SLICE: usize = 4096;
 /// a time that is a setting. Methods that need the time get it as `now`.
 #[derive(Debug)]
 pub struct Datanodes {
-    state: RwLock<State>,
+    pub(crate) state: RwLock<State>,
     /// Notified of new replicas. Each one is for the blocks with some ids.
     arrivals: [Notify; 32],
 }
 
 impl Default for Datanodes {
     fn default() -> Self {
-        Self::new(DEAD_AFTER)
+        Self { state: RwLock::new(State::new(Instant::now())), arrivals: Default::default() }
     }
 }
 
 impl Datanodes {
-    /// `dead_after` is the time without a heartbeat after which a DataNode is dead.
-    pub fn new(dead_after: Duration) -> Self {
-        Self { state: RwLock::new(State::new(dead_after)), arrivals: Default::default() }
+    /// Applies the replicated settings.
+    pub fn configure(&self, settings: DatanodeSettings) {
+        if self.state.read().settings != settings {
+            let mut state = self.state.write();
+            state.datanodes.values_mut().for_each(|datanode| datanode.configure(&settings));
+            state.settings = settings;
+        }
     }
 
     /// Adds a DataNode. One with a known UUID has moved, and keeps its replicas.
@@ -70,13 +73,16 @@ impl Datanodes {
         heartbeat: Heartbeat,
         now: Instant,
     ) -> Result<HeartbeatReply, NotRegistered> {
-        let Heartbeat { storages, transfers, wants_report_lease } = heartbeat;
+        let Heartbeat { storages, transfers, wants_report_lease, term } = heartbeat;
         let mut state = self.state.write();
         let gone = state.heartbeat(uuid, storages, transfers, now)?;
-        let report_lease = if wants_report_lease { state.leases.grant(uuid, now) } else { 0 };
+        let lease = wants_report_lease.then(|| state.leases.grant(uuid, now));
+        let leads = state.leadership.as_ref().is_some_and(|own| Some(own.term) == term);
+        let commands =
+            if leads { state.take_commands(uuid, lease, now) } else { Commands::default() };
         drop(state);
         self.remove_replicas(&gone);
-        Ok(HeartbeatReply { report_lease })
+        Ok(HeartbeatReply { report_lease: lease.unwrap_or(0), commands })
     }
 
     /// Removes the replicas of storages that are gone.
@@ -123,11 +129,11 @@ impl Datanodes {
             if slice.is_empty() {
                 break;
             }
-            let finalized = slice.iter().filter(|r| r.state == ReplicaState::Finalized);
-            let blocks: Vec<Block> = finalized.map(block).collect();
-            self.state.write().add_reported(report, &blocks)?;
+            let mut state = self.state.write();
+            state.add_reported(report, &slice)?;
+            RwLockWriteGuard::unlock_fair(state);
             self.arrivals.iter().for_each(Notify::notify_waiters);
-            reported.extend(blocks.iter().map(|block| block.id));
+            reported.extend(slice.iter().map(|replica| replica.block));
         }
         reported.sort_unstable();
         reported.dedup();
@@ -138,9 +144,16 @@ impl Datanodes {
         Ok(())
     }
 
-    /// Ends the lease of a full report after its last storage.
+    /// Ends a full report and its lease after its last storage.
     pub fn finish_report(&self, uuid: &str, lease: u64) {
-        self.state.write().leases.end(uuid, lease);
+        let mut state = self.state.write();
+        state.leases.end(uuid, lease);
+        let Some(datanode) = state.datanodes.get_mut(uuid) else { return };
+        (datanode.is_reported, datanode.is_known) = (true, true);
+        let orders = &mut datanode.orders;
+        if orders.verifying_lease == Some(lease) {
+            (orders.is_verified, orders.needs_report) = (true, false);
+        }
     }
 
     /// Adds and removes replicas of a storage.
@@ -162,46 +175,35 @@ impl Datanodes {
         Ok(())
     }
 
-    /// Returns the finalized replicas with this generation stamp and length.
+    /// Returns the replicas that clients should use. Corrupt ones are the last resort.
     ///
-    /// Those on stale DataNodes come last, and those on dead ones are left out. Otherwise the order
-    /// is random, to spread the readers.
+    /// Those on stale and leaving DataNodes come last, and those on dead ones are left out.
+    /// Otherwise the order is random, to spread the readers.
     pub fn locations(&self, block: &Block, now: Instant) -> Vec<Location> {
         let state = self.state.read();
-        let storages = state.replicas.storages(block).filter_map(|number| state.storage(number));
-        let mut found: Vec<_> =
-            storages.filter(|(datanode, _)| state.is_live(datanode, now)).collect();
-        // A DataNode that moved a replica to another disk reports the old one as gone much later.
-        let mut seen = HashSet::new();
-        found.retain(|(datanode, _)| seen.insert(&datanode.registration.uuid));
-        found.shuffle(&mut rand::rng());
-        found.sort_by_key(|(datanode, _)| datanode.is_stale(now));
-        found
-            .into_iter()
-            .map(|(datanode, storage)| state.location(datanode, &storage.report, now))
-            .collect()
+        let mut holders = state.holders(block.id, now);
+        let best = holders.iter().filter_map(|holder| holder.rank(block)).min();
+        holders.retain(|holder| best.is_some() && holder.rank(block) == best);
+        holders.shuffle(&mut rand::rng());
+        holders.sort_by_key(|holder| (holder.standing.is_stale, !holder.standing.is_in_service()));
+        holders.iter().filter_map(|holder| state.locate(holder, now)).collect()
     }
 
     /// Returns the locations of stored targets in the same order, without DataNodes that are not
     /// registered.
     pub fn pipeline(&self, targets: &[Target], now: Instant) -> Vec<Location> {
         let state = self.state.read();
-        let location = |target: &Target| {
-            let datanode = state.datanodes.get(&target.datanode)?;
-            let storage = datanode.storages.get(&target.storage);
-            Some(Location {
-                datanode: state.info(datanode, now),
-                storage: target.storage.clone(),
-                kind: storage.map(|storage| storage.report.kind).unwrap_or_default(),
-            })
-        };
-        targets.iter().filter_map(location).collect()
+        targets.iter().filter_map(|target| state.locate_target(target, now)).collect()
     }
 
     /// Whether any DataNode has a finalized replica with this generation stamp and length.
-    pub fn has_replica(&self, block: &Block) -> bool {
+    pub fn has_replica(&self, wanted: &Block) -> bool {
         let state = self.state.read();
-        state.replicas.storages(block).any(|number| state.storage(number).is_some())
+        state.replicas.replicas(wanted.id).any(|(number, replica)| {
+            replica.state == ReplicaState::Finalized
+                && block(&replica) == *wanted
+                && state.storage(number).is_some()
+        })
     }
 
     /// Waits until [`Self::has_replica`] is true. Returns false after `timeout`.
@@ -226,18 +228,7 @@ impl Datanodes {
 
     /// Chooses DataNodes for new replicas of a block; see [`placement`].
     pub fn choose(&self, request: &placement::Request, now: Instant) -> Vec<Location> {
-        let state = self.state.read();
-        let candidates = state
-            .live_datanodes(now)
-            .map(|datanode| datanode.candidate(request.block_size, now))
-            .collect();
-        let location = |Candidate { registration, storage, .. }: Candidate<'_>| {
-            let datanode = state.datanodes.get(&registration.uuid)?;
-            datanode.schedule(request.block_size);
-            Some(state.location(datanode, storage?, now))
-        };
-        let chosen = placement::choose(request, candidates, &mut rand::rng());
-        chosen.into_iter().filter_map(location).collect()
+        self.state.read().choose(request, &mut rand::rng(), now)
     }
 
     pub fn datanode(&self, uuid: &str, now: Instant) -> Option<DatanodeInfo> {

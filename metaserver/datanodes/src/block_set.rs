@@ -1,0 +1,136 @@
+//! A set of block ids that needs less than a byte for each one if they are close to each other.
+
+use std::collections::BTreeMap;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct BlockSet {
+    /// A bit for each id, by id / 64. No word is 0.
+    words: BTreeMap<u64, u64>,
+    len: u64,
+}
+
+impl BlockSet {
+    pub fn len(&self) -> u64 {
+        self.len
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.len == 0
+    }
+
+    pub fn contains(&self, id: u64) -> bool {
+        self.words.get(&(id / 64)).is_some_and(|word| word & bit(id) != 0)
+    }
+
+    pub fn insert(&mut self, id: u64) {
+        self.insert_word(id / 64, bit(id));
+    }
+
+    pub fn insert_all(&mut self, other: &Self) {
+        other.words.iter().for_each(|(index, bits)| self.insert_word(*index, *bits));
+    }
+
+    fn insert_word(&mut self, index: u64, bits: u64) {
+        let word = self.words.entry(index).or_default();
+        self.len += u64::from((bits & !*word).count_ones());
+        *word |= bits;
+    }
+
+    /// Returns whether the set contained the id.
+    pub fn remove(&mut self, id: u64) -> bool {
+        let Some(word) = self.words.get_mut(&(id / 64)).filter(|word| **word & bit(id) != 0) else {
+            return false;
+        };
+        *word &= !bit(id);
+        if *word == 0 {
+            self.words.remove(&(id / 64));
+        }
+        self.len -= 1;
+        true
+    }
+
+    /// Inserts or removes an id.
+    pub fn set(&mut self, id: u64, is_member: bool) {
+        if is_member {
+            self.insert(id);
+        } else {
+            self.remove(id);
+        }
+    }
+
+    /// Returns the ids from `first` on, in order.
+    pub fn from(&self, first: u64) -> impl Iterator<Item = u64> {
+        let ids = |(&index, &word): (&u64, &u64)| {
+            (index * 64..=index * 64 + 63).filter(move |id| word & bit(*id) != 0)
+        };
+        self.words.range(first / 64..).flat_map(ids).filter(move |id| *id >= first)
+    }
+}
+
+fn bit(id: u64) -> u64 {
+    1 << (id % 64)
+}
+
+impl Extend<u64> for BlockSet {
+    fn extend<I: IntoIterator<Item = u64>>(&mut self, ids: I) {
+        ids.into_iter().for_each(|id| self.insert(id));
+    }
+}
+
+/// Blocks that take turns in the order of their ids. So one that returns again and again does not
+/// hold up the others.
+#[derive(Debug, Default)]
+pub(crate) struct BlockQueue {
+    pub blocks: BlockSet,
+    next: u64,
+}
+
+impl BlockQueue {
+    /// Removes the next blocks.
+    pub fn take(&mut self, limit: usize) -> Vec<u64> {
+        let wrapped = self.blocks.from(0).take_while(|id| *id < self.next);
+        let ids: Vec<u64> = self.blocks.from(self.next).chain(wrapped).take(limit).collect();
+        for &id in &ids {
+            self.blocks.remove(id);
+            self.next = id.wrapping_add(1);
+        }
+        ids
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn a_block_that_returns_to_the_queue_waits_for_the_others() {
+        let mut queue = BlockQueue::default();
+        queue.blocks.extend([1, 2, 300]);
+        assert_eq!(queue.take(1), [1]);
+        queue.blocks.insert(1);
+        assert_eq!(queue.take(9), [2, 300, 1]);
+        assert!(queue.blocks.is_empty());
+    }
+
+    proptest! {
+        #[test]
+        fn set_behaves_like_a_plain_one(
+            steps in prop::collection::vec((prop_oneof![0..200u64, u64::MAX - 9..], any::<bool>()), 0..200),
+            first in 0..200u64,
+        ) {
+            let (mut set, mut model) = (BlockSet::default(), BTreeSet::new());
+            for (id, is_member) in steps {
+                set.set(id, is_member);
+                if is_member { model.insert(id) } else { model.remove(&id) };
+                prop_assert_eq!(set.contains(id), is_member);
+            }
+            set.insert_all(&set.clone());
+            prop_assert_eq!(set.len(), model.len() as u64);
+            prop_assert!(set.from(first).eq(model.range(first..).copied()));
+        }
+    }
+}

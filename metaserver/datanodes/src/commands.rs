@@ -1,0 +1,71 @@
+//! Turns orders into the commands of a heartbeat's answer.
+
+use std::time::Instant;
+
+use crate::Commands;
+use crate::orders::Deletion;
+use crate::rules::Holder;
+use crate::state::{State, block};
+
+/// Limit of deletions in one answer (`dfs.block.invalidate.limit`).
+const MAX_DELETIONS: usize = 1000;
+
+/// Limit of recoveries in one answer. The DataNode runs them one after another.
+const MAX_RECOVERIES: usize = 32;
+
+impl State {
+    /// Returns the commands for a DataNode. `lease`: the report lease in the same answer, if the
+    /// DataNode has asked for one.
+    pub fn take_commands(&mut self, uuid: &str, lease: Option<u64>, now: Instant) -> Commands {
+        let due = self.due_deletions(uuid, now);
+        let mut commands = Commands::default();
+        let (Some(leadership), Some(datanode)) =
+            (&mut self.leadership, self.datanodes.get_mut(uuid))
+        else {
+            return commands;
+        };
+        let orders = &mut datanode.orders;
+        if lease.is_some() {
+            orders.verifying_lease = lease.filter(|lease| *lease != 0);
+        }
+        let is_reporting = lease.is_some() || !datanode.is_reported;
+        commands.register = orders.needs_report && !orders.is_verified && !is_reporting;
+        commands.balancer_bandwidth = orders.balancer_bandwidth.take();
+        if !leadership.may_command {
+            return commands;
+        }
+        for id in due {
+            if let Some(deletion) = orders.deletions.get_mut(&id) {
+                (deletion.is_sent, deletion.since) = (true, now);
+                commands.delete.push(block(&deletion.replica));
+            }
+        }
+        commands.copy = std::mem::take(&mut orders.copies).into_values().collect();
+        let own = leadership.recoveries.extract_if(.., |_, recovery| {
+            recovery.participants.iter().any(|other| other.datanode.registration.uuid == uuid)
+        });
+        commands.recover = own.take(MAX_RECOVERIES).map(|(_, recovery)| recovery).collect();
+        commands
+    }
+
+    fn due_deletions(&self, uuid: &str, now: Instant) -> Vec<u64> {
+        let deletions = self.datanodes.get(uuid).into_iter().flat_map(|d| &d.orders.deletions);
+        let due = deletions.filter(|(_, order)| !order.is_sent && self.is_valid(uuid, order, now));
+        due.map(|(id, _)| *id).take(MAX_DELETIONS).collect()
+    }
+
+    /// Checks a deletion again at the last moment.
+    ///
+    /// The DataNodes that keep the block must have sent a heartbeat since the order. Otherwise they
+    /// may have died just before it.
+    fn is_valid(&self, uuid: &str, deletion: &Deletion, now: Instant) -> bool {
+        let Some((block, keep)) = &deletion.keep else { return true };
+        let holders = self.holders(block.id, now);
+        let is_unchanged = |h: &Holder| h.replica == deletion.replica && self.uuid(h) == uuid;
+        holders.iter().any(is_unchanged)
+            && keep.iter().all(|storage| {
+                holders.iter().any(|holder| holder.storage == *storage && holder.is_safe(block))
+                    && self.storage(*storage).is_some_and(|(d, _)| d.last_seen > deletion.since)
+            })
+    }
+}

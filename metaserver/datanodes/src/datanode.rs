@@ -1,0 +1,191 @@
+//! What a server knows about one DataNode.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use metafs_namespace::settings::{DatanodeSettings, Service};
+use parking_lot::Mutex;
+
+use crate::orders::Orders;
+use crate::placement::{self, Candidate, DEFAULT_RACK};
+use crate::replicas::StorageNumber;
+use crate::rules::Standing;
+use crate::{AdminState, Registration, StorageReport};
+
+/// Time without a heartbeat after which a DataNode is stale
+/// (`dfs.namenode.stale.datanode.interval`).
+const STALE_AFTER: Duration = Duration::from_secs(30);
+
+#[derive(Debug)]
+pub(crate) struct Storage {
+    pub report: StorageReport,
+    /// `None`: its replicas are not recorded, because it has failed or there are too many storages.
+    pub number: Option<StorageNumber>,
+}
+
+/// Blocks that were placed on a DataNode, and that it has not reported yet.
+#[derive(Clone, Copy, Debug, Default)]
+struct Scheduled {
+    blocks: u64,
+    bytes: u64,
+}
+
+#[derive(Debug)]
+pub(crate) struct Datanode {
+    pub registration: Registration,
+    /// By id.
+    pub storages: BTreeMap<String, Storage>,
+    pub transfers: u32,
+    /// The time of its last heartbeat, or of its registration.
+    pub last_seen: Instant,
+    /// The time of its last registration.
+    pub registered: Instant,
+    /// It has sent a full report since then.
+    pub is_reported: bool,
+    /// It has sent any full report.
+    pub is_known: bool,
+    /// Another DataNode has registered with its name and port. It is dead until its next heartbeat.
+    pub is_replaced: bool,
+    pub rack: Arc<str>,
+    pub service: Service,
+    dead_after: Duration,
+    /// Those before and after the last heartbeat. The DataNode may not have reserved space for
+    /// either when it sent that one.
+    scheduled: Mutex<[Scheduled; 2]>,
+    /// Empty unless this server leads.
+    pub orders: Orders,
+}
+
+impl Datanode {
+    /// The caller must [`Self::configure`] it.
+    pub fn new(registration: Registration, now: Instant) -> Self {
+        Self {
+            registration,
+            storages: BTreeMap::new(),
+            transfers: 0,
+            last_seen: now,
+            registered: now,
+            is_reported: false,
+            is_known: false,
+            is_replaced: false,
+            rack: DEFAULT_RACK.into(),
+            service: Service::InService,
+            dead_after: Duration::MAX,
+            scheduled: Mutex::default(),
+            orders: Orders::default(),
+        }
+    }
+
+    /// Records another registration. The DataNode may have restarted, and may have lost replicas.
+    pub fn register(&mut self, registration: Registration, now: Instant) {
+        self.registration = registration;
+        (self.last_seen, self.registered) = (now, now);
+        (self.is_reported, self.is_replaced) = (false, false);
+        self.orders.distrust();
+    }
+
+    pub fn heartbeat(&mut self, transfers: u32, now: Instant) {
+        (self.transfers, self.last_seen, self.is_replaced) = (transfers, now, false);
+        let [before, after] = self.scheduled.get_mut();
+        *before = std::mem::take(after);
+    }
+
+    /// Applies the settings. Entries with a port come before those without.
+    pub fn configure(&mut self, settings: &DatanodeSettings) {
+        let names = self.registration.names();
+        let entries = || names.iter().filter_map(|name| settings.hosts.get(name));
+        self.rack = entries().find_map(|host| host.rack.as_deref()).unwrap_or(DEFAULT_RACK).into();
+        let mut services = entries().map(|host| host.service);
+        let service = services.find(|service| *service != Service::InService).unwrap_or_default();
+        if service != self.service {
+            self.service = service;
+            // A client may just have started a block here. A full report shows that.
+            self.orders.distrust();
+        }
+        self.dead_after = Duration::from_secs(settings.dead_after_seconds.into());
+    }
+
+    pub fn silence(&self, now: Instant) -> Duration {
+        now.saturating_duration_since(self.last_seen)
+    }
+
+    pub fn is_live(&self, now: Instant) -> bool {
+        !self.is_replaced && self.silence(now) < self.dead_after
+    }
+
+    pub fn is_stale(&self, now: Instant) -> bool {
+        !self.is_live(now) || self.silence(now) >= STALE_AFTER
+    }
+
+    pub fn standing(&self, now: Instant) -> Standing {
+        Standing {
+            rack: self.rack.clone(),
+            service: self.service,
+            is_live: self.is_live(now),
+            is_stale: self.is_stale(now),
+            is_verified: self.orders.is_verified,
+        }
+    }
+
+    pub fn admin_state(&self) -> AdminState {
+        match (self.service, self.orders.is_drained) {
+            (Service::InService, _) => AdminState::InService,
+            (Service::Decommission, false) => AdminState::Decommissioning,
+            (Service::Decommission, true) => AdminState::Decommissioned,
+            (Service::Maintenance, false) => AdminState::EnteringMaintenance,
+            (Service::Maintenance, true) => AdminState::InMaintenance,
+        }
+    }
+
+    /// Returns this DataNode as a candidate for a new block.
+    pub fn candidate(&self, block_size: u64, now: Instant) -> Candidate<'_> {
+        let [before, after] = *self.scheduled.lock();
+        let scheduled = before.bytes.saturating_add(after.bytes);
+        let reports = self.storages.values().map(|storage| &storage.report);
+        Candidate {
+            registration: &self.registration,
+            rack: &self.rack,
+            transfers: self.transfers,
+            is_stale: self.is_stale(now),
+            storage: placement::choose_storage(reports, block_size, scheduled),
+        }
+    }
+
+    /// Records that a block will be written here.
+    pub fn schedule(&self, block_size: u64) {
+        let [_, Scheduled { blocks, bytes }] = &mut *self.scheduled.lock();
+        (*blocks, *bytes) = (*blocks + 1, bytes.saturating_add(block_size));
+    }
+
+    /// Records that a block was written here. Otherwise many small files would seem to fill it.
+    pub fn unschedule(&mut self) {
+        if let Some(oldest) = self.scheduled.get_mut().iter_mut().find(|part| part.blocks > 0) {
+            oldest.bytes -= oldest.bytes / oldest.blocks;
+            oldest.blocks -= 1;
+        }
+    }
+
+    /// Adds up a field of all storages.
+    pub fn total(&self, field: fn(&StorageReport) -> u64) -> u64 {
+        self.storages.values().map(|storage| field(&storage.report)).fold(0, u64::saturating_add)
+    }
+
+    pub fn numbers(&self) -> impl Iterator<Item = StorageNumber> {
+        self.storages.values().filter_map(|storage| storage.number)
+    }
+}
+
+impl Registration {
+    /// Returns the IP address with the data port.
+    pub fn address(&self) -> String {
+        SocketAddr::new(self.ip, u16::try_from(self.data_port).unwrap_or_default()).to_string()
+    }
+
+    /// Returns the names by which clients and administrators know the DataNode.
+    pub(crate) fn names(&self) -> [String; 4] {
+        let Self { ip, host_name, data_port, .. } = self;
+        [format!("{host_name}:{data_port}"), self.address(), host_name.clone(), ip.to_string()]
+    }
+}

@@ -1,0 +1,115 @@
+//! Answers questions about DataNodes and replicas.
+
+use std::time::{Duration, Instant};
+
+use metafs_namespace::blocks::Target;
+use metafs_namespace::settings::Service;
+use rand::Rng;
+
+use crate::datanode::Datanode;
+use crate::placement::{self, Candidate};
+use crate::rules::Holder;
+use crate::state::State;
+use crate::{DatanodeInfo, Location, StorageReport};
+
+/// Time in which running DataNodes find a server that has started.
+const REGISTRATION_TIME: Duration = Duration::from_secs(10);
+
+/// How long a server that has started waits for the first reports of registered DataNodes.
+const REPORT_TIME: Duration = Duration::from_secs(300);
+
+impl State {
+    /// Returns the DataNodes that are not dead.
+    pub fn live_datanodes(&self, now: Instant) -> impl Iterator<Item = &Datanode> {
+        self.datanodes.values().filter(move |datanode| datanode.is_live(now))
+    }
+
+    pub fn in_service(&self, now: Instant) -> impl Iterator<Item = &Datanode> {
+        self.live_datanodes(now).filter(|datanode| datanode.service == Service::InService)
+    }
+
+    /// Whether the DataNodes in service are in several racks.
+    pub fn has_racks(&self, now: Instant) -> bool {
+        let mut racks = self.in_service(now).map(|datanode| &datanode.rack);
+        racks.next().is_some_and(|first| racks.any(|rack| rack != first))
+    }
+
+    pub fn awaits_reports(&self, now: Instant) -> bool {
+        let is_due = |datanode: &Datanode| !datanode.is_known && !datanode.is_stale(now);
+        now < self.started + REGISTRATION_TIME
+            || (now < self.started + REPORT_TIME && self.datanodes.values().any(is_due))
+    }
+
+    /// Returns all replicas of a block, also those on dead DataNodes.
+    pub fn holders(&self, id: u64, now: Instant) -> Vec<Holder> {
+        let holder = |(number, replica)| {
+            let (datanode, storage) = self.storage(number)?;
+            Some(Holder {
+                storage: number,
+                replica,
+                standing: datanode.standing(now),
+                is_deleting: datanode.orders.is_deleting(&replica),
+                is_moved: datanode.orders.moved.contains(id),
+                remaining: storage.report.remaining,
+            })
+        };
+        self.replicas.replicas(id).filter_map(holder).collect()
+    }
+
+    pub fn info(&self, datanode: &Datanode, now: Instant) -> DatanodeInfo {
+        let ms = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        DatanodeInfo {
+            registration: datanode.registration.clone(),
+            storages: datanode.storages.values().map(|storage| storage.report.clone()).collect(),
+            transfers: datanode.transfers,
+            silent_ms: ms(datanode.silence(now)),
+            registered_ms: ms(now.saturating_duration_since(datanode.registered)),
+            is_live: datanode.is_live(now),
+            is_reported: datanode.is_reported,
+            replicas: self.count_replicas(datanode),
+            rack: datanode.rack.to_string(),
+            admin_state: datanode.admin_state(),
+        }
+    }
+
+    fn location(&self, datanode: &Datanode, storage: &StorageReport, now: Instant) -> Location {
+        Location {
+            datanode: self.info(datanode, now),
+            storage: storage.storage.clone(),
+            kind: storage.kind,
+        }
+    }
+
+    pub fn locate(&self, holder: &Holder, now: Instant) -> Option<Location> {
+        let (datanode, storage) = self.storage(holder.storage)?;
+        Some(self.location(datanode, &storage.report, now))
+    }
+
+    /// `None`: the DataNode is not registered.
+    pub fn locate_target(&self, target: &Target, now: Instant) -> Option<Location> {
+        let datanode = self.datanodes.get(&target.datanode)?;
+        let storage = datanode.storages.get(&target.storage);
+        Some(Location {
+            datanode: self.info(datanode, now),
+            storage: target.storage.clone(),
+            kind: storage.map(|storage| storage.report.kind).unwrap_or_default(),
+        })
+    }
+
+    /// Chooses DataNodes for new replicas of a block, and reserves room on them.
+    pub fn choose(
+        &self,
+        request: &placement::Request,
+        rng: &mut impl Rng,
+        now: Instant,
+    ) -> Vec<Location> {
+        let candidate = |datanode| Datanode::candidate(datanode, request.block_size, now);
+        let candidates = self.in_service(now).map(candidate).collect();
+        let location = |Candidate { registration, storage, .. }: Candidate<'_>| {
+            let datanode = self.datanodes.get(&registration.uuid)?;
+            datanode.schedule(request.block_size);
+            Some(self.location(datanode, storage?, now))
+        };
+        placement::choose(request, candidates, rng).into_iter().filter_map(location).collect()
+    }
+}

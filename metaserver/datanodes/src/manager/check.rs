@@ -1,0 +1,137 @@
+//! Checks one block, and gives the orders that [`crate::rules`] ask for.
+
+use metafs_namespace::blocks::StoredBlock;
+
+use super::copies::Attempt;
+use super::round::Round;
+use super::{Findings, Manager, deletions};
+use crate::rules::{self, Holder, Origin, Surplus};
+use crate::state::State;
+
+/// Limit of blocks that are remembered as newer than the namespace.
+const MAX_FUTURE: usize = 100_000;
+
+impl Manager {
+    /// `may_copy`: it is the block's turn among those that need more replicas.
+    pub(super) fn check(
+        &mut self,
+        state: &mut State,
+        round: &Round,
+        id: u64,
+        stored: Option<&StoredBlock>,
+        may_copy: bool,
+    ) {
+        let holders = state.holders(id, round.now);
+        let origin = rules::origin(&round.pool, id, &holders);
+        self.findings.forget(id);
+        self.copies.settle(state, id, stored, &holders);
+        if self.topology.check(state, round, id, stored, &holders) {
+            self.postpone(state, id, &holders);
+        }
+        let recovered = stored.filter(|StoredBlock { block, .. }| {
+            block.recovery.is_some()
+                || (!block.is_being_written() && rules::needs_trimming(&block.block, &holders))
+        });
+        if recovered.is_none() {
+            self.recoveries.forget(state, id);
+        }
+        match (origin, stored) {
+            (Origin::Future(id, stamp), _) if self.findings.future.len() < MAX_FUTURE => {
+                self.findings.future.insert(id, stamp);
+            }
+            (Origin::Future(..), _) => self.findings.postponed.insert(id),
+            (Origin::Foreign, None) => {}
+            (Origin::Gap, None) => self.findings.orphaned.set(id, !holders.is_empty()),
+            (Origin::Own, None) => self.check_removed(state, round, id, &holders),
+            (_, Some(stored)) if recovered.is_some() => {
+                if !self.recoveries.advance(state, round, &stored.block, &holders) {
+                    self.findings.postponed.insert(id);
+                }
+            }
+            // Its writer replaces DataNodes that fail.
+            (_, Some(stored)) if stored.block.is_being_written() => {}
+            (_, Some(stored)) => self.check_committed(state, round, stored, &holders, may_copy),
+        }
+    }
+
+    fn check_removed(&mut self, state: &mut State, round: &Round, id: u64, holders: &[Holder]) {
+        // A dead DataNode that returns makes the manager check all its blocks.
+        let live: Vec<&Holder> = holders.iter().filter(|holder| holder.standing.is_live).collect();
+        if live.is_empty() {
+            self.removals.forget(id);
+        } else if !round.may_command {
+            self.findings.postponed.insert(id);
+        } else if self.removals.may_delete(id, round) {
+            for holder in live.into_iter().filter(|holder| !holder.is_deleting) {
+                if holder.standing.is_stale {
+                    self.findings.postponed.insert(id);
+                } else if !deletions::order(state, holder, None, round.now) {
+                    self.findings.throttled.blocks.insert(id);
+                }
+            }
+        }
+    }
+
+    fn check_committed(
+        &mut self,
+        state: &mut State,
+        round: &Round,
+        stored: &StoredBlock,
+        holders: &[Holder],
+        may_copy: bool,
+    ) {
+        let (block, replication) = (&stored.block.block, stored.replication);
+        let id = block.id;
+        let health = rules::health(block, replication, holders, round.has_racks);
+        self.findings.corrupt.set(id, health.corrupt > 0);
+        if health.in_service + health.leaving == 0 {
+            self.findings.missing.set(id, !stored.is_recent);
+            return;
+        }
+        let mut needs_room = false;
+        if let Some(shortage) = rules::shortage(block, replication, holders, round.has_racks) {
+            self.findings.under_replicated.insert(id);
+            match self.copies.request(state, round, block, holders, shortage, may_copy) {
+                Attempt::Accepted => {}
+                Attempt::NotNow => self.findings.postponed.insert(id),
+                Attempt::NoTarget => {
+                    self.findings.postponed.insert(id);
+                    needs_room = true;
+                }
+            }
+        }
+        let Surplus { delete, keep, is_postponed } =
+            rules::surplus(block, replication, holders, needs_room);
+        if is_postponed || !(round.may_command || delete.is_empty()) {
+            self.postpone(state, id, holders);
+        }
+        for holder in delete.into_iter().filter(|_| round.may_command) {
+            let keep = keep.iter().map(|holder| holder.storage).collect();
+            if !deletions::order(state, holder, Some((*block, keep)), round.now) {
+                self.findings.throttled.blocks.insert(id);
+            }
+        }
+    }
+
+    /// Asks the DataNodes of a block for the reports that make its replicas safe.
+    fn postpone(&mut self, state: &mut State, id: u64, holders: &[Holder]) {
+        self.findings.postponed.insert(id);
+        for holder in holders.iter().filter(|holder| !holder.standing.is_verified) {
+            if let Some(orders) = state.orders(holder) {
+                orders.needs_report = true;
+            }
+        }
+    }
+}
+
+impl Findings {
+    fn forget(&mut self, id: u64) {
+        let Self { under_replicated, missing, corrupt, orphaned, future, postponed, throttled } =
+            self;
+        for set in [under_replicated, missing, corrupt, orphaned, postponed] {
+            set.remove(id);
+        }
+        throttled.blocks.remove(id);
+        future.remove(&id);
+    }
+}

@@ -1,0 +1,212 @@
+//! Orders copies of replicas, the most urgent first, and limits how many a DataNode makes at once.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use metafs_namespace::blocks::{Block, StoredBlock};
+use rand::SeedableRng;
+use rand::rngs::StdRng;
+use rand::seq::IteratorRandom;
+
+use super::round::Round;
+use crate::block_set::{BlockQueue, BlockSet};
+use crate::rules::{Holder, Priority};
+use crate::state::State;
+use crate::{CopyCommand, placement};
+
+/// A DataNode that sends and receives so many bytes gets no more copies.
+const MAX_LOAD: u64 = 1 << 30;
+
+/// A smaller block counts as this large, because each copy takes a thread of the DataNode.
+const MIN_LOAD: u64 = MAX_LOAD / 256;
+
+/// Time for a copy, besides a second for each MiB.
+const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// What became of a block that needs more replicas.
+pub(super) enum Attempt {
+    /// It is being copied, or waits for its turn.
+    Accepted,
+    /// Copying is paused, or no DataNode with a good replica answers.
+    NotNow,
+    /// No DataNode can take another replica.
+    NoTarget,
+}
+
+#[derive(Debug)]
+struct Pending {
+    block: Block,
+    /// The UUIDs of the source, and then of the targets.
+    datanodes: Vec<String>,
+    since: Instant,
+}
+
+#[derive(Debug)]
+pub(super) struct Copies {
+    /// By [`Priority`].
+    queues: [BlockQueue; 4],
+    /// Blocks that were queued since the last turn. They sit this one out, because the reports of
+    /// a new block's replicas arrive one after another.
+    fresh: BlockSet,
+    pending: BTreeMap<u64, Pending>,
+    /// Bytes of the pending copies, by UUID.
+    load: BTreeMap<String, u64>,
+    rng: StdRng,
+}
+
+fn load_of(block: &Block) -> u64 {
+    block.length.clamp(MIN_LOAD, MAX_LOAD / 2)
+}
+
+impl Copies {
+    pub fn new(seed: u64) -> Self {
+        Self {
+            queues: Default::default(),
+            fresh: BlockSet::default(),
+            pending: BTreeMap::new(),
+            load: BTreeMap::new(),
+            rng: StdRng::seed_from_u64(seed),
+        }
+    }
+
+    pub fn pending(&self) -> u64 {
+        self.pending.len() as u64
+    }
+
+    /// Takes the blocks whose turn it is.
+    pub fn next_in_line(&mut self, limit: usize) -> Vec<u64> {
+        let (fresh, mut ids) = (std::mem::take(&mut self.fresh), Vec::new());
+        for queue in &mut self.queues {
+            // Each priority gets some turns, as the more urgent blocks may wait for one DataNode.
+            for id in queue.take(limit.saturating_sub(ids.len()).max(limit / 8)) {
+                if fresh.contains(id) { queue.blocks.insert(id) } else { ids.push(id) }
+            }
+        }
+        ids
+    }
+
+    /// Queues a block that lacks replicas, or orders its copies if `is_turn`.
+    pub fn request(
+        &mut self,
+        state: &mut State,
+        round: &Round,
+        block: &Block,
+        holders: &[Holder],
+        (lacking, priority): (usize, Priority),
+        is_turn: bool,
+    ) -> Attempt {
+        if self.pending.contains_key(&block.id) {
+            return Attempt::Accepted;
+        }
+        let sources = || holders.iter().filter(|h| h.is_good(block) && !h.standing.is_stale);
+        if !round.may_command || round.awaits_reports || sources().next().is_none() {
+            return Attempt::NotNow;
+        }
+        let queue = &mut self.queues[priority as usize].blocks;
+        if !is_turn {
+            if !queue.contains(block.id) {
+                self.fresh.insert(block.id);
+            }
+            queue.insert(block.id);
+            return Attempt::Accepted;
+        }
+        let is_busy = |uuid: &str| self.load.get(uuid).is_some_and(|load| *load >= MAX_LOAD);
+        let idle = sources().map(|holder| state.uuid(holder)).filter(|uuid| !is_busy(uuid));
+        let Some(source) = idle.choose(&mut self.rng).map(str::to_owned) else {
+            queue.insert(block.id);
+            return Attempt::Accepted;
+        };
+        let mut request = placement_request(state, round, block, holders, (lacking, priority));
+        let is_candidate = |uuid: &&String| is_busy(uuid) && !request.excluded.contains(uuid);
+        let busy: Vec<String> = self.load.keys().filter(is_candidate).cloned().collect();
+        request.excluded.extend_from_slice(&busy);
+        let targets = state.choose(&request, &mut self.rng, round.now);
+        if targets.is_empty() {
+            queue.set(block.id, !busy.is_empty());
+            return if busy.is_empty() { Attempt::NoTarget } else { Attempt::Accepted };
+        }
+        self.order(state, source, CopyCommand { block: *block, targets }, round.now);
+        Attempt::Accepted
+    }
+
+    fn order(&mut self, state: &mut State, source: String, command: CopyCommand, now: Instant) {
+        let Some(datanode) = state.datanodes.get_mut(&source) else { return };
+        let block = command.block;
+        let targets = command.targets.iter().map(|to| to.datanode.registration.uuid.clone());
+        let datanodes: Vec<String> = [source].into_iter().chain(targets).collect();
+        tracing::debug!(%block, ?datanodes, "ordering a copy");
+        for uuid in &datanodes {
+            *self.load.entry(uuid.clone()).or_default() += load_of(&block);
+        }
+        datanode.orders.copies.insert(block.id, command);
+        self.pending.insert(block.id, Pending { block, datanodes, since: now });
+    }
+
+    /// Ends the pending copy of a block if it has arrived, or if the block has changed.
+    pub fn settle(
+        &mut self,
+        state: &mut State,
+        id: u64,
+        stored: Option<&StoredBlock>,
+        holders: &[Holder],
+    ) {
+        let Some(Pending { block, datanodes, .. }) = self.pending.get(&id) else { return };
+        let has = |uuid: &String| holders.iter().any(|h| h.is_good(block) && state.uuid(h) == uuid);
+        let is_wanted =
+            stored.is_some_and(|s| s.block.block == *block && !s.block.is_being_written());
+        if !is_wanted || datanodes.iter().all(has) || !datanodes.first().is_some_and(has) {
+            self.end(state, id);
+        }
+    }
+
+    /// Ends the copies that take too long or have lost a DataNode, and returns their blocks.
+    pub fn expire(&mut self, state: &mut State, now: Instant) -> Vec<u64> {
+        let is_lost = |uuid: &String| state.datanodes.get(uuid).is_none_or(|d| d.is_stale(now));
+        let has_failed = |Pending { block, datanodes, since }: &&Pending| {
+            now.saturating_duration_since(*since)
+                >= TIMEOUT + Duration::from_secs(block.length >> 20)
+                || datanodes.iter().any(is_lost)
+        };
+        let ids: Vec<u64> = self.pending.values().filter(has_failed).map(|p| p.block.id).collect();
+        ids.iter().for_each(|id| self.end(state, *id));
+        self.load.retain(|_, load| *load > 0);
+        ids
+    }
+
+    fn end(&mut self, state: &mut State, id: u64) {
+        let Some(Pending { block, datanodes, .. }) = self.pending.remove(&id) else { return };
+        for uuid in &datanodes {
+            if let Some(load) = self.load.get_mut(uuid) {
+                *load -= load_of(&block);
+            }
+            if let Some(datanode) = state.datanodes.get_mut(uuid) {
+                datanode.orders.copies.remove(&id);
+            }
+        }
+    }
+}
+
+/// Describes where the copies of a block may go.
+fn placement_request(
+    state: &State,
+    round: &Round,
+    block: &Block,
+    holders: &[Holder],
+    (lacking, priority): (usize, Priority),
+) -> placement::Request {
+    let uuid = |holder: &Holder| state.uuid(holder).to_owned();
+    let counting = || holders.iter().filter(|holder| holder.counts(block));
+    let full_rack = counting().next().filter(|_| priority == Priority::Misplaced);
+    let unfit = state.datanodes.iter().filter(|(_, datanode)| {
+        datanode.is_stale(round.now)
+            || datanode.orders.deletions.contains_key(&block.id)
+            || full_rack.is_some_and(|holder| holder.standing.rack == datanode.rack)
+    });
+    placement::Request {
+        replicas: lacking,
+        block_size: block.length,
+        existing: counting().map(uuid).collect(),
+        excluded: holders.iter().map(uuid).chain(unfit.map(|(uuid, _)| uuid.clone())).collect(),
+        ..placement::Request::default()
+    }
+}

@@ -1,0 +1,297 @@
+//! The leader's work on blocks: compares the reported replicas with the namespace, and gives orders.
+//!
+//! It works like a controller of Kubernetes. Events only say which blocks to check. A check reads
+//! the whole state of a block and applies [`crate::rules`]. So lost and repeated messages need no
+//! handling of their own, and a new leader simply checks all blocks.
+//!
+//! The manager does no I/O besides reading rows, and has no clock. Its caller runs
+//! [`Manager::step`] a few times a second.
+
+mod check;
+mod copies;
+mod deletions;
+mod recoveries;
+mod removals;
+mod round;
+mod topology;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use metafs_namespace::blocks::BlockChanges;
+use metafs_namespace::command::BlockOp;
+use metafs_namespace::{Rows, RowsError, View};
+use parking_lot::RwLockWriteGuard;
+
+use crate::block_set::{BlockQueue, BlockSet};
+use crate::{BlocksStatus, Datanodes, rules};
+use copies::Copies;
+use recoveries::Recoveries;
+use removals::Removals;
+pub use round::Progress;
+use round::Round;
+use topology::Topology;
+
+/// Limit of blocks that a step takes from each queue.
+const STEP: usize = 4096;
+
+/// Limit of blocks that are checked before the lock is released for other calls.
+const SLICE: usize = 64;
+
+/// Interval at which copies are ordered and timeouts are checked.
+const TICK: Duration = Duration::from_secs(1);
+
+/// Least time after which blocks with a problem are checked again without an event.
+const RECHECK_AFTER: Duration = Duration::from_secs(30);
+
+/// Limit of orphans that are listed.
+const MAX_LISTED: usize = 10_000;
+
+/// The result of a step.
+#[derive(Debug, Default)]
+pub struct Outcome {
+    /// Operations that the caller proposes. It may ignore failures.
+    pub proposals: Vec<BlockOp>,
+    /// Whether the next step should follow at once.
+    pub has_more: bool,
+}
+
+/// Manages the blocks for one term of a leader. All orders end when it is dropped.
+#[derive(Debug)]
+pub struct Manager {
+    datanodes: Arc<Datanodes>,
+    term: u64,
+    /// Blocks to check because of a recent event.
+    urgent: BlockQueue,
+    /// Blocks to check because of an event that concerns many.
+    backlog: BlockQueue,
+    /// Files all of whose blocks are to be checked.
+    files: BTreeSet<u64>,
+    /// The blocks of the namespace after this id are not in the backlog yet.
+    scan: Option<u64>,
+    /// All blocks were checked once.
+    is_complete: bool,
+    /// The gaps of the block pool when the last scan started.
+    gaps: Option<Vec<RangeInclusive<u64>>>,
+    findings: Findings,
+    topology: Topology,
+    copies: Copies,
+    recoveries: Recoveries,
+    removals: Removals,
+    /// What the last step was allowed to do.
+    permissions: (bool, bool),
+    last_tick: Instant,
+    last_recheck: Instant,
+}
+
+/// The results of the last check of each block.
+#[derive(Debug, Default)]
+struct Findings {
+    under_replicated: BlockSet,
+    missing: BlockSet,
+    corrupt: BlockSet,
+    orphaned: BlockSet,
+    /// Blocks that seem newer than the namespace, with their generation stamps.
+    future: BTreeMap<u64, u64>,
+    /// Blocks for which nothing can be done until DataNodes or permissions change.
+    postponed: BlockSet,
+    /// Blocks that wait for room among the deletions of a DataNode.
+    throttled: BlockQueue,
+}
+
+impl Manager {
+    pub fn new(datanodes: Arc<Datanodes>, term: u64, now: Instant) -> Self {
+        datanodes.state.write().set_term(Some(term));
+        Self {
+            datanodes,
+            term,
+            urgent: BlockQueue::default(),
+            backlog: BlockQueue::default(),
+            files: BTreeSet::new(),
+            scan: None,
+            is_complete: false,
+            gaps: None,
+            findings: Findings::default(),
+            topology: Topology::default(),
+            copies: Copies::new(term),
+            recoveries: Recoveries::default(),
+            removals: Removals::default(),
+            permissions: (false, false),
+            last_tick: now,
+            last_recheck: now,
+        }
+    }
+
+    pub fn term(&self) -> u64 {
+        self.term
+    }
+
+    /// Checks some blocks. Call it on a thread that may block.
+    ///
+    /// `view` must be a complete namespace that contains `changes`, and was taken after the last
+    /// step.
+    ///
+    /// # Errors
+    /// If rows cannot be read. The manager must not be used afterwards.
+    pub fn step<R: Rows + ?Sized>(
+        &mut self,
+        view: &View<'_, R>,
+        changes: BlockChanges,
+        progress: Progress,
+        now: Instant,
+    ) -> Result<Outcome, RowsError> {
+        let (Some(pool), Some(settings)) = (view.block_pool()?, view.settings()) else {
+            return Ok(Outcome::default());
+        };
+        // Most of these were only newer than the view of the last step.
+        let overtaken = |id: &u64, stamp: &mut u64| rules::lead(&pool, *id, *stamp) == 0;
+        let future = &mut self.findings.future;
+        self.urgent.blocks.extend(future.extract_if(.., overtaken).map(|(id, _)| id));
+        let future_lead = future.iter().map(|(id, stamp)| rules::lead(&pool, *id, *stamp)).max();
+        let may_command = future_lead.is_none() && !view.is_read_only()?;
+        let round = Round::new(&self.datanodes, pool, &settings, progress, may_command, now);
+
+        self.collect_events(view, changes, &round)?;
+        let mut ids = self.urgent.take(STEP);
+        ids.extend(self.backlog.take(STEP));
+        self.check_all(view, &ids, &round, false)?;
+        if now >= self.last_tick + TICK {
+            self.last_tick = now;
+            self.tick(view, &round)?;
+        }
+        let has_more = self.scan.is_some()
+            || !(self.backlog.blocks.is_empty() && self.urgent.blocks.is_empty())
+            || !self.files.is_empty();
+        self.is_complete |= self.scan.is_none() && self.backlog.blocks.is_empty();
+        self.publish(&round, future_lead);
+        let proposals = self.recoveries.take_proposals();
+        Ok(Outcome { has_more: has_more || !proposals.is_empty(), proposals })
+    }
+
+    /// Queues the blocks that events concern.
+    fn collect_events<R: Rows + ?Sized>(
+        &mut self,
+        view: &View<'_, R>,
+        changes: BlockChanges,
+        round: &Round,
+    ) -> Result<(), RowsError> {
+        let (urgent, backlog) = (&mut self.urgent.blocks, &mut self.backlog.blocks);
+        let reported = self.datanodes.state.write().leadership.as_mut().map(|leadership| {
+            leadership.may_command = round.may_command;
+            [&mut leadership.changed, &mut leadership.bulk_changed].map(std::mem::take)
+        });
+        let [changed, bulk_changed] = reported.unwrap_or_default();
+        urgent.insert_all(&changed);
+        urgent.extend(changes.blocks);
+        backlog.insert_all(&bulk_changed);
+        backlog.insert_all(&self.removals.release(round));
+        self.files.extend(changes.files);
+
+        if changes.overflowed || self.gaps.as_ref() != Some(&round.pool.gaps) {
+            (self.scan, self.gaps) = (Some(0), Some(round.pool.gaps.clone()));
+            self.topology = Topology::default();
+            self.files.extend(view.recovering_files(STEP)?);
+            backlog.insert_all(&self.findings.missing);
+        }
+        if let Some(after) = self.scan {
+            let ids = view.block_ids(after, 16 * STEP)?;
+            self.scan = ids.last().copied();
+            backlog.extend(ids);
+        }
+        while urgent.len() < STEP as u64
+            && let Some(file) = self.files.pop_first()
+        {
+            let blocks = view.inode_blocks(file, 0, u64::MAX)?.into_iter().flat_map(|f| f.blocks);
+            urgent.extend(blocks.map(|(_, stored)| stored.block.id));
+        }
+
+        let permissions = (round.may_command, round.awaits_reports);
+        let postponed = &self.findings.postponed;
+        // A millisecond for each block keeps these checks at about 1% of a core.
+        let interval = RECHECK_AFTER.max(Duration::from_millis(postponed.len()));
+        if self.topology.update(&self.datanodes, round, backlog)
+            || permissions != self.permissions
+            || round.now >= self.last_recheck + interval
+        {
+            (self.permissions, self.last_recheck) = (permissions, round.now);
+            backlog.insert_all(postponed);
+        }
+        Ok(())
+    }
+
+    /// Handles timeouts, and blocks that wait for their turn.
+    fn tick<R: Rows + ?Sized>(
+        &mut self,
+        view: &View<'_, R>,
+        round: &Round,
+    ) -> Result<(), RowsError> {
+        let mut ids = deletions::expire(&mut self.datanodes.state.write(), round.now);
+        ids.extend(self.copies.expire(&mut self.datanodes.state.write(), round.now));
+        ids.extend(self.recoveries.waiting());
+        ids.extend(self.findings.throttled.take(STEP));
+        self.check_all(view, &ids, round, false)?;
+        let ids = self.copies.next_in_line(STEP);
+        self.check_all(view, &ids, round, true)
+    }
+
+    fn check_all<R: Rows + ?Sized>(
+        &mut self,
+        view: &View<'_, R>,
+        ids: &[u64],
+        round: &Round,
+        may_copy: bool,
+    ) -> Result<(), RowsError> {
+        let datanodes = Arc::clone(&self.datanodes);
+        for ids in ids.chunks(SLICE) {
+            let stored = ids.iter().map(|id| view.block_by_id(*id));
+            let stored = stored.collect::<Result<Vec<_>, _>>()?;
+            let mut state = datanodes.state.write();
+            for (id, stored) in ids.iter().zip(&stored) {
+                self.check(&mut state, round, *id, stored.as_ref(), may_copy);
+                RwLockWriteGuard::bump(&mut state);
+            }
+        }
+        Ok(())
+    }
+
+    fn publish(&self, round: &Round, future_lead: Option<u64>) {
+        let Findings { under_replicated, missing, corrupt, orphaned, future, .. } = &self.findings;
+        let orphans = orphaned.from(0).take(MAX_LISTED).collect();
+        let mut state = self.datanodes.state.write();
+        self.topology.publish(&mut state, round.now);
+        let ordered: usize = state.datanodes.values().map(|d| d.orders.deletions.len()).sum();
+        let status = BlocksStatus {
+            under_replicated: under_replicated.len(),
+            missing: missing.len(),
+            corrupt: corrupt.len(),
+            pending_copies: self.copies.pending(),
+            pending_deletions: ordered as u64 + self.findings.throttled.blocks.len(),
+            waiting_for_backup: self.removals.waiting(),
+            deleting_ahead_of_backup: self.removals.is_ahead_of_backup(),
+            orphaned: orphaned.len(),
+            from_future: future_lead.map_or(0, |_| future.len() as u64),
+            paused: !round.may_command || round.awaits_reports,
+        };
+        if let Some(leadership) = &mut state.leadership {
+            // After a start, blocks seem to be missing until their DataNodes have reported.
+            let is_reliable = self.is_complete && (missing.is_empty() || !round.awaits_reports);
+            leadership.status = is_reliable.then_some(status);
+            leadership.orphans = orphans;
+            if future_lead.is_some() && leadership.future_lead.is_none() {
+                tracing::error!(
+                    blocks = future.len(),
+                    "DataNodes have blocks that are newer than the namespace; entering safe mode"
+                );
+            }
+            leadership.future_lead = future_lead;
+        }
+    }
+}
+
+impl Drop for Manager {
+    fn drop(&mut self) {
+        self.datanodes.state.write().set_term(None);
+    }
+}

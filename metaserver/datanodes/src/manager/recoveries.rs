@@ -1,0 +1,146 @@
+//! Lets DataNodes recover blocks, and retries until they succeed.
+//!
+//! Each attempt first gets a generation stamp through the log. That fences all earlier attempts.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use metafs_namespace::blocks::{FileBlock, Target};
+use metafs_namespace::command::BlockOp;
+
+use super::round::Round;
+use crate::rules::{self, Condition, Holder};
+use crate::state::State;
+use crate::{Location, RecoveryCommand};
+
+/// Limit of recoveries at a time.
+const MAX_RECOVERIES: usize = 4096;
+
+/// Time for the first attempt. It doubles up to four times.
+const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Time after which an attempt is proposed again.
+const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long a truncation waits for the backup. A restore from before it would lack data.
+const BACKUP_TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Clone, Copy, Debug)]
+enum Phase {
+    /// The manager has first seen the recovery at this log index.
+    Found(u64),
+    /// An attempt is proposed, which will replace this generation stamp.
+    Proposed(Option<u64>),
+    /// The DataNodes are to use this generation stamp.
+    Ordered(u64),
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Tracked {
+    phase: Phase,
+    since: Instant,
+    attempts: u32,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Recoveries {
+    blocks: BTreeMap<u64, Tracked>,
+    proposals: Vec<BlockOp>,
+}
+
+impl Recoveries {
+    /// Returns the blocks that are being recovered.
+    pub fn waiting(&self) -> impl Iterator<Item = u64> {
+        self.blocks.keys().copied()
+    }
+
+    pub fn take_proposals(&mut self) -> Vec<BlockOp> {
+        std::mem::take(&mut self.proposals)
+    }
+
+    pub fn forget(&mut self, state: &mut State, id: u64) {
+        if let (Some(_), Some(leadership)) = (self.blocks.remove(&id), &mut state.leadership) {
+            leadership.recoveries.remove(&id);
+        }
+    }
+
+    /// Takes the next step of a block's recovery. Returns false if that is not possible now.
+    pub fn advance(
+        &mut self,
+        state: &mut State,
+        round: &Round,
+        stored: &FileBlock,
+        holders: &[Holder],
+    ) -> bool {
+        let (block, now) = (stored.block, round.now);
+        let participants = participants(state, round, stored, holders);
+        let has_room = self.blocks.len() < MAX_RECOVERIES || self.blocks.contains_key(&block.id);
+        if !round.may_command || participants.is_empty() || !has_room {
+            self.forget(state, block.id);
+            return false;
+        }
+        let found =
+            Tracked { phase: Phase::Found(round.progress.applied), since: now, attempts: 0 };
+        let stamp = stored.recovery.and_then(|recovery| recovery.stamp);
+        let truncates = stored.recovery.is_some_and(|recovery| recovery.truncates);
+        let tracked = self.blocks.entry(block.id).or_insert(found);
+        if stamp.is_none() && matches!(tracked.phase, Phase::Ordered(_)) {
+            // The recovery has ended, and the next one has begun.
+            *tracked = found;
+        }
+        let timeout = match (tracked.phase, stamp) {
+            (Phase::Found(index), _) if truncates && !round.progress.is_backed_up(index) => {
+                BACKUP_TIMEOUT
+            }
+            (Phase::Proposed(before), Some(stamp)) if before != Some(stamp) => {
+                tracing::info!(%block, stamp, truncates, "recovering a block");
+                let attempts = tracked.attempts.saturating_add(1);
+                *tracked = Tracked { phase: Phase::Ordered(stamp), since: now, attempts };
+                if let Some(leadership) = &mut state.leadership {
+                    let command = RecoveryCommand { block, stamp, truncates, participants };
+                    leadership.recoveries.insert(block.id, command);
+                }
+                return true;
+            }
+            (Phase::Proposed(_), _) => PROPOSAL_TIMEOUT,
+            (Phase::Ordered(ordered), Some(stamp)) if ordered == stamp => {
+                TIMEOUT * (1 << (tracked.attempts - 1).min(4))
+            }
+            _ => Duration::ZERO,
+        };
+        if now >= tracked.since + timeout {
+            (tracked.phase, tracked.since) = (Phase::Proposed(stamp), now);
+            self.proposals.push(BlockOp::StartRecovery(block));
+        }
+        true
+    }
+}
+
+/// Returns the DataNodes that take part in a recovery; none if it has to wait for them.
+fn participants(
+    state: &State,
+    round: &Round,
+    stored: &FileBlock,
+    holders: &[Holder],
+) -> Vec<Location> {
+    let (block, now) = (&stored.block, round.now);
+    let pipeline = stored.pipeline.as_deref().unwrap_or_default();
+    let datanode = |target: &Target| state.datanodes.get(&target.datanode);
+    // Replicas that are left out become outdated, so this waits for DataNodes that may still come.
+    let is_complete = match pipeline {
+        [] => holders.len() >= usize::from(round.default_replication),
+        _ => pipeline.iter().all(|target| datanode(target).is_some()),
+    };
+    if round.awaits_reports && !is_complete {
+        return Vec::new();
+    }
+    // DataNodes report a replica that is being written only with their next heartbeat.
+    let unreported = pipeline.iter().filter(|target| {
+        let mut current = holders.iter().filter(|h| h.condition(block) != Condition::Outdated);
+        datanode(target).is_some_and(|datanode| !datanode.is_stale(now))
+            && !current.any(|holder| state.uuid(holder) == target.datanode)
+    });
+    let reported = rules::recoverable(block, holders).into_iter();
+    let reported = reported.filter_map(|holder| state.locate(holder, now));
+    reported.chain(unreported.filter_map(|target| state.locate_target(target, now))).collect()
+}

@@ -1,0 +1,83 @@
+//! Keeps the replicas of removed blocks until the backup contains their removal.
+//!
+//! Otherwise a restore could bring back a file without its data. Nothing is stored for this: a
+//! block that a view lacks was removed at that view's log index or before.
+
+use std::time::{Duration, Instant};
+
+use super::round::Round;
+use crate::block_set::BlockSet;
+
+/// A backup that lags by this time has stalled.
+const STALLED_AFTER: Duration = Duration::from_secs(10);
+
+/// Blocks that were removed up to a log index.
+#[derive(Debug, Default)]
+struct Batch {
+    index: u64,
+    blocks: BlockSet,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Removals {
+    /// Gets all new blocks.
+    open: Batch,
+    /// Waits for the backup. Its index is fixed, so the backup reaches it.
+    closed: Batch,
+    /// When `closed` was closed.
+    since: Option<Instant>,
+    /// Blocks whose replicas may be deleted.
+    released: BlockSet,
+    /// Removals up to this log index were released, and the backup has not reached it yet.
+    ahead: Option<u64>,
+}
+
+impl Removals {
+    /// Whether the replicas of a removed block may be deleted. If not, [`Self::release`] returns
+    /// the block later.
+    pub fn may_delete(&mut self, id: u64, round: &Round) -> bool {
+        if round.progress.is_backed_up(round.progress.applied) || self.released.contains(id) {
+            return true;
+        }
+        if !self.closed.blocks.contains(id) {
+            self.open.index = round.progress.applied;
+            self.open.blocks.insert(id);
+        }
+        false
+    }
+
+    /// Forgets a block that has no replicas any more.
+    pub fn forget(&mut self, id: u64) {
+        for set in [&mut self.open.blocks, &mut self.closed.blocks, &mut self.released] {
+            set.remove(id);
+        }
+    }
+
+    /// Returns the blocks whose wait has ended.
+    pub fn release(&mut self, round: &Round) -> BlockSet {
+        self.ahead = self.ahead.filter(|index| !round.progress.is_backed_up(*index));
+        if !self.closed.blocks.is_empty() && !round.progress.is_backed_up(self.closed.index) {
+            let has_stalled = self.since.is_some_and(|since| round.now >= since + STALLED_AFTER);
+            if !(has_stalled && round.is_short_of_space) {
+                return BlockSet::default();
+            }
+            tracing::warn!(
+                blocks = self.closed.blocks.len(),
+                "the DataNodes are nearly full; deleting blocks whose removal is not backed up"
+            );
+            self.ahead = Some(self.closed.index);
+        }
+        self.since = Some(round.now);
+        let blocks = std::mem::replace(&mut self.closed, std::mem::take(&mut self.open)).blocks;
+        self.released.insert_all(&blocks);
+        blocks
+    }
+
+    pub fn waiting(&self) -> u64 {
+        self.open.blocks.len() + self.closed.blocks.len()
+    }
+
+    pub fn is_ahead_of_backup(&self) -> bool {
+        self.ahead.is_some()
+    }
+}

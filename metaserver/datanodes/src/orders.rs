@@ -1,0 +1,76 @@
+//! What the leader wants DataNodes to do. The manager gives the orders, and heartbeats fetch them.
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use metafs_namespace::blocks::Block;
+
+use crate::block_set::BlockSet;
+use crate::replicas::StorageNumber;
+use crate::{BlocksStatus, CopyCommand, RecoveryCommand, Replica};
+
+/// What the manager shares with the calls of DataNodes and clients, while this server leads.
+#[derive(Debug, Default)]
+pub(crate) struct Leadership {
+    /// Raft's term. Orders are void in any other one.
+    pub term: u64,
+    /// Whether DataNodes get commands.
+    pub may_command: bool,
+    /// Blocks in incremental reports that the manager has not seen yet.
+    pub changed: BlockSet,
+    /// Likewise for full reports and lost storages, which change many blocks at once.
+    pub bulk_changed: BlockSet,
+    /// By block id. The first participant that sends a heartbeat gets the command.
+    pub recoveries: BTreeMap<u64, RecoveryCommand>,
+    pub status: Option<BlocksStatus>,
+    /// The ids of the first orphans.
+    pub orphans: Vec<u64>,
+    /// How far the newest block is ahead of the namespace.
+    pub future_lead: Option<u64>,
+}
+
+/// The orders for one DataNode.
+#[derive(Debug, Default)]
+pub(crate) struct Orders {
+    /// By block id. They stay until the DataNode reports the deletion, or until they time out.
+    pub deletions: BTreeMap<u64, Deletion>,
+    /// Those that were not sent yet, by block id.
+    pub copies: BTreeMap<u64, CopyCommand>,
+    pub balancer_bandwidth: Option<u64>,
+    /// Blocks that the Balancer has moved away from here.
+    pub moved: BlockSet,
+    /// See [`crate::rules::Standing::is_verified`].
+    pub is_verified: bool,
+    /// The lease of the report that will verify the DataNode.
+    ///
+    /// It was granted in an answer of the active server. So a DataNode that uses it has seen this
+    /// answer, and obeys no former leader any more.
+    pub verifying_lease: Option<u64>,
+    /// A decision waits until the DataNode is verified.
+    pub needs_report: bool,
+    /// It leaves, and no block needs it.
+    pub is_drained: bool,
+}
+
+impl Orders {
+    /// Stops relying on the DataNode's replicas until it sends a new full report.
+    pub fn distrust(&mut self) {
+        (self.is_verified, self.is_drained, self.verifying_lease) = (false, false, None);
+    }
+
+    pub fn is_deleting(&self, replica: &Replica) -> bool {
+        // DataNodes delete a replica only if its generation stamp is that of the command.
+        let deletion = self.deletions.get(&replica.block);
+        deletion.is_some_and(|d| d.replica.generation_stamp == replica.generation_stamp)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Deletion {
+    pub replica: Replica,
+    /// The block, and the replicas of it that must be safe. `None`: the block was removed.
+    pub keep: Option<(Block, Vec<StorageNumber>)>,
+    /// When it was ordered, or sent.
+    pub since: Instant,
+    pub is_sent: bool,
+}

@@ -1,0 +1,122 @@
+//! What clients and tools learn about the state of blocks, and what they contribute to it.
+
+use std::time::Instant;
+
+use metafs_admin_api::{Orphan, Orphans};
+use metafs_namespace::blocks::Block;
+
+use super::Datanodes;
+use crate::rules::{self, Condition, Holder};
+use crate::state::block;
+use crate::{BlockHealth, BlocksStatus, Replica, ReplicaState};
+
+impl Datanodes {
+    /// Whether this server has just started, so that it may not know all replicas yet.
+    pub fn awaits_reports(&self, now: Instant) -> bool {
+        self.state.read().awaits_reports(now)
+    }
+
+    /// Counts the replicas of a block whose length is final.
+    pub fn health(&self, block: &Block, replication: u16, now: Instant) -> BlockHealth {
+        let state = self.state.read();
+        rules::health(block, replication, &state.holders(block.id, now), state.has_racks(now))
+    }
+
+    /// Returns the counts of blocks; `None` unless this server leads and has checked all blocks.
+    pub fn blocks_status(&self) -> Option<BlocksStatus> {
+        self.state.read().leadership.as_ref()?.status
+    }
+
+    /// Returns by how many ids or generation stamps the DataNodes are ahead of the namespace.
+    /// `None`: they are not, or this server does not lead.
+    pub fn future_lead(&self) -> Option<u64> {
+        self.state.read().leadership.as_ref()?.future_lead
+    }
+
+    /// Lists the orphans; `None` like [`Self::blocks_status`].
+    pub fn orphans(&self) -> Option<Orphans> {
+        let count = self.blocks_status()?.orphaned;
+        let ids = self.state.read().leadership.as_ref()?.orphans.clone();
+        let orphan = |id| {
+            let state = self.state.read();
+            let holders = state.replicas.replicas(id).filter_map(|(at, _)| state.storage(at));
+            let names = holders.map(|(datanode, _)| datanode.registration.names());
+            Orphan { name: format!("blk_{id}"), datanodes: names.map(|[name, ..]| name).collect() }
+        };
+        Some(Orphans { count, blocks: ids.into_iter().map(orphan).collect() })
+    }
+
+    /// Records that a client or a DataNode has found a replica damaged. Returns false if this
+    /// server knows no such replica.
+    pub fn mark_damaged(&self, uuid: &str, block: &Block, now: Instant) -> bool {
+        let mut state = self.state.write();
+        let found = state.holders(block.id, now).into_iter().find(|holder| {
+            state.uuid(holder) == uuid
+                && holder.replica.generation_stamp == block.generation_stamp
+                && holder.replica.state == ReplicaState::Finalized
+        });
+        let Some(Holder { storage, replica, .. }) = found else { return false };
+        state.replicas.insert(&Replica { state: ReplicaState::Damaged, ..replica }, storage);
+        if let Some(leadership) = &mut state.leadership {
+            leadership.changed.insert(block.id);
+        }
+        true
+    }
+
+    /// Records that the Balancer has moved a replica away from a DataNode.
+    pub fn mark_moved(&self, uuid: &str, id: u64, now: Instant) {
+        let mut state = self.state.write();
+        let found = state.holders(id, now).into_iter().find(|holder| state.uuid(holder) == uuid);
+        if state.leadership.is_some()
+            && let Some(orders) = found.and_then(|holder| state.orders(&holder))
+        {
+            orders.moved.insert(id);
+        }
+    }
+
+    /// Whether a recovery that has found no data of a block must have missed a replica.
+    pub fn may_have_data(&self, block: &Block, now: Instant) -> bool {
+        self.state.read().holders(block.id, now).iter().any(|holder| {
+            let Holder { replica, standing, .. } = holder;
+            let is_written = replica.state == ReplicaState::BeingWritten;
+            standing.is_live
+                && holder.condition(block) != Condition::Outdated
+                && if is_written {
+                    standing.is_stale && block.length > 0
+                } else {
+                    replica.length > 0
+                }
+        })
+    }
+
+    /// Orders all DataNodes to limit the Balancer to so many bytes a second.
+    pub fn set_balancer_bandwidth(&self, bandwidth: u64) {
+        for datanode in self.state.write().datanodes.values_mut() {
+            datanode.orders.balancer_bandwidth = Some(bandwidth);
+        }
+    }
+
+    /// Returns up to `limit` random finalized replicas of a DataNode that have at least
+    /// `min_length` bytes. It scans all blocks, so call it on a thread that may block.
+    pub fn sample(&self, uuid: &str, min_length: u64, limit: usize) -> Vec<Block> {
+        let storages: Vec<_> = match self.state.read().datanodes.get(uuid) {
+            Some(datanode) => datanode.numbers().collect(),
+            None => return Vec::new(),
+        };
+        let (mut sample, mut seen, mut next) = (Vec::new(), 0, Some(0));
+        while let Some(start) = next {
+            next = self.state.read().replicas.scan(start, |storage, replica| {
+                let fits = replica.state == ReplicaState::Finalized && replica.length >= min_length;
+                if fits && storages.contains(&storage) {
+                    // A shuffle of all such replicas, of which only the start is kept.
+                    let (place, last) = (rand::random_range(0..=seen), sample.len());
+                    seen += 1;
+                    sample.push(block(&replica));
+                    sample.swap(place.min(last), last);
+                    sample.truncate(limit);
+                }
+            });
+        }
+        sample
+    }
+}

@@ -1,0 +1,192 @@
+use std::collections::BTreeSet;
+
+use proptest::prelude::*;
+
+use super::*;
+
+const FIRST: u64 = (1 << 30) + 1;
+
+fn storage(number: u16) -> StorageNumber {
+    StorageNumber::new(number).unwrap()
+}
+
+fn block(id: u64, generation_stamp: u64) -> Replica {
+    Replica { block: id, generation_stamp, length: 128 << 20, state: ReplicaState::Finalized }
+}
+
+fn storages(map: &ReplicaMap, block: &Replica) -> BTreeSet<u16> {
+    map.replicas(block.block).filter(|(_, found)| found == block).map(|(at, _)| at.get()).collect()
+}
+
+/// Bytes on the heap.
+fn memory(map: &ReplicaMap) -> usize {
+    let page = |page: &Page| match page {
+        Page::Sparse(slots) => slots.capacity() * size_of::<(u16, Slot)>(),
+        Page::Dense { slots, .. } => size_of_val::<[Slot]>(slots),
+    };
+    // Nodes of a B-tree are at least half full.
+    let pages = map.pages.len() * 2 * size_of::<(u64, Page)>();
+    let table = map.table.capacity() * 2 * size_of::<(u64, Box<[Entry]>)>();
+    let rest = map.table.values().map(|entries| size_of_val::<[Entry]>(entries));
+    map.pages.values().map(page).sum::<usize>()
+        + pages
+        + table
+        + rest.sum::<usize>()
+        + map.counts.capacity() * size_of::<u64>()
+}
+
+#[test]
+fn million_blocks_with_three_replicas_take_under_20_bytes_each() {
+    const BLOCKS: u64 = 1_000_000;
+    let mut map = ReplicaMap::default();
+    for number in 1..=3 {
+        for id in FIRST..FIRST + BLOCKS {
+            map.insert(&block(id, id), storage(number));
+        }
+    }
+    assert_eq!(size_of::<Slot>(), 18);
+    assert!(map.table.is_empty());
+    assert_eq!(map.count(storage(2)), BLOCKS);
+    let bytes = memory(&map);
+    assert!(bytes < 20 * BLOCKS as usize, "{bytes} bytes");
+}
+
+#[test]
+fn replicas_with_one_version_are_in_the_slot_again_after_an_append() {
+    let mut map = ReplicaMap::default();
+    for generation_stamp in [1, 2] {
+        for number in [1, 2, 3] {
+            map.insert(&block(FIRST, generation_stamp), storage(number));
+        }
+    }
+    assert!(map.table.is_empty());
+    assert_eq!(storages(&map, &block(FIRST, 1)), BTreeSet::new());
+    assert_eq!(storages(&map, &block(FIRST, 2)), BTreeSet::from([1, 2, 3]));
+}
+
+#[test]
+fn replicas_beyond_the_limit_of_a_block_are_ignored() {
+    let mut map = ReplicaMap::default();
+    for number in 1..=2000 {
+        map.insert(&block(FIRST, 1), storage(number));
+    }
+    assert_eq!(map.replicas(FIRST).count(), MAX_REPLICAS);
+    assert_eq!((map.count(storage(1000)), map.count(storage(1001))), (1, 0));
+}
+
+#[test]
+fn versions_that_do_not_fit_into_a_slot_stay_exact() {
+    for replica in [block(FIRST, 1 << 48), Replica { length: 1 << 40, ..block(FIRST, 1) }] {
+        let mut map = ReplicaMap::default();
+        map.insert(&replica, storage(1));
+        let mut scanned = Vec::new();
+        assert_eq!(map.scan(0, |at, found| scanned.push((at, found))), None);
+        assert_eq!(scanned, [(storage(1), replica)]);
+        map.remove(FIRST, storage(1));
+        assert!(map.pages.is_empty() && map.table.is_empty());
+    }
+}
+
+#[test]
+fn pages_without_replicas_are_removed() {
+    let mut map = ReplicaMap::default();
+    for id in [0, FIRST, u64::MAX] {
+        map.insert(&block(id, 1), storage(1));
+    }
+    map.remove(FIRST, storage(1));
+    assert_eq!(map.pages.len(), 2);
+    assert_eq!(map.retain(0, |_, _| false), None);
+    assert!(map.pages.is_empty());
+}
+
+#[derive(Clone, Debug)]
+enum Step {
+    /// Adds replicas of successive blocks with this generation stamp.
+    Insert {
+        first: u64,
+        blocks: u64,
+        generation_stamp: u64,
+        storage: u16,
+    },
+    Remove {
+        first: u64,
+        blocks: u64,
+        storage: u16,
+    },
+    /// Removes a storage from every n-th block.
+    RemoveEvery {
+        n: u64,
+        storage: u16,
+    },
+}
+
+fn steps() -> impl Strategy<Value = Vec<Step>> {
+    let first = prop_oneof![0..10_000u64, Just(FIRST), u64::MAX - 4000..u64::MAX - 3000];
+    let blocks = prop_oneof![3 => 1..10u64, 1 => 1..3000u64];
+    let step = prop_oneof![
+        4 => (first.clone(), blocks.clone(), 1..3u64, 1..7u16).prop_map(
+            |(first, blocks, generation_stamp, storage)| Step::Insert {
+                first,
+                blocks,
+                generation_stamp,
+                storage,
+            },
+        ),
+        2 => (first, blocks, 1..7u16)
+            .prop_map(|(first, blocks, storage)| Step::Remove { first, blocks, storage }),
+        1 => (1..4u64, 1..7u16).prop_map(|(n, storage)| Step::RemoveEvery { n, storage }),
+    ];
+    prop::collection::vec(step, 1..40)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    /// The model has the generation stamp of each replica by block and storage.
+    #[test]
+    fn map_behaves_like_a_plain_one(steps in steps()) {
+        let mut map = ReplicaMap::default();
+        let mut model = BTreeMap::new();
+        for step in steps {
+            match step {
+                Step::Insert { first, blocks, generation_stamp, storage: number } => {
+                    for id in first..first + blocks {
+                        map.insert(&block(id, generation_stamp), storage(number));
+                        model.insert((id, number), generation_stamp);
+                    }
+                }
+                Step::Remove { first, blocks, storage: number } => {
+                    for id in first..first + blocks {
+                        map.remove(id, storage(number));
+                        model.remove(&(id, number));
+                    }
+                }
+                Step::RemoveEvery { n, storage: number } => {
+                    let keep = |id: u64, other| !id.is_multiple_of(n) || other != number;
+                    let mut next = Some(0);
+                    while let Some(start) = next {
+                        next = map.retain(start, |id, other| keep(id, other.get()));
+                    }
+                    model.retain(|(id, other), _| keep(*id, *other));
+                }
+            }
+        }
+        let blocks: BTreeSet<u64> = model.keys().map(|(id, _)| *id).collect();
+        for id in &blocks {
+            for generation_stamp in 1..3 {
+                let replicas = model.range((*id, 0)..=(*id, u16::MAX));
+                let expected: BTreeSet<u16> = replicas
+                    .filter(|(_, stamp)| **stamp == generation_stamp)
+                    .map(|((_, storage), _)| *storage)
+                    .collect();
+                prop_assert_eq!(storages(&map, &block(*id, generation_stamp)), expected);
+            }
+        }
+        for number in 1..7 {
+            let expected = model.keys().filter(|(_, storage)| *storage == number).count();
+            prop_assert_eq!(map.count(storage(number)), expected as u64);
+        }
+        let used: usize = map.pages.values().map(Page::used).sum();
+        prop_assert_eq!(used, blocks.len());
+    }
+}

@@ -1,0 +1,326 @@
+//! Decides which replicas are read, copied, recovered and deleted. Pure.
+//!
+//! A replica is deleted for one of two reasons only:
+//!
+//! - Its block was removed from the namespace: [`origin`].
+//! - Other replicas of its block are known to be safe: [`surplus`].
+
+#[cfg(test)]
+mod tests;
+
+use std::cmp::{Ordering, Reverse};
+use std::sync::Arc;
+
+use metafs_namespace::blocks::{Block, BlockPool, FileBlock, LAST_RESERVED_BLOCK};
+use metafs_namespace::settings::Service;
+
+use crate::replicas::StorageNumber;
+use crate::{BlockHealth, Replica, ReplicaState};
+
+/// No cluster reaches this block id or generation stamp.
+const IMPOSSIBLE: u64 = 1 << 56;
+
+/// A DataNode with its replica of a block. It never has two.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Holder {
+    pub storage: StorageNumber,
+    pub replica: Replica,
+    pub standing: Standing,
+    /// The leader has ordered the deletion of this replica.
+    pub is_deleting: bool,
+    /// The Balancer has moved this replica to another DataNode.
+    pub is_moved: bool,
+    /// Free space of the storage, bytes.
+    pub remaining: u64,
+}
+
+/// What the rules need to know about a DataNode.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Standing {
+    pub rack: Arc<str>,
+    pub service: Service,
+    pub is_live: bool,
+    /// Its heartbeats are overdue. A dead DataNode is stale too.
+    pub is_stale: bool,
+    /// It has sent a full report after all deletions that the leader does not track, such as those
+    /// of former leaders.
+    pub is_verified: bool,
+}
+
+impl Standing {
+    pub fn is_in_service(&self) -> bool {
+        self.is_live && self.service == Service::InService
+    }
+}
+
+/// How a replica relates to a block whose length is final.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Condition {
+    Good,
+    /// Its writer has finished it, and the report of that is on its way.
+    Finishing,
+    /// It starts with the block's data, and has more: a lost cluster has appended to it, or this
+    /// server has not applied an append yet.
+    Newer,
+    /// Its DataNode has missed an append or a recovery.
+    Outdated,
+    Corrupt,
+}
+
+impl Holder {
+    pub fn condition(&self, block: &Block) -> Condition {
+        let Replica { generation_stamp, length, state, .. } = self.replica;
+        match (generation_stamp.cmp(&block.generation_stamp), state) {
+            (Ordering::Less, _) => Condition::Outdated,
+            (_, ReplicaState::Damaged) => Condition::Corrupt,
+            (Ordering::Equal, ReplicaState::Finalized) if length == block.length => Condition::Good,
+            (Ordering::Equal, ReplicaState::BeingWritten) => Condition::Finishing,
+            (Ordering::Greater, ReplicaState::BeingWritten) => Condition::Newer,
+            (Ordering::Greater, _) if length >= block.length => Condition::Newer,
+            _ => Condition::Corrupt,
+        }
+    }
+
+    /// Whether the replica is good, and is meant to stay.
+    pub fn is_good(&self, block: &Block) -> bool {
+        self.condition(block) == Condition::Good && !self.is_deleting
+    }
+
+    /// Whether the replica counts towards the block's replication.
+    pub fn counts(&self, block: &Block) -> bool {
+        self.is_good(block) && self.standing.is_in_service()
+    }
+
+    /// Whether other replicas may be given up because of this one.
+    pub fn is_safe(&self, block: &Block) -> bool {
+        self.is_good(block) && self.standing.is_verified && !self.standing.is_stale
+    }
+
+    /// Ranks the replica for clients, who get only those of the lowest rank. `None`: useless.
+    pub fn rank(&self, block: &Block) -> Option<u8> {
+        match self.condition(block) {
+            _ if !self.standing.is_live => None,
+            Condition::Good | Condition::Finishing if !self.is_deleting => Some(0),
+            Condition::Good | Condition::Finishing | Condition::Newer => Some(1),
+            // Clients verify checksums, so they may still get the parts that they need.
+            Condition::Corrupt => Some(2),
+            Condition::Outdated => None,
+        }
+    }
+}
+
+/// Which cluster has written a block.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Origin {
+    /// This one. If no file has the block, it was removed.
+    Own,
+    /// A former cluster, after the backup that this one was restored from.
+    Gap,
+    /// One with a newer namespace. These are the block's id and its highest generation stamp.
+    Future(u64, u64),
+    /// None of metafs.
+    Foreign,
+}
+
+pub(crate) fn origin(pool: &BlockPool, id: u64, holders: &[Holder]) -> Origin {
+    let live = holders.iter().filter(|holder| holder.standing.is_live);
+    match live.map(|holder| holder.replica.generation_stamp).max() {
+        stamp if id <= LAST_RESERVED_BLOCK || stamp.max(Some(id)) >= Some(IMPOSSIBLE) => {
+            Origin::Foreign
+        }
+        Some(stamp) if lead(pool, id, stamp) > 0 => Origin::Future(id, stamp),
+        _ if id > pool.last_block => Origin::Foreign,
+        _ if pool.gaps.iter().any(|gap| gap.contains(&id)) => Origin::Gap,
+        _ => Origin::Own,
+    }
+}
+
+/// Returns how far a block id or a generation stamp is ahead of the pool's counters.
+pub(crate) fn lead(pool: &BlockPool, id: u64, stamp: u64) -> u64 {
+    id.saturating_sub(pool.last_block).max(stamp.saturating_sub(pool.last_generation_stamp))
+}
+
+fn spans_racks<'a>(mut holders: impl Iterator<Item = &'a Holder>) -> bool {
+    let first = holders.next().map(|holder| &holder.standing.rack);
+    holders.any(|holder| Some(&holder.standing.rack) != first)
+}
+
+/// Counts the replicas that clients can read. `has_racks`: the cluster has several racks.
+pub(crate) fn health(
+    block: &Block,
+    replication: u16,
+    holders: &[Holder],
+    has_racks: bool,
+) -> BlockHealth {
+    let mut health = BlockHealth::default();
+    for holder in holders.iter().filter(|holder| holder.standing.is_live) {
+        match holder.condition(block) {
+            Condition::Corrupt => health.corrupt += 1,
+            Condition::Outdated => {}
+            _ if holder.is_deleting => {}
+            _ if holder.standing.is_in_service() => health.in_service += 1,
+            _ => health.leaving += 1,
+        }
+    }
+    health.is_misplaced = is_misplaced(block, replication, holders, has_racks);
+    health
+}
+
+/// Whether a good replica is in maintenance. It comes back, even if its DataNode is dead now.
+fn is_in_maintenance(block: &Block, holder: &Holder) -> bool {
+    holder.is_good(block) && holder.standing.service == Service::Maintenance
+}
+
+fn is_misplaced(block: &Block, replication: u16, holders: &[Holder], has_racks: bool) -> bool {
+    let staying = || holders.iter().filter(|h| h.counts(block) || is_in_maintenance(block, h));
+    has_racks && replication > 1 && staying().next().is_some() && !spans_racks(staying())
+}
+
+/// How urgently a block needs more replicas. The most urgent comes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Priority {
+    /// At most one replica is in service.
+    LastReplica,
+    /// It has less than a third of its replicas.
+    VeryLow,
+    Low,
+    /// It has enough replicas, but all in one rack.
+    Misplaced,
+}
+
+/// Returns how many more replicas a block needs.
+pub(crate) fn shortage(
+    block: &Block,
+    replication: u16,
+    holders: &[Holder],
+    has_racks: bool,
+) -> Option<(usize, Priority)> {
+    let present = holders.iter().filter(|holder| holder.counts(block)).count();
+    let returning = holders.iter().filter(|holder| is_in_maintenance(block, holder)).count();
+    let wanted = usize::from(replication).saturating_sub(returning).max(1);
+    match wanted.saturating_sub(present) {
+        0 => {
+            is_misplaced(block, replication, holders, has_racks).then_some((1, Priority::Misplaced))
+        }
+        lacking if present <= 1 => Some((lacking, Priority::LastReplica)),
+        lacking if present * 3 < wanted => Some((lacking, Priority::VeryLow)),
+        lacking => Some((lacking, Priority::Low)),
+    }
+}
+
+/// The replicas that a block does not need.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Surplus<'a> {
+    pub delete: Vec<&'a Holder>,
+    /// The deletions are valid only as long as all of these replicas are safe.
+    pub keep: Vec<&'a Holder>,
+    /// More can be deleted when more replicas are safe.
+    pub is_postponed: bool,
+}
+
+/// Chooses the replicas to delete of a block whose length is final.
+///
+/// `needs_room`: the block needs another replica, and all DataNodes that could take it have one.
+pub(crate) fn surplus<'a>(
+    block: &Block,
+    replication: u16,
+    holders: &'a [Holder],
+    needs_room: bool,
+) -> Surplus<'a> {
+    let replication = usize::from(replication).max(1);
+    let counting = || holders.iter().filter(|holder| holder.counts(block));
+    let mut keep: Vec<&Holder> = counting().filter(|holder| holder.is_safe(block)).collect();
+    let mut delete = Vec::new();
+    // The best replica to delete may be on a DataNode that is about to be verified.
+    let is_known = counting().all(|h| h.standing.is_verified || h.standing.is_stale);
+    while is_known && keep.len() > replication {
+        delete.push(keep.remove(least_useful(&keep, replication)));
+    }
+    let mut is_postponed = counting().count() - delete.len() > replication;
+    let has_enough = keep.len() >= replication;
+    if keep.is_empty() {
+        keep.extend(holders.iter().filter(|holder| holder.is_safe(block)));
+    }
+    let mut needs_room = needs_room && !holders.iter().any(|holder| holder.is_deleting);
+    for holder in holders.iter().filter(|h| h.standing.is_live && !h.is_deleting) {
+        let is_useless = match holder.condition(block) {
+            Condition::Good => continue,
+            Condition::Outdated => true,
+            Condition::Finishing => has_enough,
+            // It may have good parts, so it is replaced first.
+            _ => has_enough || (needs_room && holder.standing.is_in_service()),
+        };
+        if is_useless && !keep.is_empty() && !holder.standing.is_stale {
+            delete.push(holder);
+            needs_room = false;
+        } else {
+            is_postponed = true;
+        }
+    }
+    Surplus { delete, keep, is_postponed }
+}
+
+/// Returns the position of the replica to delete, of several good ones.
+fn least_useful(holders: &[&Holder], replication: usize) -> usize {
+    let mut racks: Vec<&str> = holders.iter().map(|holder| &*holder.standing.rack).collect();
+    racks.sort_unstable();
+    let has_spare_rack = replication == 1 || racks.chunk_by(|a, b| a == b).count() > 2;
+    let usefulness = |holder: &Holder| {
+        let rack = &*holder.standing.rack;
+        let in_rack = racks.partition_point(|r| *r <= rack) - racks.partition_point(|r| *r < rack);
+        let is_alone = in_rack == 1;
+        (is_alone && !has_spare_rack, Reverse(holder.is_moved), is_alone, holder.remaining)
+    };
+    (0..holders.len()).min_by_key(|index| usefulness(holders[*index])).unwrap_or_default()
+}
+
+/// Whether a block keeps the DataNode of `leaving` from being stopped.
+///
+/// `enough`: so many replicas elsewhere allow a DataNode to leave for good.
+pub(crate) fn needs(block: &FileBlock, enough: u16, holders: &[Holder], leaving: &Holder) -> bool {
+    let version = &block.block;
+    let is_current = |holder: &Holder| holder.condition(version) != Condition::Outdated;
+    let mut others = holders.iter().filter(|holder| holder.standing.is_in_service());
+    match leaving.standing.service {
+        _ if !is_current(leaving) => false,
+        Service::InService => false,
+        Service::Maintenance if block.is_being_written() => !others.any(is_current),
+        Service::Maintenance => !others.any(|holder| holder.is_safe(version)),
+        Service::Decommission => {
+            block.is_being_written()
+                || others.filter(|holder| holder.is_safe(version)).count() < enough.into()
+        }
+    }
+}
+
+/// Whether a block whose length is final can only be copied after its replicas were cut to it.
+pub(crate) fn needs_trimming(block: &Block, holders: &[Holder]) -> bool {
+    let has =
+        |condition| holders.iter().any(|h| h.standing.is_live && h.condition(block) == condition);
+    has(Condition::Newer) && !has(Condition::Good)
+}
+
+/// Chooses the replicas that take part in the recovery of a block.
+pub(crate) fn recoverable<'a>(block: &Block, holders: &'a [Holder]) -> Vec<&'a Holder> {
+    let is_usable = |h: &&Holder| !h.standing.is_stale && h.condition(block) != Condition::Outdated;
+    let mut usable: Vec<&Holder> = holders.iter().filter(is_usable).collect();
+    let mut prefer = |is_better: &dyn Fn(&Holder) -> bool| {
+        if usable.iter().any(|holder| is_better(holder)) {
+            usable.retain(|holder| is_better(holder));
+        }
+    };
+    prefer(&|holder| holder.replica.state != ReplicaState::Damaged);
+    prefer(&|holder| !holder.is_deleting);
+    prefer(&|holder| {
+        holder.replica.state == ReplicaState::BeingWritten || holder.replica.length >= block.length
+    });
+    // DataNodes give up if finalized replicas differ in length, as after half a truncation.
+    let version = |holder: &Holder| {
+        let Replica { generation_stamp, length, state, .. } = holder.replica;
+        (state == ReplicaState::Finalized).then_some((generation_stamp, length))
+    };
+    if let Some((_, newest)) = usable.iter().filter_map(|holder| version(holder)).max() {
+        usable.retain(|holder| version(holder).is_none_or(|(_, length)| length == newest));
+    }
+    usable
+}

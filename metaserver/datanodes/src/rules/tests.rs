@@ -1,0 +1,118 @@
+use proptest::prelude::*;
+
+use super::*;
+
+const BLOCK: Block = Block { id: LAST_RESERVED_BLOCK + 1, generation_stamp: 1002, length: 5 };
+
+/// Returns safe replicas in these racks. Their storages have the numbers from 1 on.
+fn holders(racks: &str) -> Vec<Holder> {
+    let holder = |(number, rack): (u16, char)| Holder {
+        storage: StorageNumber::new(number).unwrap(),
+        replica: Replica {
+            block: BLOCK.id,
+            generation_stamp: 1002,
+            length: 5,
+            state: ReplicaState::Finalized,
+        },
+        standing: Standing {
+            rack: rack.to_string().into(),
+            service: Service::InService,
+            is_live: true,
+            is_stale: false,
+            is_verified: true,
+        },
+        is_deleting: false,
+        is_moved: false,
+        remaining: number.into(),
+    };
+    (1..).zip(racks.chars()).map(holder).collect()
+}
+
+fn numbers(holders: Vec<&Holder>) -> Vec<u16> {
+    holders.iter().map(|holder| holder.storage.get()).collect()
+}
+
+fn deleted(replication: u16, holders: &[Holder], needs_room: bool) -> Vec<u16> {
+    numbers(surplus(&BLOCK, replication, holders, needs_room).delete)
+}
+
+#[test]
+fn excess_replicas_leave_the_fullest_disk_but_not_the_second_rack() {
+    assert_eq!(deleted(2, &holders("aaaa"), false), [1, 2]);
+    assert_eq!(deleted(2, &holders("abbb"), false), [2, 3]);
+}
+
+#[test]
+fn the_balancer_chooses_the_excess_replica_unless_one_rack_would_remain() {
+    for (racks, expected) in [("aaa", 3), ("abc", 3), ("aab", 1)] {
+        let mut holders = holders(racks);
+        holders[2].is_moved = true;
+        assert_eq!(deleted(2, &holders, false), [expected], "{racks}");
+    }
+}
+
+#[test]
+fn corrupt_replicas_are_replaced_first_unless_they_are_in_the_way() {
+    let mut holders = holders("aaa");
+    holders[0].replica.state = ReplicaState::Damaged;
+    holders[1].replica.length = 4;
+    assert!(deleted(3, &holders, false).is_empty());
+    assert_eq!(deleted(3, &holders, true), [1]);
+    assert_eq!(deleted(1, &holders, false), [1, 2]);
+}
+
+#[test]
+fn shortages_have_the_priorities_of_hdfs() {
+    let of = |racks, replication| shortage(&BLOCK, replication, &holders(racks), true);
+    assert_eq!(of("a", 3), Some((2, Priority::LastReplica)));
+    assert_eq!(of("ab", 10), Some((8, Priority::VeryLow)));
+    assert_eq!(of("ab", 3), Some((1, Priority::Low)));
+    assert_eq!(of("aaa", 3), Some((1, Priority::Misplaced)));
+    assert_eq!((of("aab", 3), of("a", 1)), (None, None));
+}
+
+#[test]
+fn half_a_truncation_continues_with_the_replicas_that_were_cut() {
+    let mut holders = holders("aaa");
+    (holders[1].replica.generation_stamp, holders[1].replica.length) = (1003, 3);
+    assert_eq!(numbers(recoverable(&Block { length: 3, ..BLOCK }, &holders)), [2]);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(5000))]
+
+    #[test]
+    fn deletions_rely_only_on_replicas_without_a_flaw(
+        racks in "[abc]{1,7}",
+        flaws in prop::collection::vec(0..20, 7),
+        replication in 1..5u16,
+        needs_room: bool,
+    ) {
+        let mut holders = holders(&racks);
+        for (holder, flaw) in holders.iter_mut().zip(&flaws) {
+            match flaw {
+                0 => holder.replica.generation_stamp -= 1,
+                1 => holder.replica.generation_stamp += 1,
+                2 => holder.replica.length -= 1,
+                3 => holder.replica.state = ReplicaState::Damaged,
+                4 => holder.replica.state = ReplicaState::BeingWritten,
+                5 => holder.is_deleting = true,
+                6 => holder.standing.is_stale = true,
+                7 => holder.standing.is_verified = false,
+                8 => holder.standing.service = Service::Decommission,
+                9 => holder.standing.service = Service::Maintenance,
+                10 => holder.is_moved = true,
+                _ => {}
+            }
+        }
+        let flaw = |holder: &Holder| flaws[usize::from(holder.storage.get()) - 1];
+        let Surplus { delete, keep, .. } = surplus(&BLOCK, replication, &holders, needs_room);
+        prop_assert!(keep.iter().all(|holder| flaw(holder) >= 8 && !delete.contains(holder)));
+        prop_assert!(delete.is_empty() || !keep.is_empty());
+        if delete.iter().any(|holder| flaw(holder) >= 4) {
+            prop_assert!(keep.iter().filter(|h| flaw(h) >= 10).count() >= replication.into());
+            let had_racks = spans_racks(holders.iter().filter(|holder| flaw(holder) >= 10));
+            prop_assert!(replication == 1 || spans_racks(keep.into_iter()) == had_racks);
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! What clients do. Each file has one block, and is named after the block's id.
+
+use metafs_datanodes::ReplicaState;
+use metafs_namespace::blocks::{Block, Target};
+use metafs_namespace::command::{CreateOptions, IfExists};
+use metafs_namespace::{FsError, Mutation, Op, Reply, Settings};
+
+use crate::cluster::Cluster;
+use crate::datanode::{number, replica};
+
+fn path(id: u64) -> String {
+    format!("/{id}")
+}
+
+fn holder() -> String {
+    "client".into()
+}
+
+impl Cluster {
+    fn mutate(&mut self, mutation: Mutation) -> Result<Reply, FsError> {
+        self.apply(Op::Client(Settings::default().caller("hdfs"), mutation))
+    }
+
+    fn targets(&self, datanodes: &[usize]) -> Vec<Target> {
+        let uuids = datanodes.iter().map(|number| &self.datanodes[*number].uuid);
+        uuids.map(|uuid| Target { datanode: uuid.clone(), storage: uuid.clone() }).collect()
+    }
+
+    /// Writes a file of 100 bytes to these DataNodes, and returns the id of its block. If the writer
+    /// `crashes`, another client recovers the lease.
+    pub fn write(&mut self, replication: u16, datanodes: &[usize], crashes: bool) -> u64 {
+        let id = self.view().block_pool().unwrap().unwrap().last_block + 1;
+        let options = CreateOptions {
+            permission: 0o644,
+            unmasked: None,
+            if_exists: IfExists::Fail,
+            create_parent: false,
+            replication,
+            block_size: 1 << 20,
+        };
+        let created = self.mutate(Mutation::Create { path: path(id), options, holder: holder() });
+        let Ok(Reply::Opened(status)) = created else { panic!("{created:?}") };
+        let (inode, pipeline) = (status.inode, self.targets(datanodes));
+        let add = Mutation::AddBlock {
+            path: path(id),
+            inode,
+            holder: holder(),
+            previous: None,
+            pipeline,
+        };
+        self.mutate(add).unwrap();
+        self.promised.insert(id, (replication, 0));
+        self.finish(id, datanodes, crashes);
+        id
+    }
+
+    /// Appends 100 bytes, if that is possible now.
+    pub fn append(&mut self, id: u64, crashes: bool) {
+        let previous = self.stored(id).unwrap().block.block;
+        let mut datanodes: Vec<_> =
+            self.known().locations(&previous, self.now).iter().map(number).collect();
+        datanodes.retain(|number| self.datanodes[*number].serves(previous));
+        let append = Mutation::Append { path: path(id), holder: holder(), create: None };
+        if datanodes.is_empty() || self.mutate(append).is_err() {
+            return;
+        }
+        datanodes.sort_unstable();
+        let stamp = self.mutate(Mutation::NewGenerationStamp { holder: holder(), block: id });
+        let Ok(Reply::GenerationStamp(generation_stamp)) = stamp else { panic!("{stamp:?}") };
+        let (next, pipeline) = (Block { generation_stamp, ..previous }, self.targets(&datanodes));
+        self.mutate(Mutation::UpdatePipeline { holder: holder(), previous, next, pipeline })
+            .unwrap();
+        self.finish(id, &datanodes, crashes);
+    }
+
+    fn finish(&mut self, id: u64, datanodes: &[usize], crashes: bool) {
+        let stored = self.stored(id).unwrap();
+        let block = Block { length: stored.block.block.length + 100, ..stored.block.block };
+        let state = if crashes { ReplicaState::BeingWritten } else { ReplicaState::Finalized };
+        datanodes.iter().for_each(|number| self.datanodes[*number].store(replica(block, state)));
+        let (path, holder) = (path(id), holder());
+        let mutation = match crashes {
+            true => Mutation::RecoverLease { path, holder },
+            false => {
+                Mutation::CompleteBlocks { path, inode: stored.file, holder, last: Some(block) }
+            }
+        };
+        self.mutate(mutation).unwrap();
+    }
+
+    /// Cuts a byte off a file, unless it is being recovered.
+    pub fn truncate(&mut self, id: u64) {
+        let length = self.stored(id).unwrap().block.block.length.saturating_sub(1);
+        let _ = self.mutate(Mutation::Truncate { path: path(id), length });
+    }
+
+    pub fn set_replication(&mut self, id: u64, replication: u16) {
+        self.mutate(Mutation::SetReplication { path: path(id), replication }).unwrap();
+        self.promised.entry(id).and_modify(|(lowest, _)| *lowest = replication.min(*lowest));
+    }
+
+    pub fn delete(&mut self, id: u64) {
+        self.mutate(Mutation::Delete { path: path(id), recursive: false }).unwrap();
+    }
+}

@@ -1,0 +1,9 @@
+//! Runs the real namespace, registry and manager against a model of Hadoop's DataNodes.
+//!
+//! Time is simulated. The model checks each deletion at the moment when a DataNode carries it out.
+
+mod clients;
+mod cluster;
+mod datanode;
+mod faults;
+mod scenarios;

@@ -1,0 +1,101 @@
+//! Recovers blocks: makes all replicas of a block agree on one length and a new generation stamp.
+//!
+//! A block needs this when its writer is gone, and when it is truncated. The commands here only
+//! mark the block. The leader then lets a DataNode do the work, which commits the result.
+//!
+//! Meanwhile [`RECOVERY_HOLDER`] has the lease, so the former writer can change nothing.
+
+use super::{fail, ids};
+use crate::batch::Batch;
+use crate::blocks::{Block, BlockOwner, FileBlock, RECOVERY_HOLDER, Recovery};
+use crate::error::{ErrorKind, Failure, RowsError};
+use crate::reply::Reply;
+use crate::rows::Rows;
+
+impl<R: Rows + ?Sized> Batch<'_, R> {
+    /// Takes an open file from its writer if its last block is being written. Returns false if it
+    /// is not, so that the file can be closed at once.
+    pub(super) fn recover_last_block(&mut self, holder: &str, id: u64) -> Result<bool, RowsError> {
+        let Some(inode) = self.overlay.inode(id)? else { return Ok(false) };
+        let Some(last) = self.last_block(&inode)?.filter(FileBlock::is_being_written) else {
+            return Ok(false);
+        };
+        if last.recovery.is_none() {
+            self.close_lease(holder, id)?;
+            self.open_file(RECOVERY_HOLDER, id, true)?;
+            let recovery = Some(Recovery { stamp: None, truncates: false });
+            self.set_block(id, inode.block_count() - 1, &FileBlock { recovery, ..last })?;
+        }
+        Ok(true)
+    }
+
+    /// Cuts `bytes` off the last block of a closed file, which stays open until the DataNodes have
+    /// done the same. The caller updates the file's length.
+    pub(super) fn truncate_block(
+        &mut self,
+        id: u64,
+        index: u32,
+        bytes: u64,
+    ) -> Result<(), RowsError> {
+        let block = self.block(id, index)?.block;
+        let truncated = FileBlock {
+            block: Block { length: block.length.saturating_sub(bytes), ..block },
+            pipeline: Some(Vec::new()),
+            recovery: Some(Recovery { stamp: None, truncates: true }),
+        };
+        self.open_file(RECOVERY_HOLDER, id, true)?;
+        self.set_block(id, index, &truncated)
+    }
+
+    pub(super) fn start_recovery(&mut self, block: Block) -> Result<Reply, Failure> {
+        let BlockOwner { file, index } = self.block_owner(block.id)?;
+        let stored = self.block(file, index)?;
+        if stored.block != block || (stored.is_being_written() && stored.recovery.is_none()) {
+            return fail(ErrorKind::Io, format!("{block} has changed, and needs no recovery"));
+        }
+        let stamp = self.next_generation_stamp()?;
+        let truncates = stored.recovery.is_none_or(|recovery| recovery.truncates);
+        let recovery = Some(Recovery { stamp: Some(stamp), truncates });
+        self.set_block(file, index, &FileBlock { recovery, ..stored })?;
+        Ok(Reply::GenerationStamp(stamp))
+    }
+
+    pub(super) fn commit_recovery(&mut self, block: Block) -> Result<Reply, Failure> {
+        let BlockOwner { file: id, index } = self.block_owner(block.id)?;
+        let stored = self.block(id, index)?;
+        if stored.block == block && stored.recovery.is_none() {
+            // The DataNode repeats the call.
+            return Ok(Reply::Done);
+        }
+        let is_current = |recovery: &Recovery| recovery.stamp == Some(block.generation_stamp);
+        let Some(recovery) = stored.recovery.filter(is_current) else {
+            let message = format!(
+                "The recovery id {} does not match the current recovery of {}",
+                block.generation_stamp, stored.block
+            );
+            return fail(ErrorKind::Io, message);
+        };
+        // Without ancestors the file is deleted, and waits in the reap queue.
+        let Some(ancestors) = self.find_ancestors(id)? else {
+            return fail(ErrorKind::FileNotFound, format!("The file of {block} was deleted"));
+        };
+        let file = self.read_written(ancestors, id)?;
+        if block.length > file.body.block_size
+            || (recovery.truncates && block.length != stored.block.length)
+        {
+            let message = format!("{block} cannot have {} bytes after its recovery", block.length);
+            return fail(ErrorKind::Io, message);
+        }
+        if recovery.truncates {
+            self.set_block(id, index, &FileBlock::committed(block))?;
+        } else if block.length > 0 {
+            self.replace_last(&file, &FileBlock::committed(block))?;
+        } else {
+            self.keep_blocks(&ids(&file.ancestors), &file.inode, index, file.length_with(0))?;
+        }
+        if let Some(open) = file.body.lease.filter(|_| stored.is_being_written()) {
+            self.close_file(&open.holder, id)?;
+        }
+        Ok(Reply::Done)
+    }
+}

@@ -1,0 +1,84 @@
+//! Shows DataNodes and blocks, and changes what administrators decide about them.
+
+use std::time::Instant;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::State;
+use metafs_admin_api::{DatanodeStatus, DatanodesStatus, Done, ErrorCode, Orphans, SafeMode};
+use metafs_datanodes::DatanodeInfo;
+use metafs_namespace::Op;
+use metafs_namespace::command::BlockOp;
+use metafs_namespace::settings::DatanodeSettings;
+
+use super::{AdminError, AdminState, parse};
+
+/// `GET /v1/datanodes`.
+pub async fn get(State(admin): State<AdminState>) -> Result<Json<DatanodesStatus>, AdminError> {
+    let settings = admin.node()?.view(|view| view.datanode_settings()).and_then(|read| read);
+    let known = admin.server.datanodes();
+    Ok(Json(DatanodesStatus {
+        settings: settings.map_err(|e| AdminError::new(ErrorCode::Internal, e.to_string()))?,
+        datanodes: known.datanodes(Instant::now()).into_iter().map(status).collect(),
+        blocks: known.blocks_status(),
+    }))
+}
+
+fn status(datanode: DatanodeInfo) -> DatanodeStatus {
+    DatanodeStatus {
+        capacity_bytes: datanode.total(|storage| storage.capacity),
+        used_bytes: datanode.total(|storage| storage.used),
+        remaining_bytes: datanode.total(|storage| storage.remaining),
+        address: datanode.registration.address(),
+        uuid: datanode.registration.uuid,
+        host_name: datanode.registration.host_name,
+        rack: datanode.rack,
+        live: datanode.is_live,
+        admin_state: datanode.admin_state,
+        last_contact_ms: datanode.silent_ms,
+        registered_ms: datanode.registered_ms,
+        reported: datanode.is_reported,
+        replicas: datanode.replicas,
+    }
+}
+
+/// `PUT /v1/datanodes/settings`.
+pub async fn put_settings(
+    State(admin): State<AdminState>,
+    body: Bytes,
+) -> Result<Json<Done>, AdminError> {
+    let settings: DatanodeSettings = parse(&body)?;
+    settings.check().map_err(|error| AdminError::new(ErrorCode::BadRequest, error.message))?;
+    let done = admin.propose(Op::Blocks(BlockOp::SetSettings(settings.clone()))).await?;
+    // So the caller's next request shows the new states.
+    admin.server.datanodes().configure(settings);
+    Ok(done)
+}
+
+/// `GET /v1/orphans`.
+pub async fn orphans(State(admin): State<AdminState>) -> Result<Json<Orphans>, AdminError> {
+    admin.node()?.read().await?;
+    admin.server.datanodes().orphans().map(Json).ok_or_else(|| {
+        let message = "no DataNode has registered, or the leader has not checked all blocks yet";
+        AdminError::new(ErrorCode::Unavailable, message)
+    })
+}
+
+/// `DELETE /v1/orphans`.
+pub async fn delete_orphans(State(admin): State<AdminState>) -> Result<Json<Done>, AdminError> {
+    admin.propose(Op::Blocks(BlockOp::DeleteOrphans)).await
+}
+
+/// `PUT /v1/safe-mode`.
+pub async fn set_safe_mode(
+    State(admin): State<AdminState>,
+    body: Bytes,
+) -> Result<Json<Done>, AdminError> {
+    let action: SafeMode = parse(&body)?;
+    if action == SafeMode::ForceExit
+        && let Some(lead) = admin.server.datanodes().future_lead()
+    {
+        let _ = admin.propose(Op::Blocks(BlockOp::Skip(lead))).await?;
+    }
+    admin.propose(Op::Blocks(BlockOp::SetSafeMode(action == SafeMode::Enter))).await
+}

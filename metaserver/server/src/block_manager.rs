@@ -1,0 +1,118 @@
+//! Runs the [`Manager`] of blocks while this server leads.
+//!
+//! On every member, this task also passes the replicated settings on to the DataNodes' registry.
+
+use std::panic::resume_unwind;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures::future::join_all;
+use metafs_backup::status::UploadPhase;
+use metafs_consensus::{Node, Role};
+use metafs_datanodes::{Manager, Outcome, Progress};
+use metafs_namespace::blocks::BlockChanges;
+use metafs_namespace::settings::TablestoreMode;
+use metafs_namespace::{Op, RowsError, View};
+
+use crate::state::ServerState;
+
+/// Pause when there is nothing to do.
+const IDLE_PAUSE: Duration = Duration::from_millis(200);
+
+/// Pause after an error.
+const ERROR_PAUSE: Duration = Duration::from_secs(5);
+
+/// Runs until the server stops.
+pub async fn run(server: Arc<ServerState>, node: Arc<Node>) {
+    let (mut manager, mut role) = (None, node.role());
+    let has_datanodes = || server.datanodes().capacity(Instant::now()).capacity > 0;
+    loop {
+        let pause = match advance(&server, &node, &mut manager).await {
+            Ok(true) => Duration::ZERO,
+            Ok(false) => IDLE_PAUSE,
+            Err(error) => {
+                tracing::error!(%error, "cannot read the blocks of the namespace");
+                manager = None;
+                ERROR_PAUSE
+            }
+        };
+        match tokio::time::timeout(pause, role.changed()).await {
+            // A leader that was cut off has told the DataNodes that it is a standby. They follow it
+            // again only with a higher state id, which any log entry gives it.
+            Ok(Ok(())) if leader_term(&node).is_some() && has_datanodes() => {
+                propose(&server, Op::RestartLeases).await;
+            }
+            Ok(Err(_)) => return,
+            Ok(Ok(())) | Err(_) => {}
+        }
+    }
+}
+
+/// Returns the term of this server if it is the confirmed leader.
+pub fn leader_term(node: &Node) -> Option<u64> {
+    let role = node.role();
+    let state = role.borrow();
+    (state.role == Role::Leader { confirmed: true }).then_some(state.term)
+}
+
+/// Starts or ends the manager, and runs a step. Returns whether the next one should follow at once.
+async fn advance(
+    server: &Arc<ServerState>,
+    node: &Arc<Node>,
+    manager: &mut Option<Manager>,
+) -> Result<bool, RowsError> {
+    let changes = node.take_block_changes();
+    let (settings, pool) = node.view(|view| (view.datanode_settings(), view.block_pool()))?;
+    server.datanodes().configure(settings?);
+    let term = pool?.and(leader_term(node));
+    // This drops the manager of another term before a new one starts.
+    let running = manager.take().filter(|running| Some(running.term()) == term);
+    let Some(term) = term else { return Ok(false) };
+    let mut running =
+        running.unwrap_or_else(|| Manager::new(server.datanodes().clone(), term, Instant::now()));
+    let stepping = tokio::task::spawn_blocking({
+        let (server, node) = (server.clone(), node.clone());
+        move || (step(&server, &node, &mut running, changes), running)
+    });
+    let (outcome, running) = match stepping.await.map_err(|error| error.try_into_panic()) {
+        Ok(stepped) => stepped,
+        Err(Ok(panic)) => resume_unwind(panic),
+        // The server is stopping.
+        Err(Err(_)) => return Ok(false),
+    };
+    let Some(Outcome { proposals, has_more }) = outcome? else { return Ok(false) };
+    *manager = Some(running);
+    join_all(proposals.into_iter().map(|op| propose(server, Op::Blocks(op)))).await;
+    Ok(has_more)
+}
+
+/// Runs a step on a snapshot, so that it never delays the state machine.
+///
+/// `None`: the namespace is being imported or restored, so it lacks blocks that were not removed.
+fn step(
+    server: &ServerState,
+    node: &Node,
+    manager: &mut Manager,
+    changes: BlockChanges,
+) -> Result<Option<Outcome>, RowsError> {
+    node.with_snapshot(|rows| {
+        let view = View::new(rows)?;
+        if view.is_importing() || view.check_readable().is_err() {
+            return Ok(None);
+        }
+        // In the other phases a restore would use an older backup, if any.
+        let upload = server.backup().upload().filter(|upload| upload.phase == UploadPhase::Tailing);
+        let backed_up = (view.tablestore_mode()? != TablestoreMode::Disabled)
+            .then(|| upload.map_or(0, |upload| upload.uploaded.index));
+        let progress = Progress { applied: rows.applied(), backed_up };
+        manager.step(&view, changes, progress, Instant::now()).map(Some)
+    })
+}
+
+async fn propose(server: &ServerState, op: Op) {
+    match server.propose(op).await.map(|applied| applied.reply) {
+        Ok(Ok(_)) => {}
+        Ok(Err(error)) => tracing::debug!(%error, "an operation on blocks is outdated"),
+        Err(error) => tracing::debug!(%error, "an operation on blocks is postponed"),
+    }
+}

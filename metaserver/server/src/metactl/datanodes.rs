@@ -1,0 +1,193 @@
+//! `metactl datanodes`: shows DataNodes and blocks, assigns racks, and takes DataNodes out of service.
+
+use std::fmt::Write as _;
+
+use clap::{Args, Subcommand};
+use metafs_admin_api::{BlocksStatus, Client, DatanodeStatus, DatanodesStatus, Orphans};
+use metafs_namespace::settings::{DatanodeSettings, HostSettings, Service};
+
+use super::render::table;
+use super::{Output, pretty};
+
+#[derive(Subcommand, Debug)]
+pub(super) enum Command {
+    /// Shows the DataNodes, and how many blocks have a problem.
+    List {
+        /// Output format.
+        #[arg(short, long, value_enum, default_value_t)]
+        output: Output,
+        /// Short for `--output json`.
+        #[arg(long)]
+        json: bool,
+    },
+    /// Copies all replicas of DataNodes to others, so that they can be removed.
+    Decommission(Hosts),
+    /// Prepares DataNodes for a stop during which their replicas are not replaced.
+    Maintenance(Hosts),
+    /// Puts DataNodes back into service.
+    Recommission(Hosts),
+    /// Assigns DataNodes to a rack.
+    Rack {
+        /// A path such as /rack-1.
+        rack: String,
+        #[command(flatten)]
+        hosts: Hosts,
+    },
+    /// Sets the time without a heartbeat after which a DataNode's replicas are replaced.
+    DeadAfter { seconds: u32 },
+    /// Lists the blocks that a former cluster wrote after its last backup. No file has them.
+    Orphans {
+        /// Delete them. This cannot be undone.
+        #[arg(long)]
+        delete: bool,
+    },
+}
+
+#[derive(Args, Debug)]
+pub(super) struct Hosts {
+    /// Host names or IP addresses, with or without the data port.
+    #[arg(required = true)]
+    hosts: Vec<String>,
+}
+
+/// Runs a command at the leader, and returns its output.
+pub(super) async fn run(leader: &Client, command: Command) -> anyhow::Result<String> {
+    let mut status = leader.datanodes().await?;
+    let mut set_service =
+        |hosts, service| change(&mut status, hosts, |entry| entry.service = service);
+    let warnings = match command {
+        Command::List { output: Output::Table, json: false } => return Ok(list(&status)),
+        Command::List { .. } => return pretty(&status),
+        Command::Orphans { delete } => return orphans(leader, delete).await,
+        Command::Decommission(hosts) => set_service(hosts, Service::Decommission),
+        Command::Maintenance(hosts) => set_service(hosts, Service::Maintenance),
+        Command::Recommission(hosts) => set_service(hosts, Service::InService),
+        Command::Rack { rack, hosts } => {
+            change(&mut status, hosts, |entry| entry.rack = Some(rack.clone()))
+        }
+        Command::DeadAfter { seconds } => {
+            let settings = DatanodeSettings { dead_after_seconds: seconds, ..status.settings };
+            leader.put_datanode_settings(&settings).await?;
+            return Ok(format!("A DataNode is dead after {seconds} s without a heartbeat.\n"));
+        }
+    };
+    leader.put_datanode_settings(&status.settings).await?;
+    Ok(datanode_table(&leader.datanodes().await?.datanodes) + &warnings)
+}
+
+/// Changes the settings of hosts. Returns a warning for each one that may be mistyped.
+fn change(status: &mut DatanodesStatus, hosts: Hosts, edit: impl Fn(&mut HostSettings)) -> String {
+    let mut warnings = String::new();
+    for host in hosts.hosts {
+        if !status.datanodes.iter().any(|datanode| has_name(datanode, &host)) {
+            let _ = writeln!(
+                warnings,
+                "No DataNode has registered as {host}. The change applies when one does."
+            );
+        }
+        edit(status.settings.hosts.entry(host).or_default());
+    }
+    status.settings.hosts.retain(|_, entry| *entry != HostSettings::default());
+    warnings
+}
+
+fn has_name(datanode: &DatanodeStatus, name: &str) -> bool {
+    let DatanodeStatus { host_name, address, .. } = datanode;
+    let (ip, port) = address.rsplit_once(':').unwrap_or_default();
+    [ip.trim_matches(['[', ']']), address, host_name, &format!("{host_name}:{port}")]
+        .contains(&name)
+}
+
+async fn orphans(leader: &Client, delete: bool) -> anyhow::Result<String> {
+    let Orphans { count, blocks } = leader.orphans().await?;
+    if delete {
+        leader.delete_orphans().await?;
+        return Ok(format!("The DataNodes will delete {count} orphaned blocks.\n"));
+    }
+    if count == 0 {
+        return Ok("There are no orphaned blocks.\n".to_owned());
+    }
+    let rows: Vec<_> = blocks.into_iter().map(|b| vec![b.name, b.datanodes.join(",")]).collect();
+    let listed = table(&["BLOCK", "DATANODES"], &rows);
+    Ok(format!("{listed}\nThese are {} of {count} orphaned blocks.\n", rows.len()))
+}
+
+fn datanode_table(datanodes: &[DatanodeStatus]) -> String {
+    let gib = |bytes: u64| format!("{:.1} GiB", bytes as f64 / f64::from(1 << 30));
+    let row = |datanode: &DatanodeStatus| {
+        vec![
+            datanode.host_name.escape_default().to_string(),
+            datanode.address.clone(),
+            datanode.rack.clone(),
+            if datanode.live { "live" } else { "dead" }.to_owned(),
+            format!("{:?}", datanode.admin_state),
+            datanode.replicas.to_string(),
+            gib(datanode.used_bytes),
+            gib(datanode.remaining_bytes),
+        ]
+    };
+    let header = ["HOST", "ADDRESS", "RACK", "STATE", "SERVICE", "REPLICAS", "USED", "FREE"];
+    table(&header, &datanodes.iter().map(row).collect::<Vec<_>>())
+}
+
+fn list(status: &DatanodesStatus) -> String {
+    let datanodes = datanode_table(&status.datanodes);
+    let blocks = match status.blocks {
+        None if status.datanodes.is_empty() => return "No DataNode has registered.\n".to_owned(),
+        None => return format!("{datanodes}\nThe leader has not checked all blocks yet.\n"),
+        Some(blocks) => blocks,
+    };
+    let BlocksStatus {
+        under_replicated,
+        missing,
+        corrupt,
+        pending_copies,
+        pending_deletions,
+        waiting_for_backup,
+        deleting_ahead_of_backup,
+        orphaned,
+        from_future,
+        paused,
+    } = blocks;
+    let mut out = format!(
+        "{datanodes}\n\
+         Blocks   {under_replicated} under-replicated, {missing} missing, {corrupt} with a corrupt \
+         replica, {orphaned} orphaned\n\
+         Pending  {pending_copies} copies, {pending_deletions} deletions, {waiting_for_backup} \
+         removed blocks that wait for the backup\n"
+    );
+    if from_future > 0 {
+        let _ =
+            writeln!(out, "Safe mode is on: {from_future} blocks are newer than the namespace.");
+    } else if paused {
+        out.push_str("Copying is paused: the cluster is read-only, or waits for reports.\n");
+    }
+    if deleting_ahead_of_backup {
+        out.push_str("Space is short, so blocks were deleted that the backup still needs.\n");
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_hosts_get_a_warning_and_default_entries_disappear() {
+        let datanode = DatanodeStatus {
+            host_name: "a".into(),
+            address: "[::1]:9866".into(),
+            ..Default::default()
+        };
+        let mut status = DatanodesStatus { datanodes: vec![datanode], ..Default::default() };
+        let hosts = || Hosts { hosts: ["a", "a:9866", "::1", "b"].map(String::from).into() };
+        let warnings = change(&mut status, hosts(), |entry| entry.service = Service::Maintenance);
+        assert_eq!(
+            warnings,
+            "No DataNode has registered as b. The change applies when one does.\n"
+        );
+        assert_eq!(status.settings.hosts.len(), 4);
+        change(&mut status, hosts(), |entry| entry.service = Service::InService);
+        assert!(status.settings.hosts.is_empty());
+    }
+}
