@@ -36,7 +36,8 @@ impl State {
         }
         for id in due {
             if let Some(deletion) = orders.deletions.get_mut(&id) {
-                (deletion.is_sent, deletion.since) = (true, now);
+                (deletion.is_due, deletion.since) = (false, now);
+                deletion.times_sent += 1;
                 commands.delete.push(block(&deletion.replica));
             }
         }
@@ -50,7 +51,7 @@ impl State {
 
     fn due_deletions(&self, uuid: &str, now: Instant) -> Vec<u64> {
         let deletions = self.datanodes.get(uuid).into_iter().flat_map(|d| &d.orders.deletions);
-        let due = deletions.filter(|(_, order)| !order.is_sent && self.is_valid(uuid, order, now));
+        let due = deletions.filter(|(_, order)| order.is_due && self.is_valid(uuid, order, now));
         due.map(|(id, _)| *id).take(MAX_DELETIONS).collect()
     }
 

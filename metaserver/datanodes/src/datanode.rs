@@ -7,7 +7,9 @@ use std::time::{Duration, Instant};
 
 use metafs_namespace::settings::{DatanodeSettings, Service};
 use parking_lot::Mutex;
+use xxhash_rust::xxh3::xxh3_64;
 
+use crate::block_set::BlockSet;
 use crate::orders::Orders;
 use crate::placement::{self, Candidate, DEFAULT_RACK};
 use crate::replicas::StorageNumber;
@@ -54,6 +56,10 @@ pub(crate) struct Datanode {
     /// Those before and after the last heartbeat. The DataNode may not have reserved space for
     /// either when it sent that one.
     scheduled: Mutex<[Scheduled; 2]>,
+    /// Blocks that the Balancer has moved away from here, and that are not deleted yet.
+    pub moved: BlockSet,
+    /// A hash of the UUID.
+    pub seed: u64,
     /// Empty unless this server leads.
     pub orders: Orders,
 }
@@ -62,6 +68,8 @@ impl Datanode {
     /// The caller must [`Self::configure`] it.
     pub fn new(registration: Registration, now: Instant) -> Self {
         Self {
+            seed: xxh3_64(registration.uuid.as_bytes()),
+            moved: BlockSet::default(),
             registration,
             storages: BTreeMap::new(),
             transfers: 0,

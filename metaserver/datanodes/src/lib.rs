@@ -129,7 +129,7 @@ pub struct RecoveryCommand {
 pub struct BlockHealth {
     /// Readable ones on DataNodes in service.
     pub in_service: usize,
-    /// Readable ones on DataNodes that are decommissioned or in maintenance, or will be.
+    /// Readable ones that are being deleted, or whose DataNodes are not in service.
     pub leaving: usize,
     pub corrupt: usize,
     /// All are in one rack, although there are several.

@@ -2,15 +2,16 @@
 
 use std::time::{Duration, Instant};
 
-use metafs_namespace::blocks::Target;
+use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_namespace::settings::Service;
 use rand::Rng;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::datanode::Datanode;
 use crate::placement::{self, Candidate};
 use crate::rules::Holder;
 use crate::state::State;
-use crate::{DatanodeInfo, Location, StorageReport};
+use crate::{DatanodeInfo, Location, ReplicaState, StorageReport};
 
 /// Time in which running DataNodes find a server that has started.
 const REGISTRATION_TIME: Duration = Duration::from_secs(10);
@@ -43,17 +44,34 @@ impl State {
     /// Returns all replicas of a block, also those on dead DataNodes.
     pub fn holders(&self, id: u64, now: Instant) -> Vec<Holder> {
         let holder = |(number, replica)| {
-            let (datanode, storage) = self.storage(number)?;
+            let (datanode, _) = self.storage(number)?;
             Some(Holder {
                 storage: number,
                 replica,
                 standing: datanode.standing(now),
                 is_deleting: datanode.orders.is_deleting(&replica),
-                is_moved: datanode.orders.moved.contains(id),
-                remaining: storage.report.remaining,
+                is_moved: datanode.moved.contains(id),
+                lot: xxh3_64_with_seed(&id.to_be_bytes(), datanode.seed),
             })
         };
         self.replicas.replicas(id).filter_map(holder).collect()
+    }
+
+    /// Like [`Self::holders`], but takes the replicas in the block's pipeline for current ones.
+    /// DataNodes do not report that a writer has given them a new generation stamp.
+    pub fn holders_of(&self, stored: &FileBlock, now: Instant) -> Vec<Holder> {
+        let mut holders = self.holders(stored.block.id, now);
+        for holder in &mut holders {
+            if holder.replica.generation_stamp < stored.block.generation_stamp
+                && holder.replica.state != ReplicaState::WaitingForRecovery
+                && stored.pipeline.iter().flatten().any(|to| to.datanode == self.uuid(holder))
+            {
+                holder.replica.generation_stamp = stored.block.generation_stamp;
+                holder.replica.state = ReplicaState::BeingWritten;
+                holder.is_deleting = false;
+            }
+        }
+        holders
     }
 
     pub fn info(&self, datanode: &Datanode, now: Instant) -> DatanodeInfo {

@@ -37,8 +37,6 @@ pub(crate) struct Orders {
     /// Those that were not sent yet, by block id.
     pub copies: BTreeMap<u64, CopyCommand>,
     pub balancer_bandwidth: Option<u64>,
-    /// Blocks that the Balancer has moved away from here.
-    pub moved: BlockSet,
     /// See [`crate::rules::Standing::is_verified`].
     pub is_verified: bool,
     /// The lease of the report that will verify the DataNode.
@@ -70,7 +68,9 @@ pub(crate) struct Deletion {
     pub replica: Replica,
     /// The block, and the replicas of it that must be safe. `None`: the block was removed.
     pub keep: Option<(Block, Vec<StorageNumber>)>,
-    /// When it was ordered, or sent.
+    /// When it was ordered, or last sent.
     pub since: Instant,
-    pub is_sent: bool,
+    /// It waits for a heartbeat.
+    pub is_due: bool,
+    pub times_sent: u64,
 }

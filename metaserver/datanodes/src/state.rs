@@ -251,6 +251,7 @@ impl State {
             match event {
                 ReplicaEvent::Deleted if is_known => {
                     self.replicas.remove(id, storage);
+                    datanode.moved.remove(id);
                     datanode.orders.deletions.remove(&id);
                 }
                 ReplicaEvent::Received | ReplicaEvent::Receiving if is_known || room.is_ok() => {

@@ -21,7 +21,10 @@ impl Manager {
         stored: Option<&StoredBlock>,
         may_copy: bool,
     ) {
-        let holders = state.holders(id, round.now);
+        let holders = match stored {
+            Some(stored) => state.holders_of(&stored.block, round.now),
+            None => state.holders(id, round.now),
+        };
         let origin = rules::origin(&round.pool, id, &holders);
         self.findings.forget(id);
         self.copies.settle(state, id, stored, &holders);
@@ -45,6 +48,8 @@ impl Manager {
             (Origin::Own, None) => self.check_removed(state, round, id, &holders),
             (_, Some(stored)) if recovered.is_some() => {
                 if !self.recoveries.advance(state, round, &stored.block, &holders) {
+                    let is_readable = |holder: &Holder| holder.rank(&stored.block.block).is_some();
+                    self.findings.missing.set(id, !holders.iter().any(is_readable));
                     self.findings.postponed.insert(id);
                 }
             }

@@ -10,7 +10,7 @@ use rand::seq::IteratorRandom;
 
 use super::round::Round;
 use crate::block_set::{BlockQueue, BlockSet};
-use crate::rules::{Holder, Priority};
+use crate::rules::{Condition, Holder, Priority};
 use crate::state::State;
 use crate::{CopyCommand, placement};
 
@@ -98,7 +98,9 @@ impl Copies {
         if self.pending.contains_key(&block.id) {
             return Attempt::Accepted;
         }
-        let sources = || holders.iter().filter(|h| h.is_good(block) && !h.standing.is_stale);
+        // A replica whose deletion was ordered may have become the last one.
+        let is_source = |h: &&Holder| h.condition(block) == Condition::Good && !h.standing.is_stale;
+        let sources = || holders.iter().filter(is_source);
         if !round.may_command || round.awaits_reports || sources().next().is_none() {
             return Attempt::NotNow;
         }
@@ -151,7 +153,9 @@ impl Copies {
         holders: &[Holder],
     ) {
         let Some(Pending { block, datanodes, .. }) = self.pending.get(&id) else { return };
-        let has = |uuid: &String| holders.iter().any(|h| h.is_good(block) && state.uuid(h) == uuid);
+        let has = |uuid: &String| {
+            holders.iter().any(|h| h.condition(block) == Condition::Good && state.uuid(h) == uuid)
+        };
         let is_wanted =
             stored.is_some_and(|s| s.block.block == *block && !s.block.is_being_written());
         if !is_wanted || datanodes.iter().all(has) || !datanodes.first().is_some_and(has) {

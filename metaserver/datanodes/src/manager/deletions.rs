@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::Block;
 
+use crate::Replica;
 use crate::orders::Deletion;
 use crate::replicas::StorageNumber;
 use crate::rules::Holder;
@@ -14,6 +15,12 @@ const MAX_PENDING: usize = 3000;
 
 /// Time for an order to be sent, and again for its confirmation.
 const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Time after which a replica counts again if its deletion cannot be repeated.
+///
+/// Even a full report does not show that a command was lost: DataNodes list a replica until their
+/// disk gets round to it.
+const FORGET_AFTER: Duration = Duration::from_secs(300);
 
 /// Orders the deletion of a replica. Returns false if its DataNode is too busy.
 pub(super) fn order(
@@ -27,25 +34,43 @@ pub(super) fn order(
     };
     let replica = holder.replica;
     tracing::debug!(?holder, ?keep, "ordering the deletion of a replica");
-    orders.moved.remove(replica.block);
-    orders.deletions.insert(replica.block, Deletion { replica, keep, since: now, is_sent: false });
+    orders
+        .deletions
+        .insert(replica.block, Deletion { replica, keep, since: now, is_due: true, times_sent: 0 });
     true
 }
 
-/// Ends the orders that have timed out, and returns their blocks.
+/// Repeats the orders that are not confirmed in time, and ends those that cannot be sent. Returns the
+/// blocks of the latter.
 pub(super) fn expire(state: &mut State, now: Instant) -> Vec<u64> {
-    let mut ids = Vec::new();
-    for orders in state.datanodes.values_mut().map(|datanode| &mut datanode.orders) {
+    let mut ended = Vec::new();
+    for datanode in state.datanodes.values_mut() {
+        let storages: Vec<_> = datanode.numbers().collect();
         let mut is_unsure = false;
-        for (id, deletion) in orders.deletions.extract_if(.., |_, d| now >= d.since + TIMEOUT) {
-            ids.push(id);
-            is_unsure |= deletion.is_sent;
-        }
+        datanode.orders.deletions.retain(|&id, deletion| {
+            let age = now.saturating_duration_since(deletion.since);
+            let is_same = |(at, replica): (_, Replica)| {
+                storages.contains(&at)
+                    && replica.generation_stamp == deletion.replica.generation_stamp
+            };
+            if age < TIMEOUT {
+                return true;
+            }
+            let may_follow = deletion.times_sent > 0 && state.replicas.replicas(id).any(is_same);
+            if may_follow && age < FORGET_AFTER {
+                // A DataNode does not confirm the deletion of a replica that it does not have.
+                is_unsure |= !deletion.is_due && deletion.times_sent.is_power_of_two();
+                deletion.is_due = true;
+                return true;
+            }
+            is_unsure |= may_follow;
+            ended.push(id);
+            false
+        });
         if is_unsure {
-            // Only a full report shows whether the command or its confirmation was lost.
-            orders.distrust();
-            orders.needs_report = true;
+            datanode.orders.distrust();
+            datanode.orders.needs_report = true;
         }
     }
-    ids
+    ended
 }

@@ -9,9 +9,9 @@ use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_namespace::command::BlockOp;
 
 use super::round::Round;
-use crate::rules::{self, Condition, Holder};
+use crate::rules::{self, Holder};
 use crate::state::State;
-use crate::{Location, RecoveryCommand};
+use crate::{Location, RecoveryCommand, ReplicaState};
 
 /// Limit of recoveries at a time.
 const MAX_RECOVERIES: usize = 4096;
@@ -134,13 +134,22 @@ fn participants(
     if round.awaits_reports && !is_complete {
         return Vec::new();
     }
+    let reported = rules::recoverable(block, holders);
+    // A DataNode that has restarted may have lost flushed data, which an absent one may still have.
+    let is_intact = |holder: &&Holder| holder.replica.state != ReplicaState::WaitingForRecovery;
+    let dead_after = Duration::from_secs(state.settings.dead_after_seconds.into());
+    let may_return = |target: &Target| match datanode(target) {
+        Some(datanode) => datanode.is_live(now) && datanode.is_stale(now) && !holders.is_empty(),
+        None => now < state.started + dead_after,
+    };
+    if !reported.iter().any(is_intact) && pipeline.iter().any(may_return) {
+        return Vec::new();
+    }
     // DataNodes report a replica that is being written only with their next heartbeat.
     let unreported = pipeline.iter().filter(|target| {
-        let mut current = holders.iter().filter(|h| h.condition(block) != Condition::Outdated);
         datanode(target).is_some_and(|datanode| !datanode.is_stale(now))
-            && !current.any(|holder| state.uuid(holder) == target.datanode)
+            && !holders.iter().any(|holder| state.uuid(holder) == target.datanode)
     });
-    let reported = rules::recoverable(block, holders).into_iter();
-    let reported = reported.filter_map(|holder| state.locate(holder, now));
+    let reported = reported.into_iter().filter_map(|holder| state.locate(holder, now));
     reported.chain(unreported.filter_map(|target| state.locate_target(target, now))).collect()
 }

@@ -3,10 +3,10 @@
 use std::time::Instant;
 
 use metafs_admin_api::{Orphan, Orphans};
-use metafs_namespace::blocks::Block;
+use metafs_namespace::blocks::{Block, FileBlock};
 
 use super::Datanodes;
-use crate::rules::{self, Condition, Holder};
+use crate::rules::{self, Holder};
 use crate::state::block;
 use crate::{BlockHealth, BlocksStatus, Replica, ReplicaState};
 
@@ -66,27 +66,16 @@ impl Datanodes {
     /// Records that the Balancer has moved a replica away from a DataNode.
     pub fn mark_moved(&self, uuid: &str, id: u64, now: Instant) {
         let mut state = self.state.write();
-        let found = state.holders(id, now).into_iter().find(|holder| state.uuid(holder) == uuid);
-        if state.leadership.is_some()
-            && let Some(orders) = found.and_then(|holder| state.orders(&holder))
+        if state.holders(id, now).iter().any(|holder| state.uuid(holder) == uuid)
+            && let Some(datanode) = state.datanodes.get_mut(uuid)
         {
-            orders.moved.insert(id);
+            datanode.moved.insert(id);
         }
     }
 
-    /// Whether a recovery that has found no data of a block must have missed a replica.
-    pub fn may_have_data(&self, block: &Block, now: Instant) -> bool {
-        self.state.read().holders(block.id, now).iter().any(|holder| {
-            let Holder { replica, standing, .. } = holder;
-            let is_written = replica.state == ReplicaState::BeingWritten;
-            standing.is_live
-                && holder.condition(block) != Condition::Outdated
-                && if is_written {
-                    standing.is_stale && block.length > 0
-                } else {
-                    replica.length > 0
-                }
-        })
+    /// Whether a recovery that has found only `length` bytes of a block has missed a better replica.
+    pub fn has_more_data(&self, stored: &FileBlock, length: u64, now: Instant) -> bool {
+        rules::has_more_data(&stored.block, length, &self.state.read().holders_of(stored, now))
     }
 
     /// Orders all DataNodes to limit the Balancer to so many bytes a second.

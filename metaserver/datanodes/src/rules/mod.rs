@@ -30,8 +30,11 @@ pub(crate) struct Holder {
     pub is_deleting: bool,
     /// The Balancer has moved this replica to another DataNode.
     pub is_moved: bool,
-    /// Free space of the storage, bytes.
-    pub remaining: u64,
+    /// Of equal replicas, those with the lowest lots are deleted.
+    ///
+    /// All servers draw the same lot. So a new leader does not delete what its predecessor has kept,
+    /// even if a slow DataNode still reports the replica that it is about to delete.
+    pub lot: u64,
 }
 
 /// What the rules need to know about a DataNode.
@@ -157,7 +160,7 @@ pub(crate) fn health(
         match holder.condition(block) {
             Condition::Corrupt => health.corrupt += 1,
             Condition::Outdated => {}
-            _ if holder.is_deleting => {}
+            _ if holder.is_deleting => health.leaving += 1,
             _ if holder.standing.is_in_service() => health.in_service += 1,
             _ => health.leaving += 1,
         }
@@ -244,9 +247,8 @@ pub(crate) fn surplus<'a>(
     let mut needs_room = needs_room && !holders.iter().any(|holder| holder.is_deleting);
     for holder in holders.iter().filter(|h| h.standing.is_live && !h.is_deleting) {
         let is_useless = match holder.condition(block) {
-            Condition::Good => continue,
+            Condition::Good | Condition::Finishing => continue,
             Condition::Outdated => true,
-            Condition::Finishing => has_enough,
             // It may have good parts, so it is replaced first.
             _ => has_enough || (needs_room && holder.standing.is_in_service()),
         };
@@ -269,7 +271,7 @@ fn least_useful(holders: &[&Holder], replication: usize) -> usize {
         let rack = &*holder.standing.rack;
         let in_rack = racks.partition_point(|r| *r <= rack) - racks.partition_point(|r| *r < rack);
         let is_alone = in_rack == 1;
-        (is_alone && !has_spare_rack, Reverse(holder.is_moved), is_alone, holder.remaining)
+        (is_alone && !has_spare_rack, Reverse(holder.is_moved), is_alone, holder.lot)
     };
     (0..holders.len()).min_by_key(|index| usefulness(holders[*index])).unwrap_or_default()
 }
@@ -314,6 +316,7 @@ pub(crate) fn recoverable<'a>(block: &Block, holders: &'a [Holder]) -> Vec<&'a H
     prefer(&|holder| {
         holder.replica.state == ReplicaState::BeingWritten || holder.replica.length >= block.length
     });
+    prefer(&|holder| holder.replica.state != ReplicaState::WaitingForRecovery);
     // DataNodes give up if finalized replicas differ in length, as after half a truncation.
     let version = |holder: &Holder| {
         let Replica { generation_stamp, length, state, .. } = holder.replica;
@@ -323,4 +326,21 @@ pub(crate) fn recoverable<'a>(block: &Block, holders: &'a [Holder]) -> Vec<&'a H
         usable.retain(|holder| version(holder).is_none_or(|(_, length)| length == newest));
     }
     usable
+}
+
+/// Whether a live DataNode has more of a block than the `length` that its recovery has found, and
+/// this length lacks data that was acknowledged.
+///
+/// A recovery goes on without the DataNodes that do not answer.
+pub(crate) fn has_more_data(block: &Block, length: u64, holders: &[Holder]) -> bool {
+    let has_more = |holder: &Holder| match holder.replica.state {
+        _ if !holder.standing.is_live || holder.condition(block) == Condition::Outdated => false,
+        ReplicaState::BeingWritten => length < block.length,
+        ReplicaState::Finalized => holder.replica.length >= block.length.max(1),
+        ReplicaState::WaitingForRecovery => {
+            block.length > 0 && holder.replica.length >= block.length
+        }
+        ReplicaState::Damaged => length == 0,
+    };
+    length < block.length.max(1) && holders.iter().any(has_more)
 }

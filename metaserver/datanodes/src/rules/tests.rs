@@ -23,7 +23,7 @@ fn holders(racks: &str) -> Vec<Holder> {
         },
         is_deleting: false,
         is_moved: false,
-        remaining: number.into(),
+        lot: number.into(),
     };
     (1..).zip(racks.chars()).map(holder).collect()
 }
@@ -37,7 +37,7 @@ fn deleted(replication: u16, holders: &[Holder], needs_room: bool) -> Vec<u16> {
 }
 
 #[test]
-fn excess_replicas_leave_the_fullest_disk_but_not_the_second_rack() {
+fn excess_replicas_are_drawn_by_lot_but_two_racks_remain() {
     assert_eq!(deleted(2, &holders("aaaa"), false), [1, 2]);
     assert_eq!(deleted(2, &holders("abbb"), false), [2, 3]);
 }
@@ -76,6 +76,16 @@ fn half_a_truncation_continues_with_the_replicas_that_were_cut() {
     let mut holders = holders("aaa");
     (holders[1].replica.generation_stamp, holders[1].replica.length) = (1003, 3);
     assert_eq!(numbers(recoverable(&Block { length: 3, ..BLOCK }, &holders)), [2]);
+}
+
+#[test]
+fn a_recovery_may_lose_acknowledged_data_only_if_no_live_datanode_has_it() {
+    let mut holders = holders("a");
+    (holders[0].replica.state, holders[0].replica.length) = (ReplicaState::BeingWritten, 0);
+    assert_eq!([0, 4, 5].map(|found| has_more_data(&BLOCK, found, &holders)), [true, true, false]);
+    assert!(!has_more_data(&Block { length: 0, ..BLOCK }, 0, &holders));
+    holders[0].standing.is_live = false;
+    assert!(!has_more_data(&BLOCK, 0, &holders));
 }
 
 proptest! {

@@ -38,6 +38,8 @@ pub struct Cluster {
     pub promised: BTreeMap<u64, (u16, u16)>,
     /// Number of commands that DataNodes have carried out.
     pub commands: usize,
+    /// Whether full reports still list the replicas that DataNodes were ordered to delete.
+    pub has_slow_disks: bool,
 }
 
 impl Cluster {
@@ -55,6 +57,7 @@ impl Cluster {
             datanodes: (0..datanodes).map(|number| Datanode::new(number, 0)).collect(),
             promised: BTreeMap::new(),
             commands: 0,
+            has_slow_disks: false,
         };
         let pool = BlockPool {
             namespace_id: 1,

@@ -130,8 +130,9 @@ impl Cluster {
         }
         if reply.report_lease != 0 {
             link.has_reported = true;
-            // Like HDFS, the manager assumes that a full report shows earlier commands.
-            self.work(number, true);
+            if !self.has_slow_disks {
+                self.work(number, true);
+            }
             self.report(number, server);
             let replicas =
                 self.datanodes[number].disk.values().map(|replica| match replica.state {

@@ -10,6 +10,12 @@ fn admin_state(cluster: &Cluster, datanode: usize) -> AdminState {
     cluster.known().datanode(&cluster.datanodes[datanode].uuid, cluster.now).unwrap().admin_state
 }
 
+/// Lowers the replication of a block to 1, and lets the leader prefer to delete it on a DataNode.
+fn mark_as_excess(cluster: &mut Cluster, id: u64, datanode: usize) {
+    cluster.known().mark_moved(&cluster.datanodes[datanode].uuid, id, cluster.now);
+    cluster.set_replication(id, 1);
+}
+
 /// Restores the backup into new servers, which stay read-only.
 fn restore(cluster: &mut Cluster) {
     cluster.roll_back();
@@ -36,13 +42,14 @@ fn replicas_are_replaced_when_their_datanode_is_dead_and_not_before() {
 #[test]
 fn a_new_leader_does_not_delete_the_replica_that_the_former_one_kept() {
     let mut cluster = Cluster::new(2);
-    let id = cluster.write(1, &[0, 1], false);
-    cluster.datanodes[0].remaining -= 1;
+    let id = cluster.write(2, &[0, 1], false);
+    cluster.run(1);
+    mark_as_excess(&mut cluster, id, 0);
     cluster.run(3);
     // The first DataNode has deleted its replica, and has not reported that yet.
     assert_eq!(cluster.holders(id), [1]);
-    cluster.datanodes[1].remaining -= 2;
     cluster.elect(1);
+    mark_as_excess(&mut cluster, id, 1);
     for _ in 0..5 {
         cluster.now += std::time::Duration::from_secs(1);
         cluster.heartbeat(0, 1, false);
@@ -57,10 +64,9 @@ fn a_new_leader_does_not_delete_the_replica_that_the_former_one_kept() {
 fn an_excess_replica_stays_if_the_other_datanode_has_just_died() {
     let mut cluster = Cluster::new(2);
     let id = cluster.write(2, &[0, 1], false);
-    cluster.datanodes[0].remaining -= 1;
     cluster.run(5);
     cluster.datanodes[1].kill();
-    cluster.set_replication(id, 1);
+    mark_as_excess(&mut cluster, id, 0);
     cluster.run(100);
     assert_eq!(cluster.commands, 0);
 }
@@ -199,4 +205,28 @@ fn blocks_that_are_newer_than_the_namespace_stop_all_commands_until_they_become_
     cluster.run(100);
     assert_eq!((cluster.status().orphaned, cluster.commands), (1, 1));
     assert_eq!(cluster.holders(id), [0]);
+}
+
+#[test]
+fn a_recovery_waits_for_a_stale_datanode_if_the_others_may_have_lost_data() {
+    let mut cluster = Cluster::new(2);
+    let id = cluster.write(2, &[0, 1], true);
+    cluster.datanodes.iter_mut().for_each(|datanode| datanode.kill());
+    cluster.run(35);
+    cluster.datanodes[0].is_down = false;
+    cluster.run(20);
+    assert_eq!(cluster.commands, 0);
+    cluster.datanodes[1].is_down = false;
+    cluster.run(5);
+    let block = cluster.stored(id).unwrap().block.block;
+    assert!(cluster.datanodes.iter().all(|datanode| datanode.serves(block)));
+}
+
+#[test]
+fn a_block_that_cannot_be_recovered_counts_as_missing() {
+    let mut cluster = Cluster::new(2);
+    cluster.write(1, &[0], true);
+    cluster.datanodes[0].kill();
+    cluster.run(DEAD_AFTER + 5);
+    assert_eq!(cluster.status().missing, 1);
 }

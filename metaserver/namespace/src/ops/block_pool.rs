@@ -19,6 +19,12 @@ const GAP_PER_MS: u64 = 64;
 /// Older backups count as this old: about ten years, in ms.
 const MAX_AGE_MS: i64 = 1 << 38;
 
+/// A state id from the clock passes those of an earlier restore within 20 minutes.
+const STATE_IDS_PER_MS: u64 = 1 << 20;
+
+/// Keeps such state ids in the range of Java's long. This is in the year 2109.
+const MAX_TIME_MS: i64 = 1 << 42;
+
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(crate) fn manage_blocks(&mut self, op: &BlockOp) -> Result<Reply, Failure> {
         match op {
@@ -100,6 +106,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// The gap grows with the age of the rows. So it also covers a cluster that was restored from
     /// the same backup earlier, and was lost again.
     pub(super) fn skip_blocks(&mut self, since_ms: i64) -> Result<(), RowsError> {
+        if self.find_block_pool()?.is_some() {
+            // Running DataNodes follow only a leader whose state id is above all that they have seen.
+            let by_time = self.now().clamp(0, MAX_TIME_MS).unsigned_abs() * STATE_IDS_PER_MS;
+            self.state.state_id_base = self.state.state_id_base.max(by_time);
+        }
         let age_ms = self.now().saturating_sub(since_ms).clamp(0, MAX_AGE_MS);
         self.add_gap(age_ms.unsigned_abs() * GAP_PER_MS)
     }

@@ -44,11 +44,17 @@ fn may_follow(previous: Option<Block>, last: Option<&FileBlock>, block_size: u64
     }
 }
 
+/// Returns the limit of a block's length. HBase writes its log into one block, whatever the block
+/// size of the file, and HDFS allows that.
+pub(super) fn max_length(block_size: u64) -> u64 {
+    block_size.max(1 << 40)
+}
+
 /// Checks a length that the client reports for the block that it writes.
 fn check_length(stored: Block, length: u64, block_size: u64) -> Result<(), FsError> {
     let message = if length < stored.length {
         format!("commitBlock length is less than the stored one {length} vs. {}", stored.length)
-    } else if length > block_size {
+    } else if length > max_length(block_size) {
         format!("{stored} cannot have {length} bytes: the block size of its file is {block_size}")
     } else {
         return Ok(());

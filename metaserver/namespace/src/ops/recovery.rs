@@ -5,6 +5,7 @@
 //!
 //! Meanwhile [`RECOVERY_HOLDER`] has the lease, so the former writer can change nothing.
 
+use super::blocks::max_length;
 use super::{fail, ids};
 use crate::batch::Batch;
 use crate::blocks::{Block, BlockOwner, FileBlock, RECOVERY_HOLDER, Recovery};
@@ -80,7 +81,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return fail(ErrorKind::FileNotFound, format!("The file of {block} was deleted"));
         };
         let file = self.read_written(ancestors, id)?;
-        if block.length > file.body.block_size
+        if block.length > max_length(file.body.block_size)
             || (recovery.truncates && block.length != stored.block.length)
         {
             let message = format!("{block} cannot have {} bytes after its recovery", block.length);

@@ -170,8 +170,8 @@ fn repeated_and_wrong_calls_have_the_results_of_hdfs() {
         ),
         (Block { length: 39, ..first }, "commitBlock length is less than the stored one 39 vs. 40"),
         (
-            Block { length: 101, ..first },
-            "blk_1073741825_1001 cannot have 101 bytes: the block size of its file is 100",
+            Block { length: 1 << 41, ..first },
+            "blk_1073741825_1001 cannot have 2199023255552 bytes: the block size of its file is 100",
         ),
     ] {
         assert_error(fs.mutate(complete(inode, Some(last))), ErrorKind::Io, message);
@@ -270,7 +270,7 @@ fn files_without_blocks_are_inline() {
 #[test]
 fn files_of_lost_writers_get_the_length_that_the_recovery_finds() {
     let mut fs = with_pool();
-    for (path, length) in [("/f", 0), ("/g", 55)] {
+    for (path, length) in [("/f", 0), ("/g", 55), ("/above-the-block-size", 170)] {
         let inode = create(&mut fs, path);
         let first = added(fs.must(add(inode, None))).block;
         let last = added(fs.must(add(inode, Some(Block { length: 100, ..first })))).block;

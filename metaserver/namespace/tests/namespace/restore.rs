@@ -155,6 +155,7 @@ fn restored_clusters_keep_their_block_pool_and_skip_block_ids() {
         ..block_pool()
     };
     assert_eq!(pool, Some(expected));
+    assert_eq!(fs.view().backup_totals(0).unwrap().state_id, fs.now.unsigned_abs() << 20);
 }
 
 #[test]

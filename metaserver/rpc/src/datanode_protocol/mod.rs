@@ -152,11 +152,15 @@ async fn commit_block_synchronization<B: Backend>(
     let (before, known) = (datanodes::block(&request.block), call.backend().datanodes());
     let length = if request.delete_block { 0 } else { request.new_length };
     let block = Block { id: before.id, generation_stamp: request.new_gen_stamp, length };
+    let stored = call.read_active(|view, _| Ok(view.block_by_id(block.id)?)).await?;
+    if stored.is_some_and(|stored| known.has_more_data(&stored.block, length, Instant::now())) {
+        let message =
+            format!("{before} has more than {length} bytes: its recovery missed a replica");
+        return Err(RpcError::io(message));
+    }
     if length > 0 {
         // Clients read the file as soon as it is closed.
         known.wait_for_replica(&block, datanodes::REPORT_TIMEOUT).await;
-    } else if known.may_have_data(&before, Instant::now()) {
-        return Err(RpcError::io(format!("{before} is not empty: its recovery missed a replica")));
     }
     call.backend().commit_recovery(block).await?;
     tracing::info!(%block, length, "recovered a block");

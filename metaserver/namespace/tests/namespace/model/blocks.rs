@@ -14,7 +14,7 @@ fn commit(blocks: &mut [FileBlock], written: Block) -> Check {
     if last.pipeline.is_none() {
         return Ok(());
     }
-    let fits = (stored.length..=BLOCK_SIZE).contains(&written.length);
+    let fits = written.length >= stored.length;
     if written.generation_stamp != stored.generation_stamp || !fits {
         return Err(Io);
     }
@@ -131,9 +131,6 @@ impl Model {
         if let Some(FileBlock { block, pipeline: Some(_), .. }) = blocks.last_mut()
             && length > block.length
         {
-            if length > BLOCK_SIZE {
-                return Err(Io);
-            }
             block.length = length;
         }
         self.set_blocks(&names, blocks);
@@ -185,7 +182,7 @@ impl Model {
         let last = blocks.last_mut().expect("a block");
         let newer = next.generation_stamp > last.block.generation_stamp
             && next.generation_stamp <= self.last_stamp;
-        if !newer || !(last.block.length..=BLOCK_SIZE).contains(&next.length) {
+        if !newer || next.length < last.block.length {
             return Err(Io);
         }
         *last = FileBlock::written(next, pipeline);
