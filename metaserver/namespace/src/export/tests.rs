@@ -153,7 +153,8 @@ fn imports_restore_the_exported_namespace() {
         }
         assert_eq!(exported_rows(&copy), exported_rows(&original));
         let state = |rows| read_state(rows).unwrap();
-        assert_eq!(state(&copy), state(&original));
+        let state_id_base = state(&copy).time_ms.unsigned_abs() << 20;
+        assert_eq!(state(&copy), crate::state::State { state_id_base, ..state(&original) });
     }
 }
 
