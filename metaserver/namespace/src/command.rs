@@ -36,6 +36,9 @@ impl Command {
         match &self.op {
             Op::Client(_, mutation) | Op::AtMostOnce(_, _, mutation) => match mutation {
                 Mutation::Mkdirs { .. }
+                | Mutation::AddBlock { .. }
+                | Mutation::SyncBlock { .. }
+                | Mutation::CompleteBlocks { .. }
                 | Mutation::RenewLease { .. }
                 | Mutation::SetPermission { .. }
                 | Mutation::SetOwner { .. }

@@ -34,9 +34,8 @@ pub struct Caches {
     inodes: Cache<u64, Arc<Inode>, InodeWeight>,
     dentries: Cache<DentryKey, Dentry, DentryWeight>,
     listings: Cache<u64, Listing, ListingWeight>,
-    /// Lease rows, including absent ones (`None`). Every written file creates and deletes a lease,
-    /// so a lookup in RocksDB would have to skip many tombstones.
-    leases: Cache<Vec<u8>, Option<Bytes>>,
+    /// The rows of [`is_hot`], including absent ones (`None`).
+    hot: Cache<Vec<u8>, Option<Bytes>>,
     /// Saves lookups in RocksDB for new calls, which the retry cache has no answer for.
     retry_cache: Mutex<RetryCacheFilter>,
     /// Whether a listing was ever cached. If not, [`Caches::publish`] has none to invalidate.
@@ -124,7 +123,7 @@ impl Caches {
             dentries: Cache::with_weighter(items(dentries), dentries, DentryWeight),
             // Assuming ten children in a listing.
             listings: Cache::with_weighter(items(listings) / 10, listings, ListingWeight),
-            leases: Cache::new(MAX_LEASES),
+            hot: Cache::new(MAX_LEASES),
             retry_cache: Mutex::default(),
             has_listings: AtomicBool::new(false),
         }
@@ -140,8 +139,8 @@ impl Caches {
             retry_cache.remove_prefix(prefix);
         }
         for (key, value) in &changes.rows {
-            if is_lease(key) {
-                self.leases.insert(key.clone(), value.clone());
+            if is_hot(key) {
+                self.hot.insert(key.clone(), value.clone());
             } else if value.is_some() {
                 retry_cache.insert(key);
             }
@@ -186,7 +185,7 @@ impl Caches {
         self.inodes.clear();
         self.dentries.clear();
         self.listings.clear();
-        self.leases.clear();
+        self.hot.clear();
     }
 }
 
@@ -194,8 +193,13 @@ fn is_meta(key: &[u8]) -> bool {
     key.first() == Some(&keys::table::META)
 }
 
-fn is_lease(key: &[u8]) -> bool {
+/// Whether a row is cached as it is stored.
+///
+/// Every written file creates and deletes a lease, so a lookup in RocksDB would have to skip many
+/// tombstones. Every write reads the row of safe mode, and every located block that of the pool.
+fn is_hot(key: &[u8]) -> bool {
     key.first() == Some(&keys::table::LEASE)
+        || [keys::SAFE_MODE_KEY, keys::BLOCK_POOL_KEY].contains(&key)
 }
 
 /// Reads the current rows through the caches.
@@ -211,8 +215,8 @@ pub struct StateRows<'a> {
 
 impl Rows for StateRows<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
-        let lease = is_lease(key);
-        if lease && let Some(value) = self.caches.leases.get(key) {
+        let hot = is_hot(key);
+        if hot && let Some(value) = self.caches.hot.get(key) {
             return Ok(value);
         }
         if is_meta(key) && self.caches.retry_cache.lock().is_absent(key) {
@@ -220,8 +224,8 @@ impl Rows for StateRows<'_> {
         }
         let value = self.db.get_pinned(key).map_err(storage_error)?;
         let value = value.map(|v| Bytes::copy_from_slice(&v));
-        if lease {
-            self.caches.leases.insert(key.to_vec(), value.clone());
+        if hot {
+            self.caches.hot.insert(key.to_vec(), value.clone());
         }
         Ok(value)
     }
