@@ -4,8 +4,9 @@
 //! own DataNode, the second one to another rack, and the third one to the rack of the second.
 //! DataNodes that are equal under the rules are chosen at random.
 //!
-//! A DataNode gets at most one replica of a block, and needs a disk with room. DataNodes that are
-//! stale or overloaded are chosen only if the block would have no replica otherwise.
+//! A DataNode gets at most one replica of a block, and needs a disk with room. Overloaded DataNodes
+//! are chosen only if the block would have too few replicas otherwise, and stale ones only if it
+//! would have none.
 
 use std::collections::{HashMap, HashSet};
 use std::net::IpAddr;
@@ -17,6 +18,9 @@ use crate::{Registration, StorageKind, StorageReport};
 
 /// The rack of DataNodes for which the settings name none.
 pub const DEFAULT_RACK: &str = "/default-rack";
+
+/// So many transfers never overload a DataNode, however idle the others are.
+const MIN_OVERLOAD: u64 = 16;
 
 /// What a new block needs, or a pipeline that lost a DataNode.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -88,10 +92,13 @@ pub fn choose<'a>(
     candidates.retain(|candidate| {
         candidate.storage.is_some() && !unusable.contains(candidate.registration.uuid.as_str())
     });
-    let mut good = candidates.clone();
-    good.retain(|c| !c.is_stale && u64::from(c.transfers) <= max_transfers);
-    let chosen = policy.choose(good);
-    if chosen.is_empty() { policy.choose(candidates) } else { chosen }
+    let answering: Vec<_> = candidates.iter().filter(|c| !c.is_stale).copied().collect();
+    let idle = answering.iter().filter(|c| u64::from(c.transfers) <= max_transfers);
+    policy.choose(match idle.copied().collect::<Vec<_>>() {
+        idle if idle.len() >= request.replicas => idle,
+        _ if answering.is_empty() => candidates,
+        _ => answering,
+    })
 }
 
 /// Returns twice the average of transfers. DataNodes with more are overloaded.
@@ -100,7 +107,7 @@ fn max_transfers(candidates: &[Candidate<'_>]) -> u64 {
     let (count, total) = live.fold((0_u64, 0_u64), |(count, total), candidate| {
         (count + 1, total + u64::from(candidate.transfers))
     });
-    (2 * total).checked_div(count).unwrap_or(0)
+    (2 * total).checked_div(count).unwrap_or(0).max(MIN_OVERLOAD)
 }
 
 /// Returns the limit of replicas of a block on one rack.
@@ -317,12 +324,15 @@ mod tests {
     fn stale_and_overloaded_datanodes_are_chosen_only_if_there_is_no_other() {
         let mut datanodes = datanodes(&[0; 4]);
         datanodes[0].is_stale = true;
-        // The average without the stale one is 4.
-        (datanodes[0].transfers, datanodes[1].transfers, datanodes[2].transfers) = (100, 9, 2);
-        datanodes[3].transfers = 1;
-        assert_eq!(sorted(choose(&writer(1, 4), &datanodes, 1)), [2, 3]);
-        datanodes[1].transfers = 6;
+        datanodes[0].transfers = 1000;
+        // The average without the stale one is 40.
+        (datanodes[1].transfers, datanodes[2].transfers, datanodes[3].transfers) = (90, 20, 10);
+        assert_eq!(sorted(choose(&writer(1, 2), &datanodes, 1)), [2, 3]);
         assert_eq!(sorted(choose(&writer(1, 4), &datanodes, 1)), [1, 2, 3]);
+        for loads in [(60, 20, 10), (9, 0, 0)] {
+            (datanodes[1].transfers, datanodes[2].transfers, datanodes[3].transfers) = loads;
+            assert_eq!(choose(&writer(1, 1), &datanodes, 1), [1]);
+        }
         datanodes.truncate(1);
         assert_eq!(choose(&writer(1, 4), &datanodes, 1), [0]);
     }
