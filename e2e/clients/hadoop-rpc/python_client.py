@@ -3,6 +3,7 @@
 usage: python_client.py SERVER-PROGRAM HOST,HOST,HOST     (the last host is the observer)
 """
 
+import contextlib
 import re
 import subprocess
 import sys
@@ -45,6 +46,16 @@ def retry(action, *arguments):
             if time.monotonic() > end:
                 raise
             time.sleep(0.1)
+
+
+def write_inline(path, contents):
+    """Writes a file over WebHDFS, at the server that is active."""
+    for host in HOSTS:
+        url = f"http://{host}:9870/webhdfs/v1{path}?op=CREATE&data=true&overwrite=true"
+        request = urllib.request.Request(f"{url}&user.name=hdfs", contents, method="PUT")
+        with contextlib.suppress(OSError), urllib.request.urlopen(request, timeout=10):
+            return
+    raise OSError(f"no server has accepted {path}")
 
 
 class NativeClient(unittest.TestCase):
@@ -122,6 +133,17 @@ class NativeClient(unittest.TestCase):
         empty = self.make("empty")
         self.assertEqual(self.client.read(empty).read(), b"")
         self.client.append(empty).close()
+
+    def test_inline_files_are_read_from_the_observer(self):
+        path, contents = f"{self.top}/inline", bytes(range(251)) * 200
+        retry(write_inline, path, contents)
+        # A write gives the client a state id that includes the file.
+        self.make("later")
+        before = answered(HOSTS[-1], "readBlock")
+        file = self.client.read(path)
+        self.assertEqual(file.read(), contents)
+        self.assertEqual(file.read_range(40_001, 700), contents[40_001:40_701])
+        self.assertGreater(answered(HOSTS[-1], "readBlock"), before)
 
     def test_trash(self):
         with self.assertRaises(TrashNotEnabledError):

@@ -5,24 +5,30 @@
 //! - [`port`] and [`http`]: listening ports, and HTTP connections. The admin API uses them too.
 //! - [`Connections`]: the limits of connections and memory for all clients together.
 //! - [`audit`]: the audit log.
+//! - [`checksum`], [`storage_policy`], [`walk`]: rules that both protocols need.
 //! - [`memory_backend`]: an implementation of the traits for the frontends' tests.
 
 pub mod audit;
 mod backend;
+pub mod checksum;
 mod connections;
+mod datanodes;
 pub mod deadline;
 mod ha;
 pub mod http;
 pub mod memory_backend;
 mod metrics;
 pub mod port;
+pub mod storage_policy;
 pub mod transfer_timeout;
+pub mod walk;
 
 pub use backend::{Backend, CommittedView, Freshness, Space};
 pub use connections::{
     Capacity, Client, Connection, Connections, MAX_REQUEST_COPIES, MemoryReservation, RequestGuard,
     UNRESERVED_MEMORY,
 };
+pub use datanodes::{check_reported, has_datanodes, locate};
 pub use ha::{HaError, HaService};
 pub use metafs_admin_api::{Role, SafeMode};
 pub use metrics::{GaugeGuard, PortMetrics};

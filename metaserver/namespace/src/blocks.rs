@@ -186,10 +186,19 @@ pub struct FileBlocks {
     pub last: Option<(u64, FileBlock)>,
 }
 
+impl FileBlocks {
+    /// Whether the file has content, and the namespace stores it.
+    pub fn is_inline(&self) -> bool {
+        self.last.is_none() && self.length > 0
+    }
+}
+
+/// The block pool that clients see for inline files.
+pub const INLINE_POOL: &str = "metafs-inline";
+
 /// The error of operations that need the content of a file whose blocks are on DataNodes.
 pub(crate) fn on_datanodes(path: &str) -> FsError {
-    let message = format!(
-        "{path} is stored on DataNodes. Its content can only be read and written over hdfs://"
-    );
+    let message =
+        format!("{path} is stored on DataNodes. Repeat the request to be redirected to one");
     FsError::new(ErrorKind::Unsupported, message)
 }

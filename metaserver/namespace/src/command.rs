@@ -399,6 +399,26 @@ pub enum Mutation {
         next: Block,
         pipeline: Vec<Target>,
     },
+    /// Moves an inline file to DataNodes. Proposed by the leader, which has written the blocks.
+    AdoptBlocks(Box<Adoption>),
+}
+
+/// Gives an inline file the blocks of a temporary file with the same bytes, and removes that one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Adoption {
+    pub path: String,
+    pub inode: u64,
+    /// The [`content_digest`] of the bytes in the blocks. The file must still have them.
+    pub digest: u128,
+    /// The inode of the temporary file, which `holder` has open.
+    pub temporary: u64,
+    pub holder: String,
+    /// The last block as the leader has written it.
+    pub last: Block,
+}
+
+pub fn content_digest(content: &[u8]) -> u128 {
+    xxhash_rust::xxh3::xxh3_128(content)
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

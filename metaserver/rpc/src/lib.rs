@@ -11,6 +11,7 @@
 //!   (`method_table`), with the name of each method, its name in the audit log, and its handler.
 //! - `client_protocol`, `datanode_protocol`, `ha_protocol`, `namenode_protocol`,
 //!   `admin_protocols`: the handlers.
+//! - `data_transfer`: block reads of inline files, and their move to DataNodes.
 //!
 //! The server crate implements [`metafs_frontend::Backend`] and [`metafs_frontend::HaService`], and
 //! calls [`serve`].
@@ -20,6 +21,7 @@ mod call;
 mod client_protocol;
 mod connection;
 mod context;
+mod data_transfer;
 mod datanode_protocol;
 mod datanodes;
 mod dispatch;
@@ -36,6 +38,7 @@ mod protocols;
 mod server;
 pub mod wire;
 
+pub use data_transfer::mover::prepare_concat;
 pub use limits::Limits;
 pub use listener::serve;
 pub use metrics::RpcMetrics;

@@ -7,14 +7,15 @@ use std::time::Duration;
 pub struct Limits {
     /// Maximum size of a request in bytes (HDFS: ipc.maximum.data.length).
     ///
-    /// Requests about metadata are small. The largest are full block reports of DataNodes, which
-    /// have about 500,000 replicas in 8 MiB. A larger request gets an error, and the connection
-    /// stays open.
+    /// A larger request gets an error, and the connection stays open.
     pub max_frame: usize,
+    /// Like `max_frame`, for the full block report of a DataNode. A replica has about 14 bytes.
+    pub max_report: usize,
     /// Maximum number of calls without a response. Responses that the client has not read yet count
     /// too. The server reads no more calls meanwhile.
     pub max_calls: usize,
-    /// Time for a new connection to send its context, which names the user.
+    /// Time for a new connection to send its context, which names the user. Also the time for
+    /// the next request of a connection that reads blocks.
     pub handshake_timeout: Duration,
     /// Maximum pause within a request. Afterwards the client must also send at
     /// [`metafs_frontend::transfer_timeout::MIN_TRANSFER_RATE`] on average.
@@ -35,6 +36,7 @@ impl Default for Limits {
     fn default() -> Self {
         Self {
             max_frame: 8 << 20,
+            max_report: 128 << 20,
             max_calls: 1024,
             handshake_timeout: Duration::from_secs(20),
             frame_timeout: Duration::from_secs(60),

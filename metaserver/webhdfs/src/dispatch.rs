@@ -15,12 +15,13 @@ use metafs_frontend::{Backend, Client, GaugeGuard, audit};
 use metafs_namespace::{Caller, ErrorKind};
 
 use crate::body::Body;
+use crate::destination::{self, Data};
 use crate::error::{RETRY_AFTER_SECONDS, WebHdfsError};
 use crate::ops::{Op, Verb};
 use crate::params::Params;
 use crate::request::{Answer, Call, Outcome, PREFIX};
 use crate::server::WebHdfsServer;
-use crate::{csrf, json, read, upload, write};
+use crate::{csrf, fsck, json, read, upload, write};
 
 impl<B: Backend> WebHdfsServer<B> {
     /// Answers a request, with headers that make browsers handle files safely.
@@ -45,7 +46,8 @@ impl<B: Backend> WebHdfsServer<B> {
         client: &Client,
     ) -> Response<Body> {
         let webhdfs_path = request.uri().path().strip_prefix(PREFIX);
-        if !webhdfs_path.is_some_and(|path| path.is_empty() || path.starts_with('/')) {
+        let is_fsck = request.uri().path() == fsck::PATH;
+        if !is_fsck && !webhdfs_path.is_some_and(|path| path.is_empty() || path.starts_with('/')) {
             return self.pages.respond(request).await;
         }
         let Some(verb) = Verb::of(request.method()) else {
@@ -56,7 +58,12 @@ impl<B: Backend> WebHdfsServer<B> {
         let (parts, body) = request.into_parts();
         let mut body = Some(body);
         let mut op_name = "invalid";
-        let result = self.run(verb, &parts, &mut body, client, &mut op_name).await;
+        let result = if is_fsck {
+            op_name = "FSCK";
+            fsck::start(self, &parts, client).await
+        } else {
+            self.run(verb, &parts, &mut body, client, &mut op_name).await
+        };
         // The operation did not read the body. A client that waits for "100 Continue" sends none.
         if let Some(body) = body.filter(|body| !body.is_end_stream())
             && !parts.headers.contains_key(EXPECT)
@@ -89,14 +96,19 @@ impl<B: Backend> WebHdfsServer<B> {
         let op = Op::parse(verb, params.get("op"))?;
         *op_name = op.name();
         let call = Call::decode(self, op, params, &parts.uri, &parts.headers, client)?;
-        let carries_data =
-            matches!(op, Op::Create | Op::Append) && call.params.boolean("data", false)?;
-        // The first step of CREATE and APPEND only redirects, so it is not audited.
-        let first_step = matches!(op, Op::Create | Op::Append) && !carries_data;
-        let audited = !first_step
-            && !op.audit_name().is_empty()
-            && call.settings.audit_log
-            && audit::enabled();
+        let carries_data = matches!(op, Op::Create | Op::Append);
+        let audited = !op.audit_name().is_empty() && call.settings.audit_log && audit::enabled();
+        if carries_data {
+            let content_length = body.as_ref().and_then(|body| body.size_hint().exact());
+            let data = Data { is_sent: call.params.boolean("data", false)?, content_length };
+            if let Some(outcome) = destination::redirect(&call, data).await.transpose() {
+                // A redirect is not audited: the request that takes the data is.
+                if audited && outcome.is_err() {
+                    self.log(op, &call.caller, &call.path, client, &outcome);
+                }
+                return Ok(outcome?.answer);
+            }
+        }
         if !audited {
             return Ok(self.dispatch(call, carries_data, body).await?.answer);
         }

@@ -1,16 +1,19 @@
 //! The operations of GET (`NamenodeWebHdfsMethods.get`).
 //!
-//! OPEN and GETFILECHECKSUM return their result at once. HDFS redirects them to a DataNode.
+//! OPEN and GETFILECHECKSUM answer at once for inline files, and redirect to a DataNode for others.
 
-use metafs_frontend::{Backend, CommittedView, Freshness};
+use metafs_frontend::checksum::FileChecksum;
+use metafs_frontend::{Backend, CommittedView, Freshness, Space};
+use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::reply::{Content, ContentSummary, FileStatus};
 use metafs_namespace::xattr::{self, RequestedXAttrs};
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, path};
 
-use crate::checksum::FileChecksum;
+use crate::datanodes;
 use crate::error::WebHdfsError;
 use crate::json;
 use crate::listing;
+use crate::locations;
 use crate::ops::Op;
 use crate::redirect;
 use crate::request::{Answer, Call, Outcome};
@@ -28,7 +31,7 @@ pub(crate) async fn run<B: Backend>(call: Call<'_, B>) -> Result<Outcome, WebHdf
         }
         Op::GetQuotaUsage => quota_usage(&call).await,
         Op::GetFileChecksum => checksum(&call).await,
-        Op::GetBlockLocations | Op::GetFileBlockLocations => block_locations(&call).await,
+        Op::GetBlockLocations | Op::GetFileBlockLocations => locations::run(&call).await,
         Op::GetAclStatus => {
             let status = call
                 .backend()
@@ -71,7 +74,7 @@ pub(crate) async fn run<B: Backend>(call: Call<'_, B>) -> Result<Outcome, WebHdf
         }
         Op::GetTrashRoots => trash_roots(&call).await,
         Op::GetServerDefaults => fixed(&call, json::server_defaults(&call.settings)).await,
-        Op::GetStatus => fixed(&call, json::fs_status(call.backend().space())).await,
+        Op::GetStatus => fixed(&call, json::fs_status(Space::for_files(call.backend()))).await,
         Op::GetAllStoragePolicy => fixed(&call, json::storage_policies()).await,
         Op::GetEcPolicies => fixed(&call, json::ec_policies()).await,
         Op::GetEcCodecs => fixed(&call, json::ec_codecs()).await,
@@ -100,33 +103,35 @@ fn missing_data(path: &str) -> FsError {
     not_found(format!("File {path} not found."))
 }
 
-/// Returns the status of a file to read.
-async fn status_to_read<B: Backend>(call: &Call<'_, B>) -> Result<FileStatus, FsError> {
-    let missing = || missing_data(&call.path);
-    call.backend()
-        .query(Freshness::Linearizable, |view| {
-            Ok(view.file_status(&call.caller, &call.path)?.ok_or_else(missing)?)
-        })
-        .await
+/// Where the bytes of a file are.
+enum Source {
+    Inline(Content),
+    /// The status of the file, and the block at the requested offset.
+    Datanodes(FileStatus, FileBlock),
 }
 
-/// Reads the content of a file.
-async fn read_content<B: Backend>(
+/// Reads a part of an inline file, or finds the block at `offset`.
+async fn find_source<B: Backend>(
     call: &Call<'_, B>,
     offset: u64,
     length: Option<u64>,
-) -> Result<Content, FsError> {
-    let read = |view: &CommittedView<'_>| match view.read(&call.caller, &call.path, offset, length)
-    {
-        Err(Failure::Fs(error))
-            if error.kind == ErrorKind::FileNotFound
-                && view.file_status(&call.caller, &call.path)?.is_none() =>
-        {
-            Err(missing_data(&call.path).into())
+) -> Result<Source, FsError> {
+    let Call { caller, path, .. } = call;
+    let find = |view: &CommittedView<'_>| {
+        let error = match view.read(caller, path, offset, length) {
+            Ok(content) => return Ok(Source::Inline(content)),
+            Err(Failure::Fs(error)) => error,
+            Err(failure) => return Err(failure),
+        };
+        if !matches!(error.kind, ErrorKind::FileNotFound | ErrorKind::Unsupported) {
+            return Err(error.into());
         }
-        other => other,
+        let status = view.file_status(caller, path)?.ok_or_else(|| missing_data(path))?;
+        let file = view.file_blocks(caller, path, offset, 1)?;
+        let (_, block) = file.blocks.into_iter().next().or(file.last).ok_or(error)?;
+        Ok(Source::Datanodes(status, block))
     };
-    call.backend().query(Freshness::Linearizable, read).await
+    call.backend().query(Freshness::Linearizable, find).await
 }
 
 fn status_in(view: &CommittedView<'_>, caller: &Caller, path: &str) -> Result<FileStatus, Failure> {
@@ -196,13 +201,14 @@ async fn open<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
     let offset = call.params.long("offset", 0, i64::MAX)?.unwrap_or(0).unsigned_abs();
     let length = call.params.long("length", 0, i64::MAX)?.map(i64::unsigned_abs);
     call.params.int("buffersize", 1)?;
-    if call.params.boolean("noredirect", false)? {
-        check_offset(status_to_read(call).await?.length, offset, &call.path)?;
-        return redirect::redirect(call);
-    }
-    let Content { status, data } = read_content(call, offset, length).await?;
+    let source = find_source(call, offset, length).await?;
+    let (Source::Inline(Content { status, .. }) | Source::Datanodes(status, _)) = &source;
     check_offset(status.length, offset, &call.path)?;
-    Ok(Outcome::new(Answer::Content(data)))
+    match source {
+        Source::Datanodes(_, block) => datanodes::redirect_to_replica(call, &block),
+        Source::Inline(_) if call.params.boolean("noredirect", false)? => redirect::redirect(call),
+        Source::Inline(content) => Ok(Outcome::new(Answer::Content(content.data))),
+    }
 }
 
 /// Does the same check as `chooseDatanode`. Any offset is valid in an empty file.
@@ -217,37 +223,14 @@ fn check_offset(length: u64, offset: u64, path: &str) -> Result<(), FsError> {
 }
 
 async fn checksum<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
-    if call.params.boolean("noredirect", false)? {
-        status_to_read(call).await?;
-        return redirect::redirect(call);
+    match find_source(call, 0, None).await? {
+        Source::Datanodes(_, block) => datanodes::redirect_to_replica(call, &block),
+        Source::Inline(_) if call.params.boolean("noredirect", false)? => redirect::redirect(call),
+        Source::Inline(Content { status, data }) => {
+            let checksum = FileChecksum::of(&data, status.block_size);
+            Ok(Outcome::json(json::file_checksum(&checksum)))
+        }
     }
-    let Content { status, data } = read_content(call, 0, None).await?;
-    let checksum = FileChecksum::of(&data, status.block_size);
-    Ok(Outcome::json(json::file_checksum(&checksum)))
-}
-
-async fn block_locations<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
-    let offset = call.params.long("offset", 0, i64::MAX)?.unwrap_or(0).unsigned_abs();
-    let length = call.params.long("length", 0, i64::MAX)?.map_or(u64::MAX, i64::unsigned_abs);
-    let authority = redirect::authority(call)?;
-    let status = call
-        .backend()
-        .query(Freshness::Linearizable, |view| {
-            Ok(view.read(&call.caller, &call.path, 0, Some(0))?.status)
-        })
-        .await?;
-    let block = json::Block {
-        host: authority.host(),
-        port: authority.port_u16().unwrap_or(80),
-        inode: status.inode,
-        length: status.length,
-        under_construction: status.under_construction,
-    };
-    let in_range = offset < status.length && length > 0;
-    Ok(Outcome::json(match call.op {
-        Op::GetBlockLocations => block.located_blocks(in_range),
-        _ => block.block_locations(in_range),
-    }))
 }
 
 async fn xattrs<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {

@@ -1,7 +1,7 @@
-//! Redirects to this same server: status 307, or with `noredirect=true` the location in JSON.
+//! Redirects: status 307, or with `noredirect=true` the location in JSON.
 //!
-//! The location has the address that the client used. So it also works through a Kubernetes
-//! Service, a port forward or a tunnel.
+//! A redirect to this server has the address that the client used. So it also works through a
+//! Kubernetes Service, a port forward or a tunnel.
 
 use http::header::HOST;
 use http::uri::Authority;
@@ -13,7 +13,13 @@ use crate::request::{Answer, Call, Outcome};
 
 /// Redirects to the same URL with `data=true`, which takes or returns the data.
 pub(crate) fn redirect<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
-    let location = location(call)?;
+    redirect_to(call, location(call)?)
+}
+
+pub(crate) fn redirect_to<B: Backend>(
+    call: &Call<'_, B>,
+    location: String,
+) -> Result<Outcome, WebHdfsError> {
     let answer = match call.params.boolean("noredirect", false)? {
         true => Answer::Json(json::single("Location", &location)),
         false => Answer::Redirect(location),

@@ -19,7 +19,7 @@ use crate::server::WebHdfsServer;
 pub(crate) const PREFIX: &str = "/webhdfs/v1";
 
 /// The user of a request without `user.name` (hadoop.http.staticuser.user).
-const DEFAULT_USER: &str = "dr.who";
+pub(crate) const DEFAULT_USER: &str = "dr.who";
 
 /// A decoded request.
 pub(crate) struct Call<'a, B> {
@@ -95,6 +95,8 @@ pub(crate) enum Answer {
     Content(Bytes),
     /// 200 with a JSON document that is produced while it is sent.
     JsonStream(Body),
+    /// 200 with text that is produced while it is sent.
+    TextStream(Body),
     /// 201 with the URI of the new file.
     Created(String),
     /// 307 to the URL that takes or returns the data.
@@ -109,6 +111,7 @@ impl Answer {
     pub(crate) fn into_response(self, client: &Client) -> Result<Response<Body>, WebHdfsError> {
         const JSON: HeaderValue = HeaderValue::from_static("application/json");
         const OCTETS: HeaderValue = HeaderValue::from_static("application/octet-stream");
+        const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
         let empty = || Body::full(Bytes::new());
         let (status, content_type, location, body) = match self {
             Self::Json(json) => (StatusCode::OK, JSON, None, Body::full(reserve(json, client)?)),
@@ -117,6 +120,7 @@ impl Answer {
                 (StatusCode::OK, OCTETS, None, Body::full(reserve(bytes, client)?))
             }
             Self::JsonStream(body) => (StatusCode::OK, JSON, None, body),
+            Self::TextStream(body) => (StatusCode::OK, TEXT, None, body),
             Self::Created(uri) => (StatusCode::CREATED, OCTETS, Some(uri), empty()),
             Self::Redirect(uri) => (StatusCode::TEMPORARY_REDIRECT, OCTETS, Some(uri), empty()),
         };

@@ -1,4 +1,4 @@
-//! The second step of CREATE and APPEND, which carries the data.
+//! The second step of CREATE and APPEND, which carries the data of an inline file.
 //!
 //! HDFS does this in the DataNode (`WebHdfsHandler.onCreate`, `onAppend`, `HdfsWriter`).
 //!
@@ -134,7 +134,6 @@ impl<B: Backend> Upload<B> {
     }
 
     async fn append(&mut self) -> Result<(), WebHdfsError> {
-        write::file_to_append(&*self.server.backend, &self.caller, &self.path).await?;
         let holder = new_lease_holder();
         let (path, create) = (self.path.clone(), None);
         let append = Mutation::Append { path, holder: holder.clone(), create };
@@ -273,7 +272,7 @@ impl<B: Backend> Upload<B> {
     fn too_long(&self) -> WebHdfsError {
         WebHdfsError::io(format!(
             "{} would be larger than {} bytes, the most this cluster keeps in one file (its inline \
-             limit); larger files are not supported",
+             limit); larger files need a live DataNode, and a request without data=true",
             self.path, self.settings.inline_limit
         ))
     }

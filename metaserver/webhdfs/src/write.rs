@@ -1,26 +1,18 @@
 //! The operations of PUT, POST and DELETE without data (`NamenodeWebHdfsMethods`).
 
-use metafs_frontend::{Backend, Freshness};
+use metafs_frontend::{Backend, Freshness, storage_policy};
 use metafs_namespace::acl::{AclChange, parse_acl_spec};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation, QuotaChange, RenameMode};
-use metafs_namespace::reply::FileStatus;
-use metafs_namespace::{Caller, ErrorKind, FsError, Reply, path, xattr};
+use metafs_namespace::{ErrorKind, FsError, Reply, path, xattr};
 
 use crate::error::WebHdfsError;
 use crate::ops::Op;
-use crate::redirect;
 use crate::request::{Call, Outcome};
 use crate::xattr_codec;
 
 /// Runs an operation of PUT, POST or DELETE without data.
 pub(crate) async fn run<B: Backend>(call: Call<'_, B>) -> Result<Outcome, WebHdfsError> {
     match call.op {
-        Op::Create => {
-            create_options(&call)?;
-            call.check_active().await?;
-            redirect::redirect(&call)
-        }
-        Op::Append => append_redirect(&call).await,
         Op::Mkdirs => mkdirs(&call).await,
         Op::Rename => rename(&call).await,
         Op::Delete => {
@@ -81,6 +73,10 @@ pub(crate) async fn run<B: Backend>(call: Call<'_, B>) -> Result<Outcome, WebHdf
             let mutation = Mutation::Truncate { path: path(&call), length };
             Ok(Outcome::boolean(mutate_boolean(&call, mutation).await?).with_status_of(&call.path))
         }
+        Op::SetStoragePolicy => set_storage_policy(&call, call.required("storagepolicy")?).await,
+        Op::UnsetStoragePolicy | Op::SatisfyStoragePolicy => {
+            set_storage_policy(&call, storage_policy::HOT).await
+        }
         _ => Err(unsupported(call.op)),
     }
 }
@@ -103,7 +99,7 @@ pub(crate) fn unsupported(op: Op) -> WebHdfsError {
         Op::SetQuotaByStorageType => {
             format!("{name} is not supported: there is one storage type; use SETQUOTA")
         }
-        _ => format!("{name} is not supported: the only storage policy is HOT"),
+        _ => format!("{name} is not supported by metafs"),
     })
 }
 
@@ -218,38 +214,23 @@ async fn concat<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError>
         .map(path::normalize)
         .collect::<Result<Vec<_>, _>>()?;
     let src = sources.join(", ");
-    mutate(call, Mutation::Concat { target: path(call), sources }).await?;
+    let mutation = Mutation::Concat { target: path(call), sources };
+    metafs_rpc::prepare_concat(&call.server.backend, &call.caller, &mutation).await?;
+    mutate(call, mutation).await?;
     let outcome = Outcome { dst: Some(path(call)), src: Some(src), ..Outcome::empty() };
     Ok(outcome.with_status_of(&call.path))
 }
 
-/// Runs the first step of APPEND. Like HDFS, it redirects only if the file exists.
-async fn append_redirect<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
-    call.params.int("buffersize", 1)?;
-    if file_to_append(call.backend(), &call.caller, &call.path).await?.is_none() {
-        let message = format!("File {} not found.", call.path);
-        return Err(FsError::new(ErrorKind::FileNotFound, message).into());
-    }
-    redirect::redirect(call)
-}
-
-/// Returns the status of a file, or an error if its content is on DataNodes. There are no redirects
-/// to them yet.
-pub(crate) async fn file_to_append<B: Backend>(
-    backend: &B,
-    caller: &Caller,
-    path: &str,
-) -> Result<Option<FileStatus>, FsError> {
-    backend
+async fn set_storage_policy<B: Backend>(
+    call: &Call<'_, B>,
+    policy: &str,
+) -> Result<Outcome, WebHdfsError> {
+    call.backend()
         .query(Freshness::Linearizable, |view| {
-            let Some(status) = view.file_status(caller, path)? else { return Ok(None) };
-            if view.file_end(status.inode)?.is_some_and(|end| end.last.is_some()) {
-                let message = format!("{path} is stored on DataNodes. Append to it over hdfs://");
-                return Err(FsError::new(ErrorKind::Unsupported, message).into());
-            }
-            Ok(Some(status))
+            storage_policy::check(view, &call.caller, &call.path, policy)
         })
-        .await
+        .await?;
+    Ok(Outcome::empty())
 }
 
 /// Decodes the parameters of CREATE (`WebHdfsHandler.onCreate`).

@@ -1,4 +1,4 @@
-"""Tests a server with Python's WebHDFS clients: python_clients.py HOST:PORT
+"""Tests a server with Python's WebHDFS clients: python_clients.py HOST:PORT [--datanodes]
 
 Needs the packages hdfs (HdfsCLI), fsspec with requests, and pywebhdfs. Runs as the superuser hdfs
 below /python-clients, and removes that directory. Prints "ok" at the end, or fails with a
@@ -54,8 +54,13 @@ def hdfs_cli(address):
     assert client.delete(f"{BASE}/a/h") and not client.delete(f"{BASE}/a/h")
     big = b"x" * (2 << 20)
     too_large = "the most this cluster keeps"
-    assert_fails(lambda: client.write(f"{BASE}/big", data=big), too_large)
-    assert_fails(lambda: client.write(f"{BASE}/big", data=iter([big])), too_large)
+    for data in (big, iter([big])):
+        if "--datanodes" in sys.argv:
+            client.write(f"{BASE}/big", data=data, overwrite=True)
+            with client.read(f"{BASE}/big") as reader:
+                assert reader.read() == big
+        else:
+            assert_fails(lambda: client.write(f"{BASE}/big", data=data), too_large)
     assert_fails(lambda: client.delete(BASE), "non empty")
     assert_fails(lambda: client.create_snapshot(BASE, "s"), "no snapshots")
     try:

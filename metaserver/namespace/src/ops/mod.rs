@@ -5,6 +5,7 @@
 //! changes that several operations share.
 
 mod acls;
+mod adopt;
 mod append;
 mod attributes;
 mod block_pool;
@@ -87,7 +88,7 @@ fn verify_inline(settings: &Settings, path: &str, length: u64) -> Result<(), FsE
         ErrorKind::Io,
         format!(
             "{path} would have {length} bytes: files of this cluster have at most {limit} bytes, \
-             larger ones are not supported yet"
+             larger ones need DataNodes"
         ),
     ))
 }
@@ -122,6 +123,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             Mutation::Delete { path, recursive } => self.delete(actor, path, *recursive),
             Mutation::Truncate { path, length } => self.truncate(actor, path, *length),
             Mutation::Concat { target, sources } => self.concat(actor, target, sources),
+            Mutation::AdoptBlocks(adoption) => self.adopt_blocks(actor, adoption),
             Mutation::SetPermission { path, permission } => {
                 self.set_permission(actor, path, *permission)
             }

@@ -3,6 +3,7 @@
 //! Queries change nothing, not even access times.
 
 mod blocks;
+mod inodes;
 mod listing;
 
 use std::borrow::Cow;
@@ -393,17 +394,12 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         length: Option<u64>,
     ) -> Result<Content, Failure> {
         let inode = self.readable_file(caller, path)?;
-        let size = inode.file().map_or(0, |file| file.length);
-        let content = if size == 0 || length == Some(0) {
+        let content = if length == Some(0) {
             Bytes::new()
         } else if inode.block_count() > 0 {
             return Err(on_datanodes(path).into());
         } else {
-            let key = keys::content(inode.id);
-            match self.rows.get(&key)? {
-                Some(value) => keys::decode_raw(&key, &value)?,
-                None => return Err(keys::corrupt(&key, "missing".into()).into()),
-            }
+            self.content_of(&inode)?
         };
         let start = usize::try_from(offset).unwrap_or(usize::MAX).min(content.len());
         let rest = content.len() - start;

@@ -11,16 +11,15 @@ use crate::datanodes::{datanode_info, storage_report_to_proto};
 use crate::error::RpcError;
 use crate::ha_protocol::role_to_proto;
 use crate::proto::hdfs::{
-    ChecksumTypeProto, CorruptFileBlocksProto, DatanodeReportTypeProto, DatanodeStorageReportProto,
-    FsServerDefaultsProto, GetDatanodeReportRequestProto, GetDatanodeReportResponseProto,
+    ChecksumTypeProto, DatanodeReportTypeProto, DatanodeStorageReportProto, FsServerDefaultsProto,
+    GetDatanodeReportRequestProto, GetDatanodeReportResponseProto,
     GetDatanodeStorageReportRequestProto, GetDatanodeStorageReportResponseProto,
     GetFsEcBlockGroupStatsResponseProto, GetFsReplicatedBlockStatsResponseProto,
     GetFsStatsResponseProto, GetServerDefaultsResponseProto, GetStoragePoliciesResponseProto,
     HaServiceStateResponseProto, ListCacheDirectivesResponseProto, ListCachePoolsResponseProto,
-    ListCorruptFileBlocksResponseProto, ListEncryptionZonesResponseProto,
-    RollingUpgradeActionProto, RollingUpgradeRequestProto, SafeModeActionProto,
-    SetBalancerBandwidthRequestProto, SetSafeModeRequestProto, SetSafeModeResponseProto,
-    UpgradeStatusResponseProto,
+    ListEncryptionZonesResponseProto, RollingUpgradeActionProto, RollingUpgradeRequestProto,
+    SafeModeActionProto, SetBalancerBandwidthRequestProto, SetSafeModeRequestProto,
+    SetSafeModeResponseProto, UpgradeStatusResponseProto,
 };
 
 pub(super) async fn server_defaults<B: Backend>(
@@ -138,11 +137,7 @@ async fn blocks_status<B: Backend>(call: &Call<'_, B>) -> Result<BlocksStatus, R
 /// Returns the space of the DataNodes, or that of this server's volume if there are none.
 pub(super) async fn stats<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
     let blocks = blocks_status(call).await?;
-    let total = call.backend().datanodes().capacity(Instant::now());
-    let Space { capacity, used, remaining } = match total.capacity {
-        0 => call.backend().space(),
-        capacity => Space { capacity, used: total.used, remaining: total.remaining },
-    };
+    let Space { capacity, used, remaining } = Space::for_files(call.backend());
     encode(&GetFsStatsResponseProto {
         capacity,
         used,
@@ -241,16 +236,6 @@ pub(super) async fn slow_datanode_report<B: Backend>(
 ) -> CallResult {
     call.require_superuser()?;
     Ok(Vec::new())
-}
-
-pub(super) async fn corrupt_blocks<B: Backend>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
-    call.read(|_, _| Ok(())).await?;
-    encode(&ListCorruptFileBlocksResponseProto {
-        corrupt: CorruptFileBlocksProto { files: Vec::new(), cookie: String::new() },
-    })
 }
 
 pub(super) async fn upgrade_status<B: Backend>(

@@ -1,5 +1,6 @@
 //! Converts between types of the namespace and Hadoop's messages.
 
+use metafs_frontend::storage_policy::{HOT, HOT_ID};
 use metafs_namespace::acl::{AclEntry, AclScope, AclType};
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{AclStatus, ContentSummary, FileStatus};
@@ -59,7 +60,7 @@ pub(super) fn status(status: FileStatus) -> HdfsFileStatusProto {
         file_id: Some(inode),
         children_num: Some(i32::try_from(children).unwrap_or(i32::MAX)),
         // Not specified, so the default applies.
-        storage_policy: Some(0),
+        storage_policy: Some(HOT_ID.into()),
         // The flag HAS_ACL.
         flags: Some(u32::from(has_acl)),
         ..HdfsFileStatusProto::default()
@@ -99,8 +100,8 @@ pub(super) fn hot_storage_policy() -> BlockStoragePolicyProto {
         storage_types: types.iter().map(|kind| i32::from(*kind)).collect(),
     };
     BlockStoragePolicyProto {
-        policy_id: 7,
-        name: "HOT".to_owned(),
+        policy_id: HOT_ID.into(),
+        name: HOT.to_owned(),
         creation_policy: types(&[StorageTypeProto::Disk]),
         creation_fallback_policy: Some(types(&[])),
         replication_fallback_policy: Some(types(&[StorageTypeProto::Archive])),

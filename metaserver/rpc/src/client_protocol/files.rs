@@ -10,6 +10,7 @@ use super::blocks::{self, opened_inode};
 use super::convert;
 use super::located::Locator;
 use crate::call::{Call, CallResult, decode, encode};
+use crate::data_transfer::mover;
 use crate::datanodes::{self, REPORT_TIMEOUT};
 use crate::error::RpcError;
 use crate::proto::hdfs::{
@@ -77,6 +78,7 @@ pub(super) async fn append<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     let path = path::normalize_file(&src)?;
     call.set_audit_path(&path);
     call.audit.status_of = Some(path.clone());
+    mover::prepare_append(&call.server.backend, &call.caller()?, &path).await?;
     check_last_block(call, &path).await?;
     let mutation = Mutation::Append { path, holder: client_name, create: None };
     let stat = opened_status(call.write_at_most_once(mutation).await?);

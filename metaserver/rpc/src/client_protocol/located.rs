@@ -50,10 +50,7 @@ impl<'a> Locator<'a> {
 
     /// Returns a block with its finalized replicas, or with its pipeline while it is being written.
     pub(super) fn block(&self, offset: u64, block: &FileBlock) -> LocatedBlockProto {
-        let locations = match &block.pipeline {
-            Some(pipeline) if !pipeline.is_empty() => self.datanodes.pipeline(pipeline, self.now),
-            _ => self.datanodes.locations(&block.block, self.now),
-        };
+        let locations = metafs_frontend::locate(self.datanodes, block, self.now);
         self.block_at(offset, block.block, locations)
     }
 

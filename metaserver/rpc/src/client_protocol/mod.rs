@@ -10,9 +10,11 @@ mod attributes;
 mod blocks;
 mod cluster;
 mod convert;
+mod corrupt_files;
 mod files;
 mod located;
 mod read;
+mod storage_policies;
 mod write;
 
 use metafs_frontend::Backend;
@@ -88,7 +90,7 @@ method_table! {
         "msync" => cluster::msync,
         "setSafeMode" => cluster::set_safe_mode,
         "upgradeStatus" => cluster::upgrade_status,
-        "listCorruptFileBlocks" => cluster::corrupt_blocks,
+        "listCorruptFileBlocks" => corrupt_files::list,
         "getDatanodeReport" => cluster::datanode_report,
         "getDatanodeStorageReport" => cluster::datanode_storage_report,
         "getSlowDatanodeReport" => cluster::slow_datanode_report,
@@ -112,9 +114,9 @@ method_table! {
         // Storage policies
         "getStoragePolicy" => read::storage_policy,
         "getStoragePolicies" => cluster::storage_policies,
-        "setStoragePolicy" audit "setStoragePolicy" => unsupported(ONLY_HOT),
-        "unsetStoragePolicy" audit "unsetStoragePolicy" => unsupported(ONLY_HOT),
-        "satisfyStoragePolicy" => unsupported(ONLY_HOT),
+        "setStoragePolicy" audit "setStoragePolicy" => storage_policies::set,
+        "unsetStoragePolicy" audit "unsetStoragePolicy" => storage_policies::keep,
+        "satisfyStoragePolicy" => storage_policies::keep,
 
         // Snapshots
         "getSnapshottableDirListing" => cluster::empty_response,
@@ -160,7 +162,6 @@ method_table! {
 
 // Reasons in the messages of [`unsupported`], which start with the name of the method.
 const NOT_IN_METAFS: &str = "is not supported by metafs";
-const ONLY_HOT: &str = "is not supported: the only storage policy is HOT";
 const NO_CACHE: &str = "is not supported: there is no centralized cache";
 const NO_ENCRYPTION_ZONES: &str = "is not supported: this file system has no encryption zones";
 const NO_ERASURE_CODING: &str = "is not supported: this file system has no erasure coding";

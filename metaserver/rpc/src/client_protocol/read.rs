@@ -1,7 +1,8 @@
 //! Queries about files and directories.
 
+use std::net::SocketAddr;
+
 use metafs_frontend::{Backend, CommittedView};
-use metafs_namespace::blocks::FileBlocks;
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{FileStatus, Listing};
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, RowsError, path};
@@ -9,6 +10,8 @@ use metafs_namespace::{Caller, ErrorKind, Failure, FsError, RowsError, path};
 use super::convert;
 use super::located::{Locator, check_locations};
 use crate::call::{Call, CallResult, decode, encode};
+use crate::data_transfer::locations;
+use crate::data_transfer::token::TokenSigner;
 use crate::error::RpcError;
 use crate::proto::hdfs::{
     BatchedDirectoryListingProto, CheckAccessRequestProto, DirectoryListingProto,
@@ -27,16 +30,6 @@ fn not_found(path: &str) -> FsError {
     FsError::new(ErrorKind::FileNotFound, format!("File does not exist: {path}"))
 }
 
-/// Returns the error for reading a file with content, which is possible only over WebHDFS.
-fn use_webhdfs(nameservice: &str, path: &str) -> FsError {
-    FsError::new(
-        ErrorKind::Io,
-        format!(
-            "Contents of files cannot be read over hdfs:// yet; use webhdfs://{nameservice}{path}"
-        ),
-    )
-}
-
 /// Returns the status of a file or directory. The response is empty if there is none.
 pub(super) async fn file_info<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let GetFileInfoRequestProto { src } = decode(request)?;
@@ -48,53 +41,72 @@ pub(super) async fn file_info<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
 
 /// Like [`file_info`], with the blocks of the file.
 ///
-/// Clients read the file from these blocks, so a file with inline content is an error.
+/// A client that reads the file asks for tokens, and needs the permission to read.
 pub(super) async fn located_file_info<B: Backend>(
     call: &mut Call<'_, B>,
     request: &[u8],
 ) -> CallResult {
-    let GetLocatedFileInfoRequestProto { src, need_block_token: _ } = decode(request)?;
+    let GetLocatedFileInfoRequestProto { src, need_block_token } = decode(request)?;
     let src = path::normalize(&src.unwrap_or_default())?;
     call.set_audit_path(&src);
-    let settings = call.settings()?;
-    let datanodes = call.backend().datanodes();
     let found = call
         .read(|view, caller| {
             let Some(status) = view.file_status(caller, &src)? else { return Ok(None) };
-            let blocks = blocks_of(view, &status)?;
-            if blocks.as_ref().is_some_and(has_inline_content) {
-                return Err(use_webhdfs(&settings.nameservice, &src).into());
-            }
-            let locator = Locator::in_view(datanodes, view)?;
-            Ok(Some(located_status(status, blocks.as_ref(), &locator)))
+            let locator = FileLocator::new(call, view)?;
+            let locations = match status.kind == Kind::File && need_block_token == Some(true) {
+                true => Some(locator.for_reader(view, caller, &src, 0, u64::MAX)?),
+                false => locator.for_status(view, &status)?,
+            };
+            Ok(Some(HdfsFileStatusProto { locations, ..convert::status(status) }))
         })
         .await?;
     check_locations(call, &src, found.iter().filter_map(|status| status.locations.as_ref()))?;
     encode(&GetFileInfoResponseProto { fs: found })
 }
 
-/// Returns the blocks of a file; `None` for a directory.
-fn blocks_of(
-    view: &CommittedView<'_>,
-    status: &FileStatus,
-) -> Result<Option<FileBlocks>, RowsError> {
-    match status.kind {
-        Kind::Directory => Ok(None),
-        Kind::File => view.inode_blocks(status.inode, 0, u64::MAX),
+/// Locates the blocks of files, whether they are inline or on DataNodes.
+struct FileLocator<'a> {
+    datanodes: Locator<'a>,
+    server: SocketAddr,
+    signer: &'a TokenSigner,
+}
+
+impl<'a> FileLocator<'a> {
+    fn new<B: Backend>(call: &'a Call<'_, B>, view: &CommittedView<'_>) -> Result<Self, RowsError> {
+        let datanodes = Locator::in_view(call.backend().datanodes(), view)?;
+        Ok(Self { datanodes, server: call.context.local, signer: &call.server.signer })
     }
-}
 
-fn has_inline_content(file: &FileBlocks) -> bool {
-    file.last.is_none() && file.length > 0
-}
+    /// Returns all blocks without tokens; `None` for a directory.
+    fn for_status(
+        &self,
+        view: &CommittedView<'_>,
+        status: &FileStatus,
+    ) -> Result<Option<LocatedBlocksProto>, RowsError> {
+        let file = view.inode_blocks(status.inode, 0, u64::MAX)?;
+        Ok(file.map(|file| match file.is_inline() {
+            true => locations::locate(status, 0..u64::MAX, self.server, None),
+            false => self.datanodes.blocks(&file),
+        }))
+    }
 
-fn located_status(
-    status: FileStatus,
-    blocks: Option<&FileBlocks>,
-    locator: &Locator<'_>,
-) -> HdfsFileStatusProto {
-    let locations = blocks.map(|blocks| locator.blocks(blocks));
-    HdfsFileStatusProto { locations, ..convert::status(status) }
+    /// Checks that the caller may read a file, and returns the blocks of a part of it.
+    fn for_reader(
+        &self,
+        view: &CommittedView<'_>,
+        caller: &Caller,
+        path: &str,
+        offset: u64,
+        length: u64,
+    ) -> Result<LocatedBlocksProto, Failure> {
+        let file = view.file_blocks(caller, path, offset, length)?;
+        if !file.is_inline() {
+            return Ok(self.datanodes.blocks(&file));
+        }
+        let status = view.file_status(caller, path)?.ok_or_else(|| not_found(path))?;
+        let range = offset..offset.saturating_add(length);
+        Ok(locations::locate(&status, range, self.server, Some(self.signer)))
+    }
 }
 
 /// Converts a page of a listing. With a locator, files have their blocks.
@@ -104,7 +116,7 @@ fn located_status(
 fn entries(
     view: &CommittedView<'_>,
     page: Listing,
-    locator: Option<&Locator<'_>>,
+    locator: Option<&FileLocator<'_>>,
     limit: usize,
 ) -> Result<DirectoryListingProto, RowsError> {
     let Listing { entries: page, remaining } = page;
@@ -117,10 +129,10 @@ fn entries(
     while replicas < limit
         && let Some(status) = page.next()
     {
-        let blocks = blocks_of(view, &status)?;
-        let count = blocks.as_ref().map_or(0, |file| file.blocks.len());
+        let locations = locator.for_status(view, &status)?;
+        let count = locations.as_ref().map_or(0, |file| file.blocks.len());
         replicas = replicas.saturating_add(count.saturating_mul(status.replication.into()));
-        converted.push(located_status(status, blocks.as_ref(), locator));
+        converted.push(HdfsFileStatusProto { locations, ..convert::status(status) });
     }
     let left = u32::try_from(page.len()).unwrap_or(u32::MAX);
     Ok(DirectoryListingProto {
@@ -136,13 +148,12 @@ pub(super) async fn listing<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) 
     call.set_audit_path(&src);
     let limit = call.server.limits.list_page;
     let start = (!start_after.is_empty()).then_some(start_after);
-    let datanodes = need_location.then(|| call.backend().datanodes());
     let page = call
         .read(|view, caller| {
             let Some(page) = view.list(caller, &src, start.as_deref(), limit)? else {
                 return Ok(None);
             };
-            let locator = datanodes.map(|known| Locator::in_view(known, view)).transpose()?;
+            let locator = need_location.then(|| FileLocator::new(call, view)).transpose()?;
             Ok(Some(entries(view, page, locator.as_ref(), limit)?))
         })
         .await?;
@@ -181,11 +192,10 @@ pub(super) async fn batched_listing<B: Backend>(
     let paths: Vec<String> =
         paths.into_iter().map(|src| path::normalize(&src)).collect::<Result<_, _>>()?;
     let limit = call.server.limits.list_page;
-    let datanodes = need_location.then(|| call.backend().datanodes());
     // One read for all, so that no part of the response waits in memory for the next read.
     let response = call
         .read(|view, caller| {
-            let locator = datanodes.map(|known| Locator::in_view(known, view)).transpose()?;
+            let locator = need_location.then(|| FileLocator::new(call, view)).transpose()?;
             list_several(view, caller, &paths, &start_after, limit, locator.as_ref())
         })
         .await?;
@@ -194,14 +204,14 @@ pub(super) async fn batched_listing<B: Backend>(
     encode(&response)
 }
 
-/// Lists directories until the response has `limit` entries.
+/// Lists directories until the response has `limit` entries or replicas.
 fn list_several(
     view: &CommittedView<'_>,
     caller: &Caller,
     paths: &[String],
     start_after: &[u8],
     limit: usize,
-    locator: Option<&Locator<'_>>,
+    locator: Option<&FileLocator<'_>>,
 ) -> Result<GetBatchedListingResponseProto, Failure> {
     let (first, mut start) = match start_after.split_first_chunk::<4>() {
         Some((index, name)) => (u32::from_be_bytes(*index) as usize, name),
@@ -221,7 +231,9 @@ fn list_several(
             Ok(page) => {
                 let DirectoryListingProto { partial_listing, remaining_entries } =
                     entries(view, page, locator, left)?;
-                left = left.saturating_sub(partial_listing.len());
+                let blocks = located(&partial_listing).flat_map(|file| &file.blocks);
+                let replicas: usize = blocks.map(|block| block.locs.len()).sum();
+                left = left.saturating_sub(partial_listing.len().max(replicas));
                 let last = partial_listing.last().map(|entry| entry.path.clone());
                 response.listings.push(BatchedDirectoryListingProto {
                     partial_listing,
@@ -262,15 +274,9 @@ pub(super) async fn block_locations<B: Backend>(
     let GetBlockLocationsRequestProto { src, offset, length } = decode(request)?;
     let src = path::normalize(&src)?;
     call.set_audit_path(&src);
-    let settings = call.settings()?;
-    let datanodes = call.backend().datanodes();
     let locations = call
         .read(|view, caller| {
-            let file = view.file_blocks(caller, &src, offset, length)?;
-            if has_inline_content(&file) {
-                return Err(use_webhdfs(&settings.nameservice, &src).into());
-            }
-            Ok(Locator::in_view(datanodes, view)?.blocks(&file))
+            FileLocator::new(call, view)?.for_reader(view, caller, &src, offset, length)
         })
         .await?;
     check_locations(call, &src, [&locations])?;

@@ -6,6 +6,7 @@ use metafs_namespace::{Reply, path};
 
 use super::convert;
 use crate::call::{Call, CallResult, decode, encode};
+use crate::data_transfer::mover;
 use crate::error::RpcError;
 use crate::proto::hdfs::{
     ConcatRequestProto, DeleteRequestProto, DeleteResponseProto, MkdirsRequestProto,
@@ -89,7 +90,9 @@ pub(super) async fn concat<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     call.set_audit_path(&sources.join(", "));
     call.audit.dst = Some(target.clone());
     call.audit.status_of = Some(target.clone());
-    call.write_at_most_once(Mutation::Concat { target, sources }).await?;
+    let mutation = Mutation::Concat { target, sources };
+    mover::prepare_concat(&call.server.backend, &call.caller()?, &mutation).await?;
+    call.write_at_most_once(mutation).await?;
     Ok(Vec::new())
 }
 

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::close_reason::CloseReason;
-use super::headers::{error_header, parse_header, success_header};
+use super::headers::{error_header, is_full_report, parse_header, success_header};
 use super::input::NextFrame;
 use super::transport::Transport;
 use crate::context::ConnectionContext;
@@ -190,6 +190,7 @@ where
                 Ok(NextFrame::Complete(frame)) => {
                     started = true;
                     self.frame_timeout.finish();
+                    self.transport.input.set_max_frame(self.server.limits.max_frame);
                     self.start_call(frame);
                 }
                 Ok(NextFrame::Incomplete) => {
@@ -202,8 +203,15 @@ where
                 }
                 Ok(NextFrame::TooLong(length)) => {
                     started = true;
-                    let limit = self.transport.input.max_frame();
-                    self.reject_frame(RpcError::too_long(length, limit));
+                    let (input, limits) = (&mut self.transport.input, &self.server.limits);
+                    let is_report = is_full_report(input.frame_head());
+                    let limit = if is_report { limits.max_report } else { limits.max_frame };
+                    if length <= limit {
+                        // This lasts until the frame is taken or rejected.
+                        input.set_max_frame(limit);
+                    } else {
+                        self.reject_frame(RpcError::too_long(length, limit));
+                    }
                 }
                 Err(reason) => self.close_reason = Some(reason),
             }
@@ -241,6 +249,7 @@ where
 
     /// Sends an error for a frame that is partly received, and skips the rest of it.
     fn reject_frame(&mut self, error: RpcError) {
+        self.transport.input.set_max_frame(self.server.limits.max_frame);
         match parse_header(self.transport.input.reject_frame()) {
             Ok((header, _)) => self.send_error(&header, &error),
             Err(invalid) => self.send_error_and_close(&invalid.0, invalid.1),

@@ -2,11 +2,10 @@
 
 use std::future::poll_fn;
 use std::io;
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use metafs_frontend::{Backend, HaService, UNRESERVED_MEMORY};
+use metafs_frontend::{Backend, Client, HaService, UNRESERVED_MEMORY};
 use prost::Message as _;
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -15,6 +14,7 @@ use super::headers::{error_header, parse_header, success_header, user_of};
 use super::input::NextFrame;
 use super::transport::Transport;
 use crate::context::ConnectionContext;
+use crate::data_transfer::framing;
 use crate::error::RpcError;
 use crate::proto::common::rpc_sasl_proto::SaslState;
 use crate::proto::common::{RpcRequestHeaderProto, RpcSaslProto};
@@ -37,18 +37,29 @@ struct Handshake<'a, B> {
     deadline: Instant,
 }
 
+/// The protocol that a client speaks.
+pub(super) enum Opening {
+    Rpc(ConnectionContext),
+    /// The input still has all bytes.
+    DataTransfer,
+}
+
 /// Receives everything before the first call. The output may have unsent responses afterwards.
 pub(super) async fn run<B: Backend + HaService>(
     transport: &mut Transport,
     server: &RpcServer<B>,
-    ip: IpAddr,
-) -> Result<ConnectionContext, CloseReason> {
+    client: &Client,
+) -> Result<Opening, CloseReason> {
     let max_frame = server.limits.max_frame;
     let deadline = Instant::now() + server.limits.handshake_timeout;
     transport.input.set_max_frame(max_frame.min(MAX_HANDSHAKE_FRAME));
-    let user = Handshake { transport: &mut *transport, server, deadline }.receive_user().await?;
+    let mut handshake = Handshake { transport: &mut *transport, server, deadline };
+    if handshake.starts_with(&framing::VERSION).await? {
+        return Ok(Opening::DataTransfer);
+    }
+    let user = handshake.receive_user().await?;
     transport.input.set_max_frame(max_frame);
-    Ok(ConnectionContext { user, ip })
+    Ok(Opening::Rpc(ConnectionContext { user, ip: client.peer().ip(), local: client.local() }))
 }
 
 /// Sends the error of a failed handshake.
@@ -141,6 +152,13 @@ impl<B: Backend + HaService> Handshake<'_, B> {
             Ok(Err(error)) => Err(CloseReason::Io(error)),
             Err(_) => Err(io::Error::from(io::ErrorKind::TimedOut).into()),
         }
+    }
+
+    async fn starts_with(&mut self, prefix: &[u8]) -> Result<bool, CloseReason> {
+        while self.transport.input.received().len() < prefix.len() {
+            self.exchange().await?;
+        }
+        Ok(self.transport.input.received().starts_with(prefix))
     }
 
     async fn take_bytes<const N: usize>(&mut self) -> Result<[u8; N], CloseReason> {

@@ -9,8 +9,9 @@ use crate::error::RpcError;
 use crate::proto::common::rpc_request_header_proto::OperationProto;
 use crate::proto::common::rpc_response_header_proto::RpcStatusProto as Status;
 use crate::proto::common::{
-    IpcConnectionContextProto, RpcRequestHeaderProto, RpcResponseHeaderProto,
+    IpcConnectionContextProto, RequestHeaderProto, RpcRequestHeaderProto, RpcResponseHeaderProto,
 };
+use crate::protocols::Protocol;
 use crate::wire;
 
 /// Maximum length of a client id, because each response repeats it. Hadoop's ids have 16 bytes.
@@ -53,6 +54,15 @@ pub(super) fn parse_header(mut frame: Bytes) -> Result<ParsedRequest, InvalidHea
         None => Ok((header, frame)),
         Some(message) => Err(Box::new((header, RpcError::invalid_header(message)))),
     }
+}
+
+/// Returns whether a frame that begins with `head` is the full block report of a DataNode.
+pub(super) fn is_full_report(head: Bytes) -> bool {
+    let Ok((_, mut rest)) = parse_header(head) else { return false };
+    wire::take_message(&mut rest).is_ok_and(|call: RequestHeaderProto| {
+        let protocol = Protocol::find(&call.declaring_class_protocol_name);
+        matches!(protocol, Some(Protocol::Datanode)) && call.method_name == "blockReport"
+    })
 }
 
 /// Returns the user in a connection context. Impersonation is not allowed.

@@ -46,10 +46,6 @@ impl Input {
         Self { buffer: BytesMut::new(), max_frame, to_skip: 0 }
     }
 
-    pub(super) fn max_frame(&self) -> usize {
-        self.max_frame
-    }
-
     pub(super) fn set_max_frame(&mut self, max_frame: usize) {
         self.max_frame = max_frame;
     }
@@ -62,6 +58,16 @@ impl Input {
     /// Returns the memory of the buffer in bytes.
     pub(super) fn memory(&self) -> usize {
         self.buffer.capacity()
+    }
+
+    /// Returns the bytes that have arrived and are not taken yet.
+    pub(super) fn received(&self) -> &[u8] {
+        &self.buffer
+    }
+
+    /// Returns a copy of the first bytes of the frame at the front. They contain its headers.
+    pub(super) fn frame_head(&self) -> Bytes {
+        self.buffer.iter().skip(4).take(MAX_HEADER_LEN).copied().collect()
     }
 
     /// Removes the first `N` bytes, if they have arrived.

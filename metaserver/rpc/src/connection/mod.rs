@@ -23,8 +23,10 @@ use metafs_frontend::{Backend, Connection, HaService};
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
+use crate::data_transfer::reads;
 use crate::server::RpcServer;
 use close_reason::CloseReason;
+use handshake::Opening;
 use transport::Transport;
 
 /// Serves a connection until it closes.
@@ -37,9 +39,17 @@ pub(crate) async fn serve<B: Backend + HaService>(
     let client = connection.client();
     let ip = client.peer().ip();
     let mut transport = Transport::new(stream, client, &server.limits, &server.metrics);
-    let handshake = handshake::run(&mut transport, server, ip);
+    let handshake = handshake::run(&mut transport, server, client);
     let reason = match shutdown.run_until_cancelled(handshake).await {
-        Some(Ok(context)) => calls::run(&mut transport, server, client, &context, shutdown).await,
+        Some(Ok(Opening::Rpc(context))) => {
+            calls::run(&mut transport, server, client, &context, shutdown).await
+        }
+        Some(Ok(Opening::DataTransfer)) => {
+            let Transport { stream, input, .. } = &mut transport;
+            let reads = reads::serve(stream, input.received(), server, client);
+            let result = shutdown.run_until_cancelled(Box::pin(reads)).await;
+            result.and_then(Result::err).map_or(CloseReason::Closed, CloseReason::Io)
+        }
         Some(Err(reason)) => {
             handshake::flush(&mut transport, server).await;
             reason

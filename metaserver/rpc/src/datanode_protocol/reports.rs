@@ -3,8 +3,7 @@
 //! They can be the largest requests. So they are decoded in parts, and each part needs little more
 //! memory than it has on the wire.
 //!
-//! A request must fit into a frame ([`crate::Limits::max_frame`]). That is enough for about 500,000
-//! replicas.
+//! A full report may be larger than other requests ([`crate::Limits::max_report`]).
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -13,6 +12,7 @@ use metafs_datanodes::{
     Datanodes, FullReportError, NotRegistered, Replica, ReplicaEvent, ReplicaState, report,
 };
 use metafs_frontend::Backend;
+use prost::Message as _;
 
 use super::{check_cluster, register_command};
 use crate::call::{Call, CallResult, decode, decode_nested, encode};
@@ -61,10 +61,8 @@ fn undecodable(error: WireError) -> RpcError {
 pub(super) async fn full<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let Report { registration, storages, context } = decode_report(request)?;
     check_cluster(call, &registration).await?;
-    let storages = storages
-        .into_iter()
-        .map(decode::<StorageBlockReportProto>)
-        .collect::<Result<Vec<_>, _>>()?;
+    let is_large = request.len() > call.server.limits.max_frame;
+    let storages = decode_storages(storages, is_large).await?;
     let backend = Arc::clone(&call.server.backend);
     let uuid = registration.datanode_id.datanode_uuid;
     let process = move || process_full(backend.datanodes(), &uuid, storages, &context);
@@ -75,6 +73,34 @@ pub(super) async fn full<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> 
         Err(error) => return Err(RpcError::io(error.to_string())),
     };
     encode(&BlockReportResponseProto { cmd: command })
+}
+
+/// Decodes the storages of a full report field by field. Other calls go on in between.
+async fn decode_storages(
+    storages: Vec<&[u8]>,
+    is_large: bool,
+) -> Result<Vec<StorageBlockReportProto>, RpcError> {
+    /// A list of replicas has a field for each 64 KiB, and a storage has a few others.
+    const MAX_FIELDS: usize = 16 << 10;
+    /// The list in the form before Hadoop 2.7, which needs up to eight times its size in memory.
+    const OLD_LIST: usize = 2;
+    let (mut reports, mut fields) = (Vec::new(), 0);
+    for mut rest in storages {
+        let mut report = StorageBlockReportProto::default();
+        while !rest.is_empty() {
+            let before = rest;
+            let (number, _) = wire::take_field(&mut rest).map_err(undecodable)?;
+            fields += 1;
+            if fields > MAX_FIELDS || is_large && number == OLD_LIST {
+                return Err(RpcError::io("A large block report must have buffers of 64 KiB"));
+            }
+            let field = &before[..before.len() - rest.len()];
+            report.merge(field).map_err(|error| undecodable(error.into()))?;
+            tokio::task::coop::consume_budget().await;
+        }
+        reports.push(report);
+    }
+    Ok(reports)
 }
 
 /// Processes a request of a full report. Blocks for up to a second.

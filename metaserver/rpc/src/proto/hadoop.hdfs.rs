@@ -1001,6 +1001,18 @@ pub struct SetReplicationResponseProto {
     pub result: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetStoragePolicyRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub src: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "2")]
+    pub policy_name: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UnsetStoragePolicyRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub src: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetStoragePolicyRequestProto {
     #[prost(string, required, tag = "1")]
     pub path: ::prost::alloc::string::String,
@@ -1363,6 +1375,13 @@ pub struct RollingUpgradeRequestProto {
 pub struct UpgradeStatusResponseProto {
     #[prost(bool, required, tag = "1")]
     pub upgrade_finalized: bool,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListCorruptFileBlocksRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub path: ::prost::alloc::string::String,
+    #[prost(string, optional, tag = "2")]
+    pub cookie: ::core::option::Option<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ListCorruptFileBlocksResponseProto {

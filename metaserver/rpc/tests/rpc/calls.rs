@@ -74,7 +74,7 @@ fn an_empty_file_can_be_created_and_closed() {
 }
 
 #[test]
-fn reading_or_writing_content_names_the_webhdfs_url() {
+fn writing_content_without_datanodes_names_the_webhdfs_url() {
     let server = start();
     let mut client = Client::new(&server, "hdfs");
     client.call("create", &create("/f", 1)).message::<CreateResponseProto>();
@@ -86,13 +86,6 @@ fn reading_or_writing_content_names_the_webhdfs_url() {
     let (class, message) = client.call("addBlock", &add).exception();
     assert_eq!(class, "UnsupportedOperationException");
     assert!(message.contains("webhdfs://demo/f"), "{message}");
-
-    put_file(&server, "/full", b"bytes");
-    let locations = GetBlockLocationsRequestProto { src: "/full".into(), offset: 0, length: 10 };
-    let (class, message) = client.call("getBlockLocations", &locations).exception();
-    assert_eq!(class, "IOException");
-    assert!(message.contains("webhdfs://demo/full"), "{message}");
-    assert_eq!(file_info(&mut client, "/full").unwrap().length, 5);
 }
 
 #[test]

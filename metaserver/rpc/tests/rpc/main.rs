@@ -5,5 +5,6 @@ mod common;
 mod datanodes;
 mod handshake;
 mod hostile;
+mod inline;
 mod limits;
 mod states;

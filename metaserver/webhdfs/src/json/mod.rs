@@ -3,7 +3,10 @@
 //!
 //! Keys are in alphabetical order, because Hadoop uses a TreeMap.
 
-use metafs_frontend::Space;
+pub(crate) mod blocks;
+
+use metafs_frontend::checksum::FileChecksum;
+use metafs_frontend::{Space, storage_policy};
 use metafs_namespace::Settings;
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{AclStatus, ContentSummary, FileStatus, Listing};
@@ -11,7 +14,6 @@ use metafs_namespace::xattr::{XAttr, XAttrName};
 use serde::ser::{SerializeMap, SerializeSeq};
 use serde::{Serialize, Serializer};
 
-use crate::checksum::FileChecksum;
 use crate::error::WebHdfsError;
 use crate::xattr_codec::Encoding;
 
@@ -300,7 +302,7 @@ pub(crate) fn server_defaults(settings: &Settings) -> Vec<u8> {
         block_size: settings.default_block_size,
         bytes_per_checksum: 512,
         checksum_type: 2,
-        default_storage_policy_id: 7,
+        default_storage_policy_id: storage_policy::HOT_ID,
         encrypt_data_transfer: false,
         file_buffer_size: 4096,
         key_provider_uri: "",
@@ -338,8 +340,8 @@ struct StoragePolicy {
 const HOT: StoragePolicy = StoragePolicy {
     copy_on_create_file: false,
     creation_fallbacks: [],
-    id: 7,
-    name: "HOT",
+    id: storage_policy::HOT_ID,
+    name: storage_policy::HOT,
     replication_fallbacks: ["ARCHIVE"],
     storage_types: ["DISK"],
 };
@@ -401,100 +403,6 @@ pub(crate) fn trash_roots(roots: &[(String, FileStatus)]) -> Vec<u8> {
         }
     }
     single("Paths", &(!roots.is_empty()).then_some(Roots(roots)))
-}
-
-/// The only block of a file, for clients that schedule work close to the data.
-///
-/// Its host is the server that answers.
-pub(crate) struct Block<'a> {
-    pub(crate) host: &'a str,
-    pub(crate) port: u16,
-    pub(crate) inode: u64,
-    pub(crate) length: u64,
-    pub(crate) under_construction: bool,
-}
-
-impl Block<'_> {
-    /// GETFILEBLOCKLOCATIONS. `in_range`: the requested range includes the block.
-    pub(crate) fn block_locations(&self, in_range: bool) -> Vec<u8> {
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct BlockLocation<'a> {
-            cached_hosts: [&'a str; 0],
-            corrupt: bool,
-            hosts: [&'a str; 1],
-            length: u64,
-            names: [String; 1],
-            offset: u64,
-            storage_types: [&'a str; 1],
-            topology_paths: [String; 1],
-        }
-        let name = format!("{}:{}", self.host, self.port);
-        let location = BlockLocation {
-            cached_hosts: [],
-            corrupt: false,
-            hosts: [self.host],
-            length: self.length,
-            topology_paths: [format!("/default-rack/{name}")],
-            names: [name],
-            offset: 0,
-            storage_types: ["DISK"],
-        };
-        let list = if in_range { vec![location] } else { Vec::new() };
-        single("BlockLocations", &Single("BlockLocation", &list))
-    }
-
-    /// GET_BLOCK_LOCATIONS. `in_range`: the requested range includes the block.
-    pub(crate) fn located_blocks(&self, in_range: bool) -> Vec<u8> {
-        #[derive(Serialize)]
-        #[serde(rename_all = "camelCase")]
-        struct Blocks {
-            file_length: u64,
-            is_last_block_complete: bool,
-            is_under_construction: bool,
-            last_located_block: Option<serde_json::Value>,
-            located_blocks: Vec<serde_json::Value>,
-        }
-        let block = serde_json::json!({
-            "block": {
-                "blockId": self.inode,
-                "blockPoolId": "metafs-inline",
-                "generationStamp": 0,
-                "numBytes": self.length,
-            },
-            "blockToken": {"urlString": "AAAAAA"},
-            "cachedLocations": [],
-            "isCorrupt": false,
-            "locations": [{
-                "adminState": "NORMAL",
-                "blockPoolUsed": 0, "cacheCapacity": 0, "cacheUsed": 0, "capacity": 0,
-                "dfsUsed": 0,
-                "hostName": self.host,
-                "infoPort": self.port,
-                "infoSecurePort": 0,
-                "ipAddr": self.host,
-                "ipcPort": 0,
-                "lastUpdate": 0,
-                "name": format!("{}:{}", self.host, self.port),
-                "networkLocation": "/default-rack",
-                "remaining": 0,
-                "storageID": "metafs-inline",
-                "xceiverCount": 0,
-                "xferPort": self.port,
-            }],
-            "startOffset": 0,
-            "storageTypes": ["DISK"],
-        });
-        let last = (self.length > 0).then(|| block.clone());
-        let blocks = Blocks {
-            file_length: self.length,
-            is_last_block_complete: !self.under_construction,
-            is_under_construction: self.under_construction,
-            last_located_block: last,
-            located_blocks: if in_range { vec![block] } else { Vec::new() },
-        };
-        single("LocatedBlocks", &blocks)
-    }
 }
 
 #[cfg(test)]

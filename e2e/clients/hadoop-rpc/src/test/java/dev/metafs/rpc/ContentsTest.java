@@ -23,10 +23,8 @@ import org.apache.hadoop.hdfs.DistributedFileSystem;
 import org.junit.After;
 import org.junit.Before;
 import org.junit.BeforeClass;
-import org.junit.Rule;
 import org.junit.Test;
 import org.junit.experimental.runners.Enclosed;
-import org.junit.rules.TestRule;
 import org.junit.runner.RunWith;
 
 /** Reads and writes contents over hdfs://. Needs a DataNode: {@code run --datanodes}. */
@@ -40,8 +38,6 @@ public class ContentsTest {
   }
 
   public static class CopyFromLocal extends AbstractContractCopyFromLocalTest {
-    @Rule public final TestRule gaps = new KnownGaps();
-
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
       return new HdfsContract(conf);
@@ -49,8 +45,6 @@ public class ContentsTest {
   }
 
   public static class Seek extends AbstractContractSeekTest {
-    @Rule public final TestRule gaps = new KnownGaps();
-
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
       return new HdfsContract(conf);
@@ -58,8 +52,6 @@ public class ContentsTest {
   }
 
   public static class Unbuffer extends AbstractContractUnbufferTest {
-    @Rule public final TestRule gaps = new KnownGaps();
-
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
       return new HdfsContract(conf);
@@ -67,8 +59,6 @@ public class ContentsTest {
   }
 
   public static class VectoredRead extends AbstractContractVectoredReadTest {
-    @Rule public final TestRule gaps = new KnownGaps();
-
     public VectoredRead(String bufferType) {
       super(bufferType);
     }
@@ -82,8 +72,6 @@ public class ContentsTest {
   /** What Hadoop's contract tests leave out. */
   public static class Blocks {
     private static final int BLOCK = 1024 * 1024;
-
-    @Rule public final TestRule gaps = new KnownGaps();
 
     private final byte[] contents = new byte[5 * BLOCK / 2];
     private DistributedFileSystem client;

@@ -31,7 +31,7 @@ public class ContractTest {
   }
 
   public static class Append extends AbstractContractAppendTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
@@ -40,7 +40,7 @@ public class ContractTest {
   }
 
   public static class BulkDelete extends AbstractContractBulkDeleteTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
@@ -49,7 +49,7 @@ public class ContractTest {
   }
 
   public static class Concat extends AbstractContractConcatTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
@@ -58,7 +58,7 @@ public class ContractTest {
   }
 
   public static class ContentSummary extends AbstractContractContentSummaryTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
@@ -67,7 +67,7 @@ public class ContractTest {
   }
 
   public static class Create extends AbstractContractCreateTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
@@ -76,7 +76,7 @@ public class ContractTest {
   }
 
   public static class Delete extends AbstractContractDeleteTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
@@ -85,7 +85,7 @@ public class ContractTest {
   }
 
   public static class GetFileStatus extends AbstractContractGetFileStatusTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
@@ -94,7 +94,7 @@ public class ContractTest {
   }
 
   public static class Mkdir extends AbstractContractMkdirTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
@@ -103,7 +103,7 @@ public class ContractTest {
   }
 
   public static class Open extends AbstractContractOpenTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
@@ -112,7 +112,7 @@ public class ContractTest {
   }
 
   public static class Rename extends AbstractContractRenameTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
@@ -121,7 +121,7 @@ public class ContractTest {
   }
 
   public static class RootDirectory extends AbstractContractRootDirectoryTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
@@ -130,7 +130,7 @@ public class ContractTest {
   }
 
   public static class SetTimes extends AbstractContractSetTimesTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected AbstractFSContract createContract(Configuration conf) {

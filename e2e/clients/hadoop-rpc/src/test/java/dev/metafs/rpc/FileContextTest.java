@@ -23,7 +23,7 @@ public class FileContextTest {
   }
 
   public static class MainOperations extends FileContextMainOperationsBaseTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     private Path home;
 
@@ -58,7 +58,7 @@ public class FileContextTest {
   }
 
   public static class CreateMkdir extends FileContextCreateMkdirBaseTest {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     @Before
@@ -69,7 +69,7 @@ public class FileContextTest {
   }
 
   public static class Permission extends FileContextPermissionBase {
-    @Rule public final TestRule gaps = new KnownGaps();
+    @Rule public final TestRule contents = new NeedsDataNodes();
 
     @Override
     protected FileContext getFileContext() throws IOException {

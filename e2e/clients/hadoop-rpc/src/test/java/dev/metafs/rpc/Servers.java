@@ -76,6 +76,7 @@ final class Servers {
     for (String host : HOSTS) {
       ids.add(id(host));
       conf.set("dfs.namenode.rpc-address." + NAMESERVICE + "." + id(host), host + ":8020");
+      conf.set("dfs.namenode.http-address." + NAMESERVICE + "." + id(host), host + ":9870");
     }
     conf.set("dfs.ha.namenodes." + NAMESERVICE, String.join(",", ids));
     conf.set(

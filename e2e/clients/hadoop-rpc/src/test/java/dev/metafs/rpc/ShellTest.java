@@ -7,10 +7,9 @@ import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertTrue;
 import static org.junit.Assume.assumeFalse;
 
-import java.net.HttpURLConnection;
-import java.net.URL;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.apache.hadoop.conf.Configuration;
@@ -27,12 +26,18 @@ import org.junit.rules.TestName;
 import org.junit.runner.RunWith;
 import org.junit.runners.Parameterized;
 
-/** Runs {@code hadoop fs} over hdfs://, with both failover proxy providers. */
+/** Runs {@code hadoop fs} over hdfs:// with both failover proxy providers, and over webhdfs://. */
 @RunWith(Parameterized.class)
 public class ShellTest {
-  @Parameterized.Parameters(name = "{0}")
-  public static List<Servers.Provider> providers() {
-    return List.of(CONFIGURED, OBSERVER);
+  @Parameterized.Parameters(name = "{0} {1}")
+  public static List<Object[]> clients() {
+    List<Object[]> clients = new ArrayList<>();
+    clients.add(new Object[] {"hdfs", CONFIGURED});
+    clients.add(new Object[] {"hdfs", OBSERVER});
+    if (DataNodes.areUsed()) {
+      clients.add(new Object[] {"webhdfs", CONFIGURED});
+    }
+    return clients;
   }
 
   @Rule public final TestName test = new TestName();
@@ -41,8 +46,9 @@ public class ShellTest {
   private final Configuration conf;
   private String top;
 
-  public ShellTest(Servers.Provider provider) {
+  public ShellTest(String scheme, Servers.Provider provider) {
     conf = Servers.conf(provider);
+    conf.set("fs.defaultFS", scheme + "://" + Servers.NAMESERVICE);
   }
 
   @BeforeClass
@@ -257,13 +263,16 @@ public class ShellTest {
     is(true, "-z", top + "/file");
   }
 
-  @Test
-  public void refusesToReadContents() throws Exception {
+  @Test(timeout = 60_000)
+  public void readsAnInlineFile() throws Exception {
     String path = top + "/file";
-    write(path, "contents");
-    hadoop("-cat", path).refuses("webhdfs://" + Servers.NAMESERVICE + path);
-    hadoop("-get", path, local.getRoot() + "/back").refuses("webhdfs://");
-    // Everything but the contents can be read.
+    InlineFiles.write(path, "contents".getBytes(StandardCharsets.UTF_8), 1 << 20);
+    hadoop("-cat", path).prints("contents");
+    hadoop("-tail", path).prints("contents");
+    hadoop("-checksum", path).mentions("MD5-of-0MD5-of-512CRC32C");
+    hadoop("-setrep", "-w", "2", Servers.NAMESPACE + path).succeeds();
+    hadoop("-chmod", "600", path).succeeds();
+    refusesAs("mallory", "Permission denied", "-cat", path);
     hadoop("-stat", "%b %F", path).prints("8 regular file");
     hadoop("-ls", top).mentions(" 8 ");
     hadoop("-mv", path, path + "2").succeeds();
@@ -271,19 +280,6 @@ public class ShellTest {
         List.of("1", "1", "8", top),
         List.of(hadoop("-count", top).succeeds().out().strip().split("\\s+")));
     hadoop("-rm", "-skipTrash", path + "2").succeeds();
-  }
-
-  /** Writes a file over webhdfs://. */
-  private static void write(String path, String contents) throws Exception {
-    String address = "http://" + Servers.active() + ":9870/webhdfs/v1" + path;
-    URL url = new URL(address + "?op=CREATE&user.name=hdfs&overwrite=true&data=true");
-    HttpURLConnection connection = (HttpURLConnection) url.openConnection();
-    connection.setRequestMethod("PUT");
-    connection.setRequestProperty("Content-Type", "application/octet-stream");
-    connection.setDoOutput(true);
-    connection.getOutputStream().write(contents.getBytes(StandardCharsets.UTF_8));
-    assertEquals(201, connection.getResponseCode());
-    connection.disconnect();
   }
 
   @Test

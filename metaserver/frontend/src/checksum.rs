@@ -6,11 +6,11 @@
 use md5::{Digest, Md5};
 
 /// dfs.bytes-per-checksum.
-const BYTES_PER_CRC: usize = 512;
+pub const BYTES_PER_CRC: usize = 512;
 
 /// `MD5MD5CRC32FileChecksum`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct FileChecksum {
+pub struct FileChecksum {
     bytes_per_crc: u32,
     crcs_per_block: u64,
     md5: [u8; 16],
@@ -19,21 +19,14 @@ pub(crate) struct FileChecksum {
 
 impl FileChecksum {
     /// Computes the checksum of a file that has blocks of `block_size` bytes.
-    pub(crate) fn of(content: &[u8], block_size: u64) -> Self {
+    pub fn of(content: &[u8], block_size: u64) -> Self {
         if content.is_empty() {
             // Hadoop digests 32 zero bytes for a file without blocks.
             let md5 = Md5::digest([0; 32]).into();
             return Self { bytes_per_crc: 0, crcs_per_block: 0, md5, crc: "CRC32" };
         }
         let block = usize::try_from(block_size).unwrap_or(usize::MAX).max(1);
-        let mut digests: Vec<u8> = Vec::new();
-        for block in content.chunks(block) {
-            let mut md5 = Md5::new();
-            for chunk in block.chunks(BYTES_PER_CRC) {
-                md5.update(crc32c(chunk).to_be_bytes());
-            }
-            digests.extend_from_slice(&md5.finalize());
-        }
+        let mut digests: Vec<u8> = content.chunks(block).flat_map(block_md5).collect();
         let blocks = digests.len() / 16;
         // Hadoop digests the whole array of its buffer, which starts with 32 bytes and doubles.
         digests.resize(digests.len().max(32).next_power_of_two(), 0);
@@ -47,17 +40,17 @@ impl FileChecksum {
     }
 
     /// Returns the name of the algorithm, such as `MD5-of-0MD5-of-512CRC32C`.
-    pub(crate) fn algorithm(&self) -> String {
+    pub fn algorithm(&self) -> String {
         format!("MD5-of-{}MD5-of-{}{}", self.crcs_per_block, self.bytes_per_crc, self.crc)
     }
 
     /// Length of the checksum in [`FileChecksum::bytes`].
-    pub(crate) const LENGTH: usize = 28;
+    pub const LENGTH: usize = 28;
 
     /// Returns the checksum as Hadoop's `Writable`: bytes per CRC, CRCs per block, MD5.
     ///
     /// It is padded to the 32 bytes of Hadoop's buffer.
-    pub(crate) fn bytes(&self) -> Vec<u8> {
+    pub fn bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(32);
         bytes.extend_from_slice(&self.bytes_per_crc.to_be_bytes());
         bytes.extend_from_slice(&self.crcs_per_block.to_be_bytes());
@@ -67,8 +60,23 @@ impl FileChecksum {
     }
 }
 
+/// Whether Hadoop's clients can write blocks of this size: each CRC must be within one block.
+pub fn is_valid_block_size(block_size: u64) -> bool {
+    block_size > 0 && block_size.is_multiple_of(BYTES_PER_CRC as u64)
+}
+
+/// Returns the CRCs of `data`, as DataNodes store and send them.
+pub fn chunk_crcs(data: &[u8]) -> Vec<u8> {
+    data.chunks(BYTES_PER_CRC).flat_map(|chunk| crc32c(chunk).to_be_bytes()).collect()
+}
+
+/// Computes the checksum of a block.
+pub fn block_md5(block: &[u8]) -> [u8; 16] {
+    Md5::digest(chunk_crcs(block)).into()
+}
+
 /// Computes CRC-32C (Castagnoli, RFC 3720).
-fn crc32c(bytes: &[u8]) -> u32 {
+pub fn crc32c(bytes: &[u8]) -> u32 {
     !bytes.iter().fold(!0, |crc, byte| TABLE[usize::from(crc as u8 ^ byte)] ^ (crc >> 8))
 }
 

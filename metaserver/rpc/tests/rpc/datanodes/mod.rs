@@ -1,5 +1,7 @@
 //! DataNodes, and the files that clients write to them.
 
+mod reports;
+
 use metafs_frontend::Role;
 use metafs_rpc::proto::hdfs::datanode::datanode_command_proto::Type as CommandType;
 use metafs_rpc::proto::hdfs::datanode::received_deleted_block_info_proto::BlockStatus;

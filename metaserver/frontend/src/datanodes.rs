@@ -1,0 +1,53 @@
+//! What both protocols ask about DataNodes.
+
+use std::time::Instant;
+
+use metafs_datanodes::{Datanodes, Location};
+use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::{ErrorKind, FsError};
+
+use crate::backend::{Backend, Space};
+
+impl Space {
+    /// Returns the space of the DataNodes, or that of the server's volume if there are none.
+    pub fn for_files(backend: &impl Backend) -> Self {
+        let total = backend.datanodes().capacity(Instant::now());
+        match total.capacity {
+            0 => backend.space(),
+            capacity => Self { capacity, used: total.used, remaining: total.remaining },
+        }
+    }
+}
+
+/// Returns the finalized replicas of a block, or its pipeline while it is being written.
+pub fn locate(datanodes: &Datanodes, block: &FileBlock, now: Instant) -> Vec<Location> {
+    match &block.pipeline {
+        Some(pipeline) if !pipeline.is_empty() => datanodes.pipeline(pipeline, now),
+        _ => datanodes.locations(&block.block, now),
+    }
+}
+
+/// Makes a client retry that needs a DataNode which this server may not know yet.
+///
+/// # Errors
+/// Retriable if the cluster has DataNodes, and the server has just started.
+pub fn check_reported(backend: &impl Backend) -> Result<(), FsError> {
+    if backend.datanodes().awaits_reports(Instant::now())
+        && backend.peek(|view| Ok(view.block_pool()?)).flatten().is_some()
+    {
+        let message = "The DataNodes have not reported to this server yet; retry";
+        return Err(FsError::new(ErrorKind::Retriable, message));
+    }
+    Ok(())
+}
+
+/// Returns whether any DataNode is live.
+///
+/// # Errors
+/// As [`check_reported`], if none is.
+pub fn has_datanodes(backend: &impl Backend) -> Result<bool, FsError> {
+    match backend.datanodes().capacity(Instant::now()).capacity {
+        0 => check_reported(backend).map(|()| false),
+        _ => Ok(true),
+    }
+}

@@ -1,0 +1,52 @@
+//! Replaces the content of an inline file by blocks with the same bytes.
+//!
+//! The leader has written the blocks as those of a temporary file. So they have an owner at all
+//! times, and the inline file stays as it is if the leader fails.
+
+use super::leases::OpenAttempt;
+use super::{fail, ids};
+use crate::batch::{Actor, Batch};
+use crate::command::{Adoption, content_digest};
+use crate::error::{ErrorKind, Failure};
+use crate::keys;
+use crate::reply::Reply;
+use crate::resolve::{not_found, resolve_path};
+use crate::rows::Rows;
+
+impl<R: Rows + ?Sized> Batch<'_, R> {
+    pub(super) fn adopt_blocks(
+        &mut self,
+        actor: &Actor<'_>,
+        adoption: &Adoption,
+    ) -> Result<Reply, Failure> {
+        let Adoption { path, inode: id, digest, temporary, holder, last } = adoption;
+        let resolved = resolve_path(self, actor.effective, path, false)?;
+        let inode = resolved.file()?;
+        if inode.id != *id
+            || inode.block_count() > 0
+            || content_digest(&self.content(inode)?) != *digest
+        {
+            return fail(ErrorKind::Io, format!("{path} has changed meanwhile"));
+        }
+        let former_holder = self.check_open(OpenAttempt::Append, path, inode, holder)?;
+        let (ancestors, _) = self.check_lease(path, *temporary, holder)?;
+        let length = inode.usage().length;
+        // The last block counts only after its commit.
+        let committed = self.overlay.inode(*temporary)?.map_or(0, |file| file.usage().length);
+        if committed.saturating_add(last.length) != length {
+            return fail(ErrorKind::Io, format!("The blocks for {path} have another length"));
+        }
+
+        self.complete_blocks(path, *temporary, holder, Some(*last))?;
+        let source = self.overlay.inode(*temporary)?.ok_or_else(|| not_found("File", path))?;
+        if let Some(former) = former_holder {
+            self.close_file(&former, *id)?;
+        }
+        self.unlink(&ids(&ancestors), &source)?;
+        let emptied = self.move_blocks(&source, *id, 0)?;
+        self.purge(&emptied)?;
+        self.overlay.set_raw(keys::content(*id), None)?;
+        self.overlay.edit(*id)?.set_blocks(source.block_count(), length)?;
+        Ok(Reply::Done)
+    }
+}

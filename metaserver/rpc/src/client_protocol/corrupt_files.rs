@@ -1,0 +1,33 @@
+//! Lists the files that have lost a block.
+
+use metafs_frontend::Backend;
+use metafs_frontend::walk::Walk;
+use metafs_namespace::path;
+
+use crate::call::{Call, CallResult, decode, encode};
+use crate::proto::hdfs::{
+    CorruptFileBlocksProto, ListCorruptFileBlocksRequestProto, ListCorruptFileBlocksResponseProto,
+};
+
+/// Returns the next files. The cookie is the last one, and the client calls until it gets none.
+pub(super) async fn list<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+    let ListCorruptFileBlocksRequestProto { path: top, cookie } = decode(request)?;
+    call.require_superuser()?;
+    let (top, cookie) = (path::normalize(&top)?, cookie.unwrap_or_default());
+    let mut walk = match cookie.as_str() {
+        "" => Walk::new(&top),
+        last => Walk::resume(&top, &path::normalize(last)?),
+    };
+    let (backend, caller) = (call.backend(), call.caller()?);
+    let mut files = Vec::new();
+    while files.is_empty()
+        && let Some(mut entries) = walk.next(backend, &caller).await?
+    {
+        entries.retain(|entry| entry.lost_blocks(backend.datanodes()).next().is_some());
+        files.extend(entries.into_iter().map(|entry| entry.path));
+    }
+    let cookie = files.last().cloned().unwrap_or(cookie);
+    encode(&ListCorruptFileBlocksResponseProto {
+        corrupt: CorruptFileBlocksProto { files, cookie },
+    })
+}

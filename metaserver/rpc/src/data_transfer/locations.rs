@@ -1,0 +1,88 @@
+//! Describes an inline file as blocks whose DataNode is this server.
+
+use std::net::SocketAddr;
+use std::ops::Range;
+use std::time::Instant;
+
+use metafs_datanodes::placement::DEFAULT_RACK;
+use metafs_frontend::checksum::{BYTES_PER_CRC, is_valid_block_size};
+use metafs_namespace::blocks::INLINE_POOL;
+use metafs_namespace::reply::FileStatus;
+use metafs_namespace::settings::MAX_INLINE_LIMIT;
+
+use super::token::{Extent, TokenSigner};
+use crate::proto::hdfs::{
+    DatanodeIdProto, DatanodeInfoProto, ExtendedBlockProto, LocatedBlockProto, LocatedBlocksProto,
+    StorageTypeProto,
+};
+
+/// Maximum number of blocks of an inline file, and of their locations together.
+const MAX_BLOCKS: u64 = MAX_INLINE_LIMIT as u64 / BYTES_PER_CRC as u64;
+
+/// The ids are far above those of real blocks. Negative ones would mean erasure coding.
+const FIRST_ID: u64 = 1 << 62;
+
+/// Returns the blocks that overlap `range` of an inline file with content.
+///
+/// They are the blocks that the file would have on DataNodes, so that checksums are equal. Without
+/// `signer` they have no tokens, and cannot be read.
+pub(crate) fn locate(
+    file: &FileStatus,
+    range: Range<u64>,
+    server: SocketAddr,
+    signer: Option<&TokenSigner>,
+) -> LocatedBlocksProto {
+    let size = match is_valid_block_size(file.block_size) {
+        true => file.block_size,
+        false => MAX_INLINE_LIMIT.into(),
+    };
+    let count = file.length.div_ceil(size).max(1);
+    // `hadoop fs -setrep -w` waits until each block has as many locations as replicas.
+    let replicas = u64::from(file.replication).min(MAX_BLOCKS / count) as usize;
+    let (datanode, now) = (as_datanode(server), Instant::now());
+    let block = |index: u64| {
+        let offset = index * size;
+        let extent = Extent { inode: file.inode, offset, length: size.min(file.length - offset) };
+        LocatedBlockProto {
+            b: ExtendedBlockProto {
+                pool_id: INLINE_POOL.to_owned(),
+                block_id: FIRST_ID + file.inode.wrapping_mul(MAX_BLOCKS) % FIRST_ID + index,
+                generation_stamp: 0,
+                num_bytes: Some(extent.length),
+            },
+            offset,
+            locs: vec![datanode.clone(); replicas],
+            storage_types: vec![StorageTypeProto::Disk.into(); replicas],
+            storage_ids: vec![INLINE_POOL.to_owned(); replicas],
+            block_token: signer.map(|signer| signer.sign(extent, now)).unwrap_or_default(),
+            ..LocatedBlockProto::default()
+        }
+    };
+    let first = if range.start < file.length { range.start / size } else { count };
+    LocatedBlocksProto {
+        file_length: file.length,
+        under_construction: file.under_construction,
+        blocks: (first..range.end.div_ceil(size).min(count)).map(block).collect(),
+        last_block: Some(block(count - 1)),
+        // Otherwise the client would ask the DataNode for the length.
+        is_last_block_complete: true,
+        ..LocatedBlocksProto::default()
+    }
+}
+
+fn as_datanode(server: SocketAddr) -> DatanodeInfoProto {
+    let ip = server.ip().to_canonical().to_string();
+    DatanodeInfoProto {
+        id: DatanodeIdProto {
+            host_name: ip.clone(),
+            ip_addr: ip,
+            // Clients keep connections by UUID, so each server needs its own.
+            datanode_uuid: format!("{INLINE_POOL}-{server}"),
+            xfer_port: server.port().into(),
+            ipc_port: server.port().into(),
+            ..DatanodeIdProto::default()
+        },
+        location: Some(DEFAULT_RACK.to_owned()),
+        ..DatanodeInfoProto::default()
+    }
+}

@@ -1,0 +1,17 @@
+//! Hadoop's data transfer protocol, which gives `hdfs://` clients access to inline files.
+//!
+//! To a client, an inline file has blocks whose DataNode is the server that answers. The server
+//! serves them on its RPC port. docs/adr/0026-inline-files-as-blocks.md has the reasons.
+//!
+//! - [`locations`]: describes an inline file as blocks.
+//! - [`token`]: proves that a client may read such a block.
+//! - [`reads`]: answers READ_BLOCK and BLOCK_CHECKSUM.
+//! - [`mover`], [`writer`]: move the content of an inline file to DataNodes.
+//! - [`framing`]: requests and packets.
+
+pub(crate) mod framing;
+pub(crate) mod locations;
+pub(crate) mod mover;
+pub(crate) mod reads;
+pub(crate) mod token;
+mod writer;

@@ -1,0 +1,209 @@
+//! Answers READ_BLOCK and BLOCK_CHECKSUM for inline files, as a DataNode does (`DataXceiver`).
+//!
+//! The server has located the block itself. So its applied state is recent enough, whatever its HA
+//! state is now.
+
+use std::io;
+use std::ops::Range;
+use std::time::Instant;
+
+use bytes::Bytes;
+use metafs_frontend::checksum::{BYTES_PER_CRC, block_md5, crc32c};
+use metafs_frontend::{Backend, Client, MemoryReservation};
+use prost::Message as _;
+use tokio::io::{
+    AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, BufReader,
+};
+use tokio::net::TcpStream;
+use tokio::net::tcp::WriteHalf;
+use tokio::time::timeout;
+
+use super::framing::{self, BLOCK_CHECKSUM, CHECKSUM, PACKET_DATA, READ_BLOCK, read_message};
+use super::token::Extent;
+use crate::proto::hdfs::{
+    BaseHeaderProto, BlockChecksumTypeProto, BlockOpResponseProto, ClientReadStatusProto,
+    OpBlockChecksumProto, OpBlockChecksumResponseProto, OpReadBlockProto, ReadOpChecksumInfoProto,
+    Status,
+};
+use crate::server::RpcServer;
+
+enum Request {
+    Read(OpReadBlockProto),
+    Checksum(OpBlockChecksumProto),
+    Other,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum ReadError {
+    #[error("A metadata server only serves reads and checksums of inline files")]
+    Unsupported,
+    #[error("The block token is not valid; locate the block again")]
+    InvalidToken,
+    #[error("The file has moved to DataNodes; locate the block again")]
+    Moved,
+    #[error("The file does not exist any more")]
+    Deleted,
+    #[error("The requested bytes are beyond the end of the block")]
+    OutOfRange,
+    #[error("The server cannot read the file now; try again")]
+    Unavailable,
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
+
+impl ReadError {
+    fn status(&self) -> Status {
+        match self {
+            Self::Unsupported => Status::ErrorUnsupported,
+            // Hadoop's client then locates the block again, and continues with what it gets.
+            Self::InvalidToken | Self::Moved => Status::ErrorAccessToken,
+            Self::Deleted | Self::OutOfRange | Self::Unavailable | Self::Io(_) => Status::Error,
+        }
+    }
+}
+
+/// Serves requests until the connection closes or is idle. `received`: its first bytes.
+pub(crate) async fn serve<B: Backend>(
+    stream: &mut TcpStream,
+    received: &[u8],
+    server: &RpcServer<B>,
+    client: &Client,
+) -> io::Result<()> {
+    let (input, output) = stream.split();
+    let mut input = BufReader::new(received.chain(input));
+    let mut responder = Responder { server, client, output };
+    let max_wait = server.limits.handshake_timeout;
+    // After a read, a client that keeps the connection sends a status.
+    let mut status_follows = false;
+    while matches!(timeout(max_wait, input.fill_buf()).await, Ok(Ok([_, ..]))) {
+        if std::mem::take(&mut status_follows) {
+            timeout(max_wait, read_message::<ClientReadStatusProto>(&mut input)).await??;
+            continue;
+        }
+        let request = timeout(max_wait, read_request(&mut input)).await??;
+        status_follows = matches!(request, Request::Read(_));
+        match responder.respond(request).await {
+            Ok(()) => {}
+            Err(ReadError::Io(error)) => return Err(error),
+            Err(error) => {
+                let (status, message) = (error.status().into(), Some(error.to_string()));
+                let response = BlockOpResponseProto { status, message, ..Default::default() };
+                return responder.send(&response.encode_length_delimited_to_vec()).await;
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn read_request(input: &mut (impl AsyncRead + Unpin)) -> io::Result<Request> {
+    let version = input.read_u16().await?.to_be_bytes();
+    Ok(match (version, input.read_u8().await?) {
+        (framing::VERSION, READ_BLOCK) => Request::Read(read_message(input).await?),
+        (framing::VERSION, BLOCK_CHECKSUM) => Request::Checksum(read_message(input).await?),
+        _ => Request::Other,
+    })
+}
+
+/// Extends a requested range to whole chunks, which the checksums cover.
+fn whole_chunks(offset: u64, length: u64, block_length: usize) -> Option<Range<usize>> {
+    let end =
+        usize::try_from(offset.checked_add(length)?).ok().filter(|end| *end <= block_length)?;
+    let start = usize::try_from(offset).ok()? / BYTES_PER_CRC * BYTES_PER_CRC;
+    Some(start..end.next_multiple_of(BYTES_PER_CRC).min(block_length))
+}
+
+struct Responder<'a, B> {
+    server: &'a RpcServer<B>,
+    client: &'a Client,
+    output: WriteHalf<'a>,
+}
+
+impl<B: Backend> Responder<'_, B> {
+    async fn respond(&mut self, request: Request) -> Result<(), ReadError> {
+        let (started, _in_progress) = (Instant::now(), self.client.begin_request());
+        let (method, result) = match request {
+            Request::Read(request) => ("readBlock", self.read(&request).await),
+            Request::Checksum(request) => ("blockChecksum", self.checksum(&request).await),
+            Request::Other => ("unknown", Err(ReadError::Unsupported)),
+        };
+        let outcome = if result.is_ok() { "ok" } else { "refused" };
+        self.server.metrics.observe(method, outcome, started.elapsed());
+        // A client that sends many requests at once must not keep the thread.
+        tokio::task::yield_now().await;
+        result
+    }
+
+    async fn read(&mut self, request: &OpReadBlockProto) -> Result<(), ReadError> {
+        let (block, _reservation) = self.load(&request.header.base_header).await?;
+        let range =
+            whole_chunks(request.offset, request.len, block.len()).ok_or(ReadError::OutOfRange)?;
+        let info = ReadOpChecksumInfoProto { checksum: CHECKSUM, chunk_offset: range.start as u64 };
+        let response =
+            BlockOpResponseProto { read_op_checksum_info: Some(info), ..Default::default() };
+        self.send(&response.encode_length_delimited_to_vec()).await?;
+        for packet in framing::packets(&block[range.clone()], range.start, false) {
+            self.send(&packet).await?;
+        }
+        Ok(())
+    }
+
+    async fn checksum(&mut self, request: &OpBlockChecksumProto) -> Result<(), ReadError> {
+        let (block, _reservation) = self.load(&request.header).await?;
+        // For the checksum of the beginning of a file, the client names a shorter block.
+        let length = usize::try_from(request.header.block.num_bytes()).unwrap_or(usize::MAX);
+        let data = block.get(..length).ok_or(ReadError::OutOfRange)?;
+        let options = request.block_checksum_options.unwrap_or_default();
+        let checksum = OpBlockChecksumResponseProto {
+            bytes_per_crc: CHECKSUM.bytes_per_checksum,
+            crc_per_block: block.len().div_ceil(BYTES_PER_CRC) as u64,
+            block_checksum: match options.block_checksum_type() {
+                BlockChecksumTypeProto::Md5crc => block_md5(data).to_vec(),
+                BlockChecksumTypeProto::CompositeCrc => crc32c(data).to_be_bytes().to_vec(),
+            },
+            crc_type: Some(CHECKSUM.r#type),
+            block_checksum_options: Some(options),
+        };
+        let response =
+            BlockOpResponseProto { checksum_response: Some(checksum), ..Default::default() };
+        Ok(self.send(&response.encode_length_delimited_to_vec()).await?)
+    }
+
+    /// Returns the bytes that the token of a request allows to read, and their memory.
+    async fn load(
+        &self,
+        header: &BaseHeaderProto,
+    ) -> Result<(Bytes, MemoryReservation), ReadError> {
+        let RpcServer { backend, limits, signer, .. } = self.server;
+        let token = header.token.as_ref().ok_or(ReadError::InvalidToken)?;
+        let Extent { inode, offset, length } =
+            Extent::claimed_by(token).ok_or(ReadError::InvalidToken)?;
+        // This comes first, or a client with an old token would continue in a file that has
+        // replaced its own.
+        let end = backend.peek(|view| Ok(view.file_end(inode)?)).ok_or(ReadError::Unavailable)?;
+        let end = end.ok_or(ReadError::Deleted)?;
+        if !signer.is_valid(token, Instant::now()) {
+            return Err(ReadError::InvalidToken);
+        }
+        if end.last.is_some() {
+            return Err(ReadError::Moved);
+        }
+        let memory = |file_length: usize| file_length + PACKET_DATA;
+        let mut reservation = self.client.reservation();
+        let expected = memory(end.file.length as usize);
+        if !reservation.resize_within(expected, limits.handshake_timeout).await {
+            return Err(ReadError::Unavailable);
+        }
+        // The file may have changed during the wait.
+        let content = backend.peek(|view| Ok(view.inline_content(inode)?)).flatten();
+        let content = content.filter(|content| reservation.try_resize(memory(content.len())));
+        let content = content.ok_or(ReadError::Unavailable)?;
+        let within = |position: u64| content.len().min(position as usize);
+        Ok((content.slice(within(offset)..within(offset + length)), reservation))
+    }
+
+    async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
+        timeout(self.server.limits.write_timeout, self.output.write_all(bytes)).await??;
+        self.server.metrics.sent.inc_by(bytes.len() as u64);
+        Ok(())
+    }
+}

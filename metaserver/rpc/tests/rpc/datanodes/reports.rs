@@ -1,0 +1,78 @@
+//! Large full reports, and the list of files whose blocks are in no report.
+
+use std::time::Instant;
+
+use metafs_frontend::{Backend as _, Capacity};
+use metafs_namespace::Op;
+use metafs_rpc::Limits;
+use metafs_rpc::proto::hdfs::{
+    ListCorruptFileBlocksRequestProto, ListCorruptFileBlocksResponseProto,
+};
+
+use super::*;
+use crate::common::start_with_capacity;
+
+/// Returns a report of `count` replicas with 12 bytes each.
+fn report(datanode: &Datanode, count: u64) -> BlockReportRequestProto {
+    let mut list = Vec::new();
+    for number in (0..count).flat_map(|index| [((1 << 30) + index) << 1, 128 << 20, 1001, 0]) {
+        prost::encoding::encode_varint(number, &mut list);
+    }
+    BlockReportRequestProto {
+        registration: datanode.registration.clone(),
+        block_pool_id: datanode.pool.clone(),
+        reports: vec![StorageBlockReportProto {
+            storage: datanode.storage(),
+            blocks: Vec::new(),
+            number_of_blocks: Some(count),
+            blocks_buffers: list.chunks(64 << 10).map(|part| part.to_vec().into()).collect(),
+        }],
+        context: None,
+    }
+}
+
+#[test]
+fn only_full_reports_exceed_the_frame_limit_and_they_need_memory() {
+    let limits = Limits { max_report: 20 << 20, ..Limits::default() };
+    let server = start_with_capacity(limits, Capacity { connections: 10, memory: 40 << 20 });
+    server.backend.apply(Op::SetSettings(Box::default())).unwrap();
+    let mut datanode = Datanode::start(&server, "a");
+    datanode.client.stream.set_read_timeout(Some(std::time::Duration::from_secs(120))).unwrap();
+    let mut request = report(&datanode, 1_000_000);
+    let mut call = |method, request: &_| datanode.client.call_protocol(DATANODE, method, request);
+    assert_eq!(call("blockReport", &request).message::<BlockReportResponseProto>().cmd, None);
+    assert_eq!(server.backend.datanodes().datanodes(Instant::now())[0].replicas, 1_000_000);
+    assert!(call("sendHeartbeat", &request).exception().1.ends_with("RPC length 8388608"));
+    request.reports[0].blocks = vec![1];
+    assert!(call("blockReport", &request).exception().1.contains("must have buffers"));
+    request.reports[0].blocks_buffers.push(vec![0; 6 << 20].into());
+    assert_eq!(call("blockReport", &request).exception().0, "RetriableException");
+    request.reports[0].blocks_buffers.push(vec![0; 6 << 20].into());
+    assert!(call("blockReport", &request).exception().1.ends_with("RPC length 20971520"));
+}
+
+#[test]
+fn corrupt_files_are_listed_after_the_cookie_and_only_for_superusers() {
+    let server = start();
+    let mut datanode = Datanode::start(&server, "a");
+    let [good, ..] = ["/d/good", "/d/a/lost", "/d/lost", "/lost"].map(|path| {
+        let mut writer = Writer::create(&server, path);
+        let block = ExtendedBlockProto { num_bytes: Some(9), ..writer.add_block(None).b };
+        datanode.has_received(&block);
+        assert!(writer.complete(Some(&block)));
+        block
+    });
+    datanode.full_report(&[&good]);
+    let call = |user, cookie: &str| {
+        let request =
+            ListCorruptFileBlocksRequestProto { path: "/d".into(), cookie: Some(cookie.into()) };
+        Client::new(&server, user).call("listCorruptFileBlocks", &request)
+    };
+    let list =
+        |cookie| call("hdfs", cookie).message::<ListCorruptFileBlocksResponseProto>().corrupt;
+    let all = list("");
+    assert_eq!(all.files, ["/d/a/lost", "/d/lost"]);
+    assert_eq!(list("/d/a/lost").files, ["/d/lost"]);
+    assert!(list(&all.cookie).files.is_empty());
+    assert_eq!(call("mallory", "").exception().0, "AccessControlException");
+}

@@ -1,0 +1,124 @@
+//! Redirects to DataNodes (`NamenodeWebHdfsMethods.redirectURI`).
+//!
+//! The DataNode then reads or writes the file as an `hdfs://` client, in the name of the user. So
+//! any DataNode can serve any file. One with a replica saves a transfer.
+
+use std::net::SocketAddr;
+use std::time::Instant;
+
+use metafs_datanodes::{Registration, placement};
+use metafs_frontend::{Backend, check_reported, has_datanodes};
+use metafs_namespace::blocks::FileBlock;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+use crate::error::WebHdfsError;
+use crate::ops::Op;
+use crate::redirect;
+use crate::request::{Call, Outcome, PREFIX};
+
+/// The parameters that a DataNode gets as the client has sent them.
+const FORWARDED: [&str; 8] = [
+    "buffersize",
+    "createflag",
+    "createparent",
+    "length",
+    "offset",
+    "overwrite",
+    "permission",
+    "unmaskedpermission",
+];
+
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_');
+
+/// Redirects to a DataNode with a replica of `block`, or to another one if all are excluded.
+pub(crate) fn redirect_to_replica<B: Backend>(
+    call: &Call<'_, B>,
+    block: &FileBlock,
+) -> Result<Outcome, WebHdfsError> {
+    let (path, name) = (&call.path, block.block);
+    let replicas = metafs_frontend::locate(call.backend().datanodes(), block, Instant::now());
+    if replicas.is_empty() {
+        check_reported(call.backend())?;
+        return Err(WebHdfsError::io(format!("No live DataNode has the block {name} of {path}")));
+    }
+    let nearest = replicas
+        .into_iter()
+        .map(|replica| replica.datanode.registration)
+        .filter(|datanode| !is_excluded(call, datanode))
+        .min_by_key(|datanode| datanode.ip != call.client.peer().ip());
+    match nearest.or_else(|| choose(call)) {
+        Some(datanode) => redirect_to(call, &datanode),
+        None => Err(WebHdfsError::io(format!(
+            "Failed to find a DataNode for {path}: excludedatanodes names all that are live"
+        ))),
+    }
+}
+
+/// Redirects to a DataNode near the client; `None`: there is none that the client can use.
+pub(crate) fn redirect_to_any<B: Backend>(
+    call: &Call<'_, B>,
+) -> Result<Option<Outcome>, WebHdfsError> {
+    let datanode = has_datanodes(call.backend())?.then(|| choose(call)).flatten();
+    datanode.map(|datanode| redirect_to(call, &datanode)).transpose()
+}
+
+fn choose<B: Backend>(call: &Call<'_, B>) -> Option<Registration> {
+    let (datanodes, now) = (call.backend().datanodes(), Instant::now());
+    let writer = Some(call.client.peer().ip());
+    let mut request = placement::Request { replicas: 1, writer, ..Default::default() };
+    if call.params.get("excludedatanodes").is_some() {
+        let known = datanodes.datanodes(now).into_iter().map(|datanode| datanode.registration);
+        let excluded = known.filter(|datanode| is_excluded(call, datanode));
+        request.excluded = excluded.map(|datanode| datanode.uuid).collect();
+    }
+    datanodes.choose(&request, now).pop().map(|location| location.datanode.registration)
+}
+
+/// Whether `excludedatanodes` has the host of a DataNode, alone or with its HTTP or data port.
+fn is_excluded<B: Backend>(call: &Call<'_, B>, datanode: &Registration) -> bool {
+    /// A client adds one name for each failed attempt.
+    const MAX_NAMES: usize = 100;
+    let Some(names) = call.params.get("excludedatanodes") else { return false };
+    let ip = datanode.ip.to_string();
+    let is_host = |host: &str| host == datanode.host_name || host.trim_matches(['[', ']']) == ip;
+    let is_port = |port: u32| port == datanode.http_port || port == datanode.data_port;
+    let is_address = |(host, port): (&str, &str)| is_host(host) && port.parse().is_ok_and(is_port);
+    let mut names = names.split(',').take(MAX_NAMES).map(str::trim);
+    names.any(|name| is_host(name) || name.rsplit_once(':').is_some_and(is_address))
+}
+
+fn redirect_to<B: Backend>(
+    call: &Call<'_, B>,
+    datanode: &Registration,
+) -> Result<Outcome, WebHdfsError> {
+    let (path, op) = (utf8_percent_encode(&call.path, ENCODED), call.op.name());
+    let mut location = format!("http://{}{PREFIX}{path}?op={op}", authority(datanode));
+    let mut add = |name: &str, value: &str| {
+        location.extend(["&", name, "="]);
+        location.extend(utf8_percent_encode(value, ENCODED));
+    };
+    add("user.name", &call.caller.user);
+    add("namenoderpcaddress", &call.settings.nameservice);
+    if call.op == Op::Create {
+        // The DataNode would use its own defaults, not those of the cluster.
+        let options = crate::write::create_options(call)?;
+        add("replication", &options.replication.to_string());
+        add("blocksize", &options.block_size.to_string());
+    }
+    for name in FORWARDED {
+        if let Some(value) = call.params.get(name) {
+            add(name, value);
+        }
+    }
+    redirect::redirect_to(call, location)
+}
+
+/// Returns the HTTP address of a DataNode, with its IP address if its name does not fit into a URL.
+fn authority(datanode: &Registration) -> String {
+    let (name, port) = (&datanode.host_name, datanode.http_port);
+    let is_valid = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-');
+    match !name.is_empty() && name.bytes().all(is_valid) {
+        true => format!("{name}:{port}"),
+        false => SocketAddr::new(datanode.ip, u16::try_from(port).unwrap_or(0)).to_string(),
+    }
+}

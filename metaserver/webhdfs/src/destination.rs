@@ -1,0 +1,77 @@
+//! Decides where the data of CREATE and APPEND goes: to this server, or to a DataNode.
+
+use metafs_frontend::{Backend, Freshness};
+use metafs_namespace::reply::FileEnd;
+use metafs_namespace::{ErrorKind, FsError};
+
+use crate::error::WebHdfsError;
+use crate::ops::Op;
+use crate::request::{Call, Outcome};
+use crate::{datanodes, redirect, write};
+
+/// The body of a request.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Data {
+    /// The request has `data=true`. Otherwise the client expects a redirect.
+    pub(crate) is_sent: bool,
+    pub(crate) content_length: Option<u64>,
+}
+
+impl Data {
+    /// Whether the data should stay in an inline file that has `room` for more bytes.
+    fn stays_inline(self, room: u64) -> bool {
+        match self.content_length {
+            // Most clients send their first request without a body, whatever follows. And a client
+            // that streams its data cannot send it again.
+            None | Some(0) => self.is_sent,
+            Some(length) => length <= room,
+        }
+    }
+}
+
+/// Returns the redirect for a CREATE or an APPEND; `None`: this server takes the data now.
+pub(crate) async fn redirect<B: Backend>(
+    call: &Call<'_, B>,
+    data: Data,
+) -> Result<Option<Outcome>, WebHdfsError> {
+    let limit = u64::from(call.settings.inline_limit);
+    let room = if call.op == Op::Create {
+        write::create_options(call)?;
+        if data.is_sent && data.stays_inline(limit) {
+            return Ok(None);
+        }
+        call.check_active().await?;
+        limit
+    } else {
+        call.params.int("buffersize", 1)?;
+        match file_to_append(call, data).await? {
+            Some(FileEnd { last: Some(last), .. }) => {
+                return datanodes::redirect_to_replica(call, &last).map(Some);
+            }
+            end => limit.saturating_sub(end.map_or(0, |end| end.file.length)),
+        }
+    };
+    if !data.stays_inline(room)
+        && let Some(outcome) = datanodes::redirect_to_any(call)?
+    {
+        return Ok(Some(outcome));
+    }
+    (!data.is_sent).then(|| redirect::redirect(call)).transpose()
+}
+
+/// Like HDFS, the first step of APPEND fails if the path does not exist.
+async fn file_to_append<B: Backend>(
+    call: &Call<'_, B>,
+    data: Data,
+) -> Result<Option<FileEnd>, FsError> {
+    let Call { caller, path, .. } = call;
+    call.backend()
+        .query(Freshness::Linearizable, |view| match view.file_status(caller, path)? {
+            Some(status) => Ok(view.file_end(status.inode)?),
+            None if data.is_sent => Ok(None),
+            None => {
+                Err(FsError::new(ErrorKind::FileNotFound, format!("File {path} not found.")).into())
+            }
+        })
+        .await
+}

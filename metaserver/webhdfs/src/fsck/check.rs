@@ -1,0 +1,238 @@
+//! Produces the report for one request.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Instant;
+
+use jiff::Timestamp;
+use metafs_datanodes::Location;
+use metafs_frontend::walk::{Entry, Walk};
+use metafs_frontend::{Backend, CommittedView, Freshness, audit};
+use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::inode::Kind;
+use metafs_namespace::{Caller, ErrorKind, FsError, Mutation, Settings};
+
+use super::options::{Mode, Options};
+use super::output::Output;
+use super::report::{self, CheckedBlock, Totals};
+
+pub(super) struct Fsck<B> {
+    pub(super) backend: Arc<B>,
+    pub(super) settings: Arc<Settings>,
+    pub(super) caller: Caller,
+    pub(super) ip: IpAddr,
+    pub(super) is_audited: bool,
+    /// The id of the block pool.
+    pub(super) pool: String,
+    pub(super) options: Options,
+}
+
+pub(super) fn require_superuser(caller: &Caller, settings: &Settings) -> Result<(), FsError> {
+    if caller.superuser || !settings.permissions_enabled {
+        return Ok(());
+    }
+    let user = &caller.user;
+    let message = format!("Access denied for user {user}. Superuser privilege is required");
+    Err(FsError::new(ErrorKind::AccessControl, message))
+}
+
+impl<B: Backend> Fsck<B> {
+    pub(super) async fn run(&self, mut out: Output) {
+        let path = &self.options.path;
+        let result = self.report(&mut out).await;
+        let denied = result.as_ref().is_err_and(|error| error.kind == ErrorKind::AccessControl);
+        self.log("fsck", path, !denied);
+        match result {
+            Ok(()) => out.finish("").await,
+            Err(FsError { kind: ErrorKind::FileNotFound, message }) => {
+                out.finish(&format!("\n\n{message}\n")).await;
+            }
+            // After any other last line, the client would ask for more files without end.
+            Err(error) if self.options.mode == Mode::ListCorrupt => out.abort(error).await,
+            Err(FsError { message, .. }) => {
+                out.finish(&format!("\n{message}\n\n\nFsck on path '{path}' FAILED\n")).await;
+            }
+        }
+    }
+
+    async fn report(&self, out: &mut Output) -> Result<(), FsError> {
+        let (user, ip, path) = (&self.caller.user, self.ip, &self.options.path);
+        let now = Timestamp::now();
+        out.write(&format!(
+            "FSCK started by {user} (auth:SIMPLE) from /{ip} for path {path} at {now:.0}\n\n"
+        ))
+        .await?;
+        match &self.options.mode {
+            Mode::Check => self.check_tree(out).await,
+            Mode::ListCorrupt => self.list_corrupt(out).await,
+            Mode::Blocks(names) => {
+                require_superuser(&self.caller, &self.settings)?;
+                for name in names.split_whitespace() {
+                    out.write(&self.describe_block(name).await?).await?;
+                }
+                Ok(())
+            }
+            Mode::Unsupported(option) => {
+                let message = format!("The option -{option} is not supported by metafs");
+                Err(FsError::new(ErrorKind::Unsupported, message))
+            }
+        }
+    }
+
+    async fn check_tree(&self, out: &mut Output) -> Result<(), FsError> {
+        let (started, path) = (Instant::now(), &self.options.path);
+        let (mut walk, mut totals) = (Walk::new(path), Totals::default());
+        while let Some(entries) = walk.next(&*self.backend, &self.caller).await? {
+            for entry in &entries {
+                if entry.status.kind == Kind::Directory {
+                    totals.directories += 1;
+                    if self.options.files {
+                        out.write(&format!("{} <dir>\n", entry.path)).await?;
+                    }
+                } else if entry.status.under_construction && !self.options.open_files {
+                    totals.open_files += 1;
+                } else {
+                    self.check_file(entry, &mut totals, out).await?;
+                }
+            }
+            out.keep_alive().await?;
+        }
+        if metafs_frontend::check_reported(&*self.backend).is_err() {
+            out.write("\nThe server has just started, and may not know all replicas yet.\n")
+                .await?;
+        }
+        let mut live = self.backend.datanodes().datanodes(Instant::now());
+        live.retain(|datanode| datanode.is_live);
+        let summary = totals.summary(&live, self.settings.default_replication);
+        drop(live);
+        let (now, ms, status) = (Timestamp::now(), started.elapsed().as_millis(), totals.status());
+        out.write(&format!(
+            "{summary}FSCK ended at {now:.0} in {ms} milliseconds\n\n\n\
+             The filesystem under path '{path}' is {status}\n"
+        ))
+        .await
+    }
+
+    async fn check_file(
+        &self,
+        file: &Entry,
+        totals: &mut Totals,
+        out: &mut Output,
+    ) -> Result<(), FsError> {
+        let (Entry { path, status, .. }, options) = (file, &self.options);
+        let blocks: Vec<_> =
+            file.blocks.iter().map(|block| self.check_block(block, status.replication)).collect();
+        totals.add_file(status.length, &blocks);
+        // The first problem continues the line of the file.
+        let mut heading =
+            (options.files || status.under_construction).then(|| report::file_heading(file));
+        let mut line = |problem: String| {
+            heading.take().unwrap_or_else(|| format!("{path}: ")) + &problem + "\n"
+        };
+        for block in &blocks {
+            out.write(&block.problem().map(&mut line).unwrap_or_default()).await?;
+        }
+        for loss in report::losses(&blocks) {
+            out.write(&line(loss)).await?;
+        }
+        if let Some(heading) = heading {
+            out.write(&format!("{heading} OK\n")).await?;
+        }
+        if options.files && options.blocks {
+            for (index, block) in blocks.iter().enumerate() {
+                let line = block.line(index, &self.replicas(block.stored), options);
+                out.write(&line).await?;
+            }
+            out.write("\n").await?;
+        }
+        if options.delete && !status.under_construction && blocks.iter().any(|b| b.is_lost()) {
+            self.delete(file, out).await?;
+        }
+        Ok(())
+    }
+
+    fn check_block<'a>(&'a self, stored: &'a FileBlock, replication: u16) -> CheckedBlock<'a> {
+        let health = self.backend.datanodes().health(&stored.block, replication, Instant::now());
+        CheckedBlock { pool: &self.pool, stored, replication: replication.into(), health }
+    }
+
+    fn replicas(&self, block: &FileBlock) -> Vec<Location> {
+        metafs_frontend::locate(self.backend.datanodes(), block, Instant::now())
+    }
+
+    /// Deletes a file that has lost a block.
+    async fn delete(&self, file: &Entry, out: &mut Output) -> Result<(), FsError> {
+        let (path, datanodes) = (&file.path, self.backend.datanodes());
+        if datanodes.blocks_status().is_none_or(|status| status.paused) {
+            let message = format!(
+                "{path} was not deleted: the server may not know all replicas yet. Try again \
+                 later, or remove the file with hadoop fs -rm"
+            );
+            return Err(FsError::new(ErrorKind::Io, message));
+        }
+        // The report may have waited long for the client since the file was read.
+        let present = match Walk::new(path).next(&*self.backend, &self.caller).await {
+            Err(error) if error.kind == ErrorKind::FileNotFound => return Ok(()),
+            entries => entries?.unwrap_or_default(),
+        };
+        let is_unchanged = present.first().is_some_and(|present| present.blocks == file.blocks);
+        if !is_unchanged || file.lost_blocks(datanodes).next().is_none() {
+            return Ok(());
+        }
+        let delete = Mutation::Delete { path: path.clone(), recursive: false };
+        self.backend.mutate(self.caller.clone(), delete, None).await?;
+        self.log("delete", path, true);
+        out.write(&format!("{path}: deleted\n")).await
+    }
+
+    /// Lists all lost blocks in one response. HDFS needs a request for each page.
+    async fn list_corrupt(&self, out: &mut Output) -> Result<(), FsError> {
+        let path = &self.options.path;
+        let (mut walk, mut rest) = (Walk::new(path), "no");
+        while let Some(entries) = walk.next(&*self.backend, &self.caller).await? {
+            for entry in &entries {
+                let lost: Vec<_> = entry.lost_blocks(self.backend.datanodes()).collect();
+                for block in lost {
+                    rest = "no more";
+                    out.write(&format!("blk_{}\t{}\n", block.id, entry.path)).await?;
+                }
+            }
+            out.keep_alive().await?;
+        }
+        out.write(&format!("\n\nThe filesystem under path '{path}' has {rest} CORRUPT files\n"))
+            .await
+    }
+
+    /// Describes a block with a name such as `blk_1073741825`. A generation stamp may follow.
+    async fn describe_block(&self, name: &str) -> Result<String, FsError> {
+        let id = name.strip_prefix("blk_").and_then(|rest| rest.split('_').next()?.parse().ok());
+        let Some(id) = id else { return Ok(format!("Incorrect blockId format: {name}\n")) };
+        let find = |view: &CommittedView<'_>| {
+            let Some(stored) = view.block_by_id(id)? else { return Ok(None) };
+            Ok(view.path_of(stored.file)?.map(|path| (path, stored)))
+        };
+        Ok(match self.backend.query(Freshness::Linearizable, find).await? {
+            Some((path, stored)) => self
+                .check_block(&stored.block, stored.replication)
+                .details(&path, &self.replicas(&stored.block)),
+            None => format!("Block {name} does not exist\n"),
+        })
+    }
+
+    fn log(&self, command: &str, path: &str, allowed: bool) {
+        if self.is_audited {
+            audit::log(&audit::Entry {
+                allowed,
+                user: &self.caller.user,
+                auth: "SIMPLE",
+                ip: Some(self.ip),
+                cmd: command,
+                options: None,
+                src: path,
+                dst: None,
+                status: None,
+                proto: "webhdfs",
+            });
+        }
+    }
+}

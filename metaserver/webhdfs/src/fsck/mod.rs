@@ -1,0 +1,73 @@
+//! `/fsck`, which `hdfs fsck` calls: reports the state of the blocks of a tree.
+//!
+//! The report is plain text, and is sent while the tree is read. The client takes its exit status
+//! from the end of the last line.
+
+mod check;
+mod options;
+mod output;
+mod report;
+
+use std::sync::Arc;
+
+use http::Method;
+use http::request::Parts;
+use metafs_frontend::port::catch_panic;
+use metafs_frontend::{Backend, Client, Freshness, audit};
+use metafs_namespace::principal::check_name;
+
+use crate::csrf;
+use crate::error::WebHdfsError;
+use crate::params::Params;
+use crate::request::{Answer, DEFAULT_USER};
+use crate::server::WebHdfsServer;
+use check::{Fsck, require_superuser};
+use options::{Mode, Options};
+use output::Output;
+
+pub(crate) const PATH: &str = "/fsck";
+
+/// Memory for one step, which may end with a file that has the maximum number of blocks.
+const MEMORY: usize = 2 << 20;
+
+/// Checks a request, and starts the task that produces its report.
+pub(crate) async fn start<B: Backend>(
+    server: &WebHdfsServer<B>,
+    request: &Parts,
+    client: &Client,
+) -> Result<Answer, WebHdfsError> {
+    if request.method != Method::GET {
+        return Err(WebHdfsError::method_not_allowed("fsck needs the method GET"));
+    }
+    let params = Params::parse(request.uri.query().unwrap_or_default())?;
+    let options = Options::parse(&params)?;
+    if options.delete && server.limits.rest_csrf {
+        csrf::check(&Method::DELETE, &request.headers)?;
+    }
+    // Old clients add groups after a comma.
+    let ugi = params.get("ugi").and_then(|ugi| ugi.split(',').next());
+    let user = params.user()?.or(ugi).unwrap_or(DEFAULT_USER);
+    check_name(user)?;
+    let backend = Arc::clone(&server.backend);
+    let pool = backend.query(Freshness::Linearizable, |view| Ok(view.block_pool()?)).await?;
+    let settings = backend.settings()?;
+    let (caller, ip) = (settings.caller(user), client.peer().ip());
+    if options.mode == Mode::ListCorrupt {
+        // The client would take an error in the report for the name of a file.
+        require_superuser(&caller, &settings)?;
+    }
+    let mut reservation = client.reservation();
+    if !reservation.resize_within(MEMORY, server.limits.memory_timeout).await {
+        return Err(WebHdfsError::no_memory());
+    }
+    let pool = pool.map(|pool| pool.pool_id).unwrap_or_default();
+    let is_audited = settings.audit_log && audit::enabled();
+    let fsck = Fsck { backend, settings, caller, ip, is_audited, pool, options };
+    let (output, body) = Output::new();
+    let panics = server.metrics.port.panics.clone();
+    tokio::spawn(async move {
+        catch_panic(&panics, fsck.run(output)).await;
+        drop(reservation);
+    });
+    Ok(Answer::TextStream(body))
+}

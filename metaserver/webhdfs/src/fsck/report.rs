@@ -1,0 +1,231 @@
+//! Counts blocks and formats the lines of a report. Pure.
+//!
+//! The texts are those of HDFS (`NamenodeFsck`), because scripts search for them.
+
+use metafs_datanodes::{BlockHealth, DatanodeInfo, Location};
+use metafs_frontend::walk::Entry;
+use metafs_namespace::blocks::{Block, FileBlock};
+
+use super::options::Options;
+
+/// A block with the state of its replicas.
+pub(super) struct CheckedBlock<'a> {
+    pub(super) pool: &'a str,
+    pub(super) stored: &'a FileBlock,
+    pub(super) replication: usize,
+    pub(super) health: BlockHealth,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    BeingWritten,
+    Readable,
+    /// All its replicas are damaged.
+    Corrupt,
+    Missing,
+}
+
+impl CheckedBlock<'_> {
+    fn replicas(&self) -> usize {
+        self.health.in_service + self.health.leaving
+    }
+
+    fn state(&self) -> State {
+        match (self.replicas(), self.health.corrupt) {
+            _ if self.stored.is_being_written() => State::BeingWritten,
+            (1.., _) => State::Readable,
+            (0, 1..) => State::Corrupt,
+            (0, 0) => State::Missing,
+        }
+    }
+
+    pub(super) fn is_lost(&self) -> bool {
+        matches!(self.state(), State::Corrupt | State::Missing)
+    }
+
+    /// Describes what is wrong with the block, unless it is missing: those are summed up.
+    pub(super) fn problem(&self) -> Option<String> {
+        let Self { pool, stored: FileBlock { block, .. }, replication, health } = self;
+        match self.state() {
+            State::Corrupt => Some(format!("CORRUPT blockpool {pool} block blk_{}", block.id)),
+            State::Readable if self.replicas() < *replication => Some(format!(
+                " Under replicated {pool}:{block}. Target Replicas is {replication} but found {} \
+                 live replica(s), {} decommissioning replica(s).",
+                health.in_service, health.leaving
+            )),
+            State::Readable if health.is_misplaced => Some(format!(
+                " Replica placement policy is violated for {pool}:{block}. Block should be \
+                 additionally replicated on 1 more rack(s)."
+            )),
+            _ => None,
+        }
+    }
+
+    /// Returns the line for `-blocks`.
+    pub(super) fn line(&self, index: usize, replicas: &[Location], options: &Options) -> String {
+        let (pool, block) = (self.pool, self.stored.block);
+        let state = match self.state() {
+            State::BeingWritten => format!("Expected_repl={}", replicas.len()),
+            State::Missing => "MISSING!".to_owned(),
+            State::Readable | State::Corrupt => format!("Live_repl={}", self.health.in_service),
+        };
+        let place = |Location { datanode, storage, .. }: &Location| {
+            let (ip, port) = (datanode.registration.ip, datanode.registration.data_port);
+            match options.racks {
+                true => format!("{}/{ip}:{port}", datanode.rack),
+                false => format!("DatanodeInfoWithStorage[{ip}:{port},{storage},DISK]"),
+            }
+        };
+        let places = match (options.locations || options.racks) && !replicas.is_empty() {
+            true => format!("  [{}]", replicas.iter().map(place).collect::<Vec<_>>().join(", ")),
+            false => String::new(),
+        };
+        format!("{index}. {pool}:{block} len={} {state}{places}\n", block.length)
+    }
+
+    /// Returns the lines for `-blockId`. The last one decides the client's exit status.
+    pub(super) fn details(&self, path: &str, replicas: &[Location]) -> String {
+        let (id, health) = (self.stored.block.id, &self.health);
+        let mut text = format!(
+            "Block Id: blk_{id}\nBlock belongs to: {path}\nNo. of Expected Replica: {}\n\
+             No. of live Replica: {}\nNo. of decommissioning Replica: {}\n\
+             No. of corrupted Replica: {}\n",
+            self.replication, health.in_service, health.leaving, health.corrupt
+        );
+        if self.is_lost() {
+            return text + &format!("Block blk_{id} has no good replica, and is CORRUPT\n");
+        }
+        for Location { datanode, .. } in replicas {
+            let (host, rack) = (&datanode.registration.host_name, &datanode.rack);
+            text += &format!("Block replica on datanode/rack: {host}{rack} is HEALTHY\n");
+        }
+        text
+    }
+}
+
+/// Returns the start of the line for `-files`.
+pub(super) fn file_heading(Entry { path, status, blocks }: &Entry) -> String {
+    let kind = if blocks.is_empty() && status.length > 0 { "inline" } else { "replicated" };
+    let open = if status.under_construction { ", OPENFORWRITE" } else { "" };
+    let (length, replication, count) = (status.length, status.replication, blocks.len());
+    format!("{path} {length} bytes, {kind}: replication={replication}, {count} block(s){open}: ")
+}
+
+/// Sums up the lost blocks of a file.
+pub(super) fn losses(blocks: &[CheckedBlock<'_>]) -> Vec<String> {
+    let sum = |(state, name)| {
+        let mut lost = Amount::default();
+        blocks.iter().filter(|b| b.state() == state).for_each(|b| lost.add(b.stored.block.length));
+        let Amount { count, bytes } = lost;
+        (count > 0).then(|| format!("{name} {count} blocks of total size {bytes} B."))
+    };
+    [(State::Missing, "MISSING"), (State::Corrupt, "CORRUPT")].into_iter().filter_map(sum).collect()
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Amount {
+    count: usize,
+    bytes: u64,
+}
+
+impl Amount {
+    fn add(&mut self, bytes: u64) {
+        self.count += 1;
+        self.bytes = self.bytes.saturating_add(bytes);
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Totals {
+    pub(super) directories: usize,
+    /// Open files that were not checked.
+    pub(super) open_files: usize,
+    files: Amount,
+    inline_files: usize,
+    corrupt_files: usize,
+    blocks: Amount,
+    missing: Amount,
+    corrupt: Amount,
+    over_replicated: usize,
+    under_replicated: usize,
+    misplaced: usize,
+    replicas: usize,
+    expected_replicas: usize,
+    missing_replicas: usize,
+}
+
+impl Totals {
+    pub(super) fn add_file(&mut self, length: u64, blocks: &[CheckedBlock<'_>]) {
+        self.files.add(length);
+        self.inline_files += usize::from(blocks.is_empty() && length > 0);
+        self.corrupt_files += usize::from(blocks.iter().any(CheckedBlock::is_lost));
+        for block in blocks {
+            let Block { length, .. } = block.stored.block;
+            let (replicas, expected) = (block.replicas(), block.replication);
+            match block.state() {
+                State::BeingWritten => continue,
+                State::Missing => self.missing.add(length),
+                State::Corrupt => self.corrupt.add(length),
+                State::Readable => {
+                    self.over_replicated += usize::from(block.health.in_service > expected);
+                    self.under_replicated += usize::from(replicas < expected);
+                    self.misplaced += usize::from(block.health.is_misplaced);
+                    self.missing_replicas += expected.saturating_sub(replicas);
+                }
+            }
+            self.blocks.add(length);
+            self.replicas += replicas;
+            self.expected_replicas += expected;
+        }
+    }
+
+    pub(super) fn status(&self) -> &'static str {
+        if self.corrupt_files == 0 { "HEALTHY" } else { "CORRUPT" }
+    }
+
+    pub(super) fn summary(&self, live: &[DatanodeInfo], default_replication: u16) -> String {
+        let Self { files, blocks, missing, corrupt, .. } = self;
+        let racks: std::collections::HashSet<_> = live.iter().map(|node| &node.rack).collect();
+        let ratio = |part: usize, whole: usize| part as f32 / whole.max(1) as f32;
+        let share = |part: usize, whole| format!("{part} ({:?} %)", ratio(part * 100, whole));
+        let of_blocks = |part| share(part, blocks.count);
+        let open = match self.open_files {
+            0 => String::new(),
+            count => format!(" (Files currently being written: {count})"),
+        };
+        let average = blocks.bytes / blocks.count.max(1) as u64;
+        let mut lines = vec![
+            format!("\nStatus: {}", self.status()),
+            format!(" Number of data-nodes:\t{}", live.len()),
+            format!(" Number of racks:\t\t{}", racks.len()),
+            format!(" Total dirs:\t\t\t{}", self.directories),
+            " Total symlinks:\t\t0\n\nReplicated Blocks:".to_owned(),
+            format!(" Total size:\t{} B", files.bytes),
+            format!(" Total files:\t{}{open}", files.count),
+            format!(" Inline files:\t{}", self.inline_files),
+            format!(" Total blocks (validated):\t{} (avg. block size {average} B)", blocks.count),
+        ];
+        if self.corrupt_files > 0 {
+            lines.push(format!("  CORRUPT FILES:\t{}", self.corrupt_files));
+        }
+        for (name, Amount { count, bytes }) in [("MISSING", missing), ("CORRUPT", corrupt)] {
+            if *count > 0 {
+                lines.push(format!("  {name} BLOCKS:\t{count}\n  {name} SIZE:\t\t{bytes} B"));
+            }
+        }
+        let readable = blocks.count - missing.count - corrupt.count;
+        let missing_replicas = share(self.missing_replicas, self.expected_replicas);
+        lines.extend([
+            format!(" Minimally replicated blocks:\t{}", of_blocks(readable)),
+            format!(" Over-replicated blocks:\t{}", of_blocks(self.over_replicated)),
+            format!(" Under-replicated blocks:\t{}", of_blocks(self.under_replicated)),
+            format!(" Mis-replicated blocks:\t\t{}", of_blocks(self.misplaced)),
+            format!(" Default replication factor:\t{default_replication}"),
+            format!(" Average block replication:\t{:?}", ratio(self.replicas, blocks.count)),
+            format!(" Missing blocks:\t\t{}", missing.count),
+            format!(" Corrupt blocks:\t\t{}", corrupt.count),
+            format!(" Missing replicas:\t\t{missing_replicas}\n"),
+        ]);
+        lines.join("\n")
+    }
+}

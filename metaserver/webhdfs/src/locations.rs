@@ -1,0 +1,89 @@
+//! GETFILEBLOCKLOCATIONS and GET_BLOCK_LOCATIONS, for clients that schedule work close to the data.
+//!
+//! An inline file has one block, whose host is the server that answers.
+
+use std::time::Instant;
+
+use http::uri::Authority;
+use metafs_datanodes::Location;
+use metafs_datanodes::placement::DEFAULT_RACK;
+use metafs_frontend::{Backend, Freshness};
+use metafs_namespace::blocks::{Block, FileBlock, INLINE_POOL};
+
+use crate::error::WebHdfsError;
+use crate::json::blocks::{self, Host, LocatedBlock, LocatedFile};
+use crate::ops::Op;
+use crate::redirect;
+use crate::request::{Call, Outcome};
+
+pub(crate) async fn run<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+    let offset = call.params.long("offset", 0, i64::MAX)?.unwrap_or(0).unsigned_abs();
+    let length = call.params.long("length", 0, i64::MAX)?.map_or(u64::MAX, i64::unsigned_abs);
+    let server = redirect::authority(call)?;
+    let (status, mut file, pool) = call
+        .backend()
+        .query(Freshness::Linearizable, |view| {
+            let status = view.read(&call.caller, &call.path, 0, Some(0))?.status;
+            let file = view.file_blocks(&call.caller, &call.path, offset, length)?;
+            Ok((status, file, view.block_pool()?))
+        })
+        .await?;
+    let pool = pool.filter(|_| file.last.is_some()).map(|pool| pool.pool_id);
+    let is_last_block_complete = match &file.last {
+        Some((_, last)) => !last.is_being_written(),
+        None => !file.under_construction,
+    };
+    if file.is_inline() {
+        let block = Block { id: status.inode, generation_stamp: 0, length: file.length };
+        file.last = Some((0, FileBlock { block, pipeline: None, recovery: None }));
+        file.blocks.extend(file.last.clone().filter(|_| offset < status.length && length > 0));
+    }
+    let (datanodes, now) = (call.backend().datanodes(), Instant::now());
+    let locate = |(offset, block): (u64, FileBlock)| {
+        let hosts = match pool {
+            Some(_) => {
+                metafs_frontend::locate(datanodes, &block, now).into_iter().map(host).collect()
+            }
+            None => vec![own_host(&server)],
+        };
+        LocatedBlock { offset, block: block.block, hosts }
+    };
+    let located = LocatedFile {
+        pool: pool.as_deref().unwrap_or(INLINE_POOL),
+        length: file.length,
+        under_construction: file.under_construction,
+        is_last_block_complete,
+        blocks: file.blocks.into_iter().map(locate).collect(),
+        last: file.last.map(locate),
+    };
+    Ok(Outcome::json(match call.op {
+        Op::GetBlockLocations => blocks::located_blocks(&located),
+        _ => blocks::block_locations(&located),
+    }))
+}
+
+fn host(Location { datanode, .. }: Location) -> Host {
+    let registration = datanode.registration;
+    Host {
+        name: registration.host_name,
+        ip: registration.ip.to_string(),
+        uuid: registration.uuid,
+        rack: datanode.rack,
+        data_port: registration.data_port,
+        http_port: registration.http_port,
+        rpc_port: registration.rpc_port,
+    }
+}
+
+fn own_host(server: &Authority) -> Host {
+    let port = server.port_u16().unwrap_or(80).into();
+    Host {
+        name: server.host().to_owned(),
+        ip: server.host().to_owned(),
+        uuid: INLINE_POOL.to_owned(),
+        rack: DEFAULT_RACK.to_owned(),
+        data_port: port,
+        http_port: port,
+        rpc_port: 0,
+    }
+}

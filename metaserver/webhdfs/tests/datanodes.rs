@@ -1,0 +1,263 @@
+//! Redirects to DataNodes, and fsck.
+
+mod common;
+
+use std::time::Instant;
+
+use common::{Response, Server, settings, start};
+use metafs_datanodes::{
+    Heartbeat, Registration, Replica, ReplicaEvent, ReplicaState, StorageKind, StorageReport,
+};
+use metafs_frontend::{Backend, Role};
+use metafs_namespace::blocks::{Block, BlockPool, Target};
+use metafs_namespace::command::{CreateOptions, IfExists};
+use metafs_namespace::{Mutation, Op, Reply};
+
+const BLOCK_SIZE: u64 = 1024;
+
+/// Starts a server with DataNodes that have these names.
+fn start_with_datanodes(names: &[&str]) -> Server {
+    let server = start();
+    let pool = BlockPool {
+        namespace_id: 1,
+        cluster_id: "CID-1".into(),
+        pool_id: "BP-1".into(),
+        last_block: 0,
+        last_generation_stamp: 0,
+        gaps: Vec::new(),
+    };
+    server.backend.apply(Op::CreateBlockPool(Box::new(pool))).unwrap();
+    let (datanodes, now) = (server.backend.datanodes(), Instant::now());
+    for (number, &name) in (1..).zip(names) {
+        let registration = Registration {
+            uuid: name.into(),
+            ip: [10, 0, 0, number].into(),
+            host_name: name.into(),
+            data_port: 9866,
+            http_port: 9864,
+            https_port: 0,
+            rpc_port: 9867,
+        };
+        datanodes.register(registration, now).unwrap();
+        let (storage, capacity) = (name.into(), 1 << 30);
+        let storage =
+            StorageReport { storage, capacity, remaining: capacity, ..Default::default() };
+        let heartbeat = Heartbeat { storages: vec![storage], ..Default::default() };
+        datanodes.heartbeat(name, heartbeat, now).unwrap();
+    }
+    server
+}
+
+fn mutate(server: &Server, mutation: Mutation) -> Reply {
+    server.backend.apply(Op::Client(settings().caller("joe"), mutation)).unwrap()
+}
+
+/// Opens a new file with two replicas, and returns its inode.
+fn create(server: &Server, path: &str) -> u64 {
+    let options = CreateOptions {
+        permission: 0o640,
+        unmasked: None,
+        if_exists: IfExists::Fail,
+        create_parent: true,
+        replication: 2,
+        block_size: BLOCK_SIZE,
+    };
+    match mutate(server, Mutation::Create { path: path.into(), options, holder: "c".into() }) {
+        Reply::Opened(status) => status.inode,
+        other => panic!("{other:?}"),
+    }
+}
+
+/// Writes a file. `blocks` has the DataNodes of each block.
+fn write(server: &Server, path: &str, blocks: &[&[&str]]) {
+    let (inode, mut last) = (create(server, path), None);
+    for names in blocks {
+        let pipeline = vec![Target { datanode: "a".into(), storage: "a".into() }];
+        let (path, holder) = (path.into(), "c".into());
+        let add = Mutation::AddBlock { path, inode, holder, previous: last, pipeline };
+        let Reply::BlockAdded(added) = mutate(server, add) else { panic!("no block was added") };
+        last = Some(Block { length: BLOCK_SIZE, ..added.block });
+        let replica = Replica {
+            block: added.block.id,
+            generation_stamp: added.block.generation_stamp,
+            length: BLOCK_SIZE,
+            state: ReplicaState::Finalized,
+        };
+        for name in *names {
+            let events = [(replica, ReplicaEvent::Received)];
+            server
+                .backend
+                .datanodes()
+                .incremental_report(name, name, StorageKind::Disk, &events)
+                .unwrap();
+        }
+    }
+    mutate(server, Mutation::CompleteBlocks { path: path.into(), inode, holder: "c".into(), last });
+}
+
+/// Returns the host and port of a redirect.
+#[track_caller]
+fn host(response: Response) -> String {
+    response.expect(307).headers["location"].split('/').nth(2).unwrap().to_owned()
+}
+
+#[test]
+fn a_redirect_has_the_parameters_that_the_datanode_needs() {
+    let server = start_with_datanodes(&["a"]);
+    let query = "op=create&OverWrite=true&namenoderpcaddress=other&noredirect=true&replication=2";
+    assert_eq!(
+        server.put(&format!("/a+b%20%25?{query}")).expect(200).json()["Location"],
+        "http://a:9864/webhdfs/v1/a%2Bb%20%25?op=CREATE&user.name=joe&namenoderpcaddress=metafs\
+         &replication=2&blocksize=134217728&overwrite=true"
+    );
+    assert_eq!(server.get("/?op=GETSTATUS").json()["FsStatus"]["capacity"], 1 << 30);
+    server.backend.set_state(Role::Standby);
+    server.put("/f?op=CREATE").expect_error(403, "org.apache.hadoop.ipc.StandbyException", "");
+    assert_eq!(host(start_with_datanodes(&["x/?"]).put("/f?op=CREATE")), "10.0.0.1:9864");
+    let retriable = "org.apache.hadoop.ipc.RetriableException";
+    start_with_datanodes(&[]).put("/f?op=CREATE").expect_error(403, retriable, "not reported");
+}
+
+#[test]
+fn data_of_a_known_length_stays_inline_up_to_the_limit() {
+    let server = start_with_datanodes(&["a"]);
+    let announce = |method, op, length| {
+        let headers = format!("content-length: {length}\r\nexpect: 100-continue\r\n");
+        host(server.send(method, &format!("/webhdfs/v1/f?op={op}"), &headers, b""))
+    };
+    assert_eq!(announce("PUT", "CREATE", 4096), server.addr.to_string());
+    assert_eq!(announce("PUT", "CREATE", 4097), "a:9864");
+    assert_eq!(announce("PUT", "CREATE&data=true", 4097), "a:9864");
+    server.create_file("/f", "small");
+    assert_eq!(announce("POST", "APPEND", 4091), server.addr.to_string());
+    assert_eq!(announce("POST", "APPEND", 4092), "a:9864");
+    assert_eq!(host(server.post("/f?op=APPEND")), "a:9864");
+    server.upload_chunked("POST", "/f?op=APPEND", &[b"er"]).expect(200);
+    assert_eq!(server.get("/f?op=OPEN").expect(200).text(), "smaller");
+    assert_eq!(host(server.put("/g?op=CREATE&excludedatanodes=a")), server.addr.to_string());
+}
+
+#[test]
+fn requests_for_blocks_go_to_a_replica_that_is_not_excluded() {
+    let server = start_with_datanodes(&["a", "b"]);
+    write(&server, "/f", &[&["a"], &[], &["b"]]);
+    assert_eq!(host(server.get("/f?op=OPEN")), "a:9864");
+    assert_eq!(host(server.get("/f?op=OPEN&offset=2048")), "b:9864");
+    assert_eq!(host(server.get("/f?op=GETFILECHECKSUM")), "a:9864");
+    assert_eq!(host(server.post("/f?op=APPEND")), "b:9864");
+    for excluded in ["a", "x,a:9864", "10.0.0.1:9866"] {
+        assert_eq!(host(server.get(&format!("/f?op=OPEN&excludedatanodes={excluded}"))), "b:9864");
+    }
+    for query in ["excludedatanodes=a,b", "offset=1024", "offset=3072", "user.name=mallory"] {
+        server.get(&format!("/f?op=OPEN&{query}")).expect(403);
+    }
+    let json = server.get("/f?op=GETFILEBLOCKLOCATIONS&offset=1024").json();
+    let last = &json["BlockLocations"]["BlockLocation"][1];
+    assert_eq!(last["offset"], 2048);
+    assert_eq!(last["topologyPaths"][0], "/default-rack/10.0.0.2:9866");
+    let json = server.get("/f?op=GET_BLOCK_LOCATIONS&length=1").json();
+    assert_eq!(json["LocatedBlocks"]["locatedBlocks"][0]["block"]["blockPoolId"], "BP-1");
+    assert_eq!(json["LocatedBlocks"]["lastLocatedBlock"]["locations"][0]["hostName"], "b");
+}
+
+#[test]
+fn only_the_storage_policy_hot_is_accepted() {
+    let server = start();
+    server.create_file("/f", "");
+    server.put("/f?op=SETSTORAGEPOLICY&storagepolicy=HOT").expect(200);
+    server.put("/f?op=SATISFYSTORAGEPOLICY").expect(200);
+    server.post("/f?op=UNSETSTORAGEPOLICY").expect(200);
+    server.post("/f?op=UNSETSTORAGEPOLICY&user.name=mallory").expect(403);
+    server.post("/none?op=UNSETSTORAGEPOLICY").expect(404);
+    let unsupported = "java.lang.UnsupportedOperationException";
+    server.put("/f?op=SETSTORAGEPOLICY&storagepolicy=COLD").expect_error(400, unsupported, "COLD");
+}
+
+/// Runs fsck as the superuser unless `query` names a user. Checks parts of the report, and its end.
+#[track_caller]
+fn fsck(server: &Server, query: &str, parts: &[&str], end: &str) -> String {
+    let response = server.send("GET", &format!("/fsck?{query}&ugi=hdfs"), "", b"").expect(200);
+    let text = response.text();
+    for part in parts {
+        assert!(text.contains(part), "no {part:?} in {text}");
+    }
+    assert!(text.lines().last().unwrap().ends_with(end), "{text}");
+    text.to_owned()
+}
+
+#[test]
+fn fsck_shows_files_blocks_and_their_problems() {
+    let server = start_with_datanodes(&["a", "b"]);
+    write(&server, "/d/f", &[&["a", "b"], &["b"]]);
+    write(&server, "/lost", &[&[]]);
+    server.create_file("/d/inline", "small");
+    create(&server, "/d/open");
+    let parts = [
+        "/d/inline 5 bytes, inline: replication=3, 0 block(s):  OK\n",
+        "2 block(s):  Under replicated BP-1:blk_1073741826_1002.",
+        "len=1024 Live_repl=1  [DatanodeInfoWithStorage[10.0.0.2:9866,b,DISK]]\n",
+        " Under-replicated blocks:\t1 (50.0 %)\n",
+        " Total files:\t2 (Files currently being written: 1)\n",
+    ];
+    fsck(&server, "path=/d&files=1&blocks=1&locations=1", &parts, "'/d' is HEALTHY");
+    fsck(
+        &server,
+        "path=/d/f&files=1&blocks=1&racks=1",
+        &["[/default-rack/10.0.0.2:9866]"],
+        "HEALTHY",
+    );
+    fsck(&server, "path=/d&openforwrite=1", &["OPENFORWRITE"], "is HEALTHY");
+    fsck(&server, "path=/", &["/lost: MISSING 1 blocks of total size 1024 B."], "is CORRUPT");
+    fsck(&server, "path=/none", &[], "does not exist");
+    fsck(&server, "move=1", &["-move is not supported"], "FAILED");
+    fsck(
+        &server,
+        "listcorruptfileblocks=1",
+        &["\nblk_1073741827\t/lost\n"],
+        "has no more CORRUPT files",
+    );
+    fsck(&server, "listcorruptfileblocks=1&path=/d", &[], "has no CORRUPT files");
+    fsck(
+        &server,
+        "blockId=x+blk_1+blk_1073741826",
+        &["format: x", "blk_1 does not", "to: /d/f"],
+        "is HEALTHY",
+    );
+    fsck(&server, "blockId=blk_1073741827", &[], "is CORRUPT");
+}
+
+#[test]
+fn fsck_checks_permissions() {
+    let server = start_with_datanodes(&["a"]);
+    write(&server, "/f", &[&["a"]]);
+    server.put("/private?op=MKDIRS&permission=700").expect(200);
+    fsck(&server, "ugi=joe", &[], "is HEALTHY");
+    for query in ["path=/", "path=/f", "blockId=blk_1073741825"] {
+        fsck(&server, &format!("ugi=mallory&{query}"), &["denied"], "FAILED");
+    }
+    server.send("GET", "/fsck?ugi=joe&listcorruptfileblocks=1", "", b"").expect(403);
+    server.send("GET", "/fsck?ugi=hdfs&delete=1", "user-agent: Mozilla/5\r\n", b"").expect(400);
+}
+
+#[test]
+fn fsck_deletes_nothing_before_the_datanodes_have_reported() {
+    let server = start_with_datanodes(&[]);
+    write(&server, "/f", &[&[]]);
+    fsck(&server, "delete=1", &["/f was not deleted"], "FAILED");
+    server.get("/f?op=GETFILESTATUS").expect(200);
+}
+
+#[test]
+fn fsck_visits_each_file_of_a_large_tree_once_in_several_steps() {
+    let server = start();
+    let mut paths: Vec<_> =
+        (0..3000).map(|n| format!("/t/{}/{}f{n}", n % 7, "d/".repeat(n % 3))).collect();
+    paths.iter().for_each(|path| write(&server, path, &[]));
+    write(&server, "/u", &[]);
+    let queries = server.backend.queries();
+    let report = fsck(&server, "path=/t&files=1", &[" Total dirs:\t\t\t22\n"], "is HEALTHY");
+    assert!(server.backend.queries() > queries + 5);
+    let listed = report.lines().filter_map(|line| Some(line.split_once(" 0 bytes")?.0));
+    paths.sort();
+    assert_eq!(listed.collect::<Vec<_>>(), paths);
+}
