@@ -117,12 +117,15 @@ in_directory() {
   "${@:2}"
 }
 
+# go_build ARGUMENT...: compiles without the debug information that the linker would drop.
+go_build() { CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false "$@"; }
+
 # go_packages LDFLAGS VERSION PACKAGE...: builds programs, for go_module.
 go_packages() {
   local ldflags=$1 version=$2 package
   shift 2
   for package in "$@"; do go get -tool "$package@$version"; done
-  CGO_ENABLED=0 go build -trimpath -ldflags "$ldflags" -o bin/ "$@"
+  go_build -ldflags "$ldflags" -o bin/ "$@"
 }
 
 # The first build takes 6 to 9 minutes and 3 GB of Go's build cache.
@@ -164,7 +167,7 @@ import (
 func main() { coremain.Run() }
 GO
   go get "github.com/coredns/coredns@v$COREDNS_VERSION"
-  CGO_ENABLED=0 go build -mod=mod -trimpath -ldflags '-s -w' -o bin/coredns .
+  go_build -mod=mod -ldflags '-s -w' -o bin/coredns .
 }
 
 build_helm() {
