@@ -2,6 +2,7 @@
 
 mod blocks;
 
+use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::{Block, Target};
@@ -10,13 +11,14 @@ use parking_lot::{RwLock, RwLockWriteGuard};
 use rand::seq::SliceRandom;
 use tokio::sync::Notify;
 
+use crate::datanode::STALE_AFTER;
 use crate::placement;
 use crate::replicas::StorageNumber;
 use crate::report::ReportError;
 use crate::state::{FullReport, FullReportError, RegistrationError, State, block};
 use crate::{
-    Capacity, Commands, DatanodeInfo, Heartbeat, HeartbeatReply, Location, NotRegistered,
-    Registration, Replica, ReplicaEvent, ReplicaState, StorageKind,
+    AdminState, Capacity, Commands, DatanodeInfo, Heartbeat, HeartbeatReply, Location,
+    NotRegistered, Registration, Replica, ReplicaEvent, ReplicaState, StorageKind,
 };
 
 /// Number of replicas that are processed before the lock is released for other calls.
@@ -187,6 +189,27 @@ impl Datanodes {
         holders.shuffle(&mut rand::rng());
         holders.sort_by_key(|holder| (holder.standing.is_stale, !holder.standing.is_in_service()));
         holders.iter().filter_map(|holder| state.locate(holder, now)).collect()
+    }
+
+    /// Puts the replicas first that are on the client's machine, and then those in its rack. Stale
+    /// and leaving DataNodes stay last.
+    pub fn sort_for(&self, client: IpAddr, locations: &mut [Location]) {
+        let has_racks =
+            locations.windows(2).any(|two| two[0].datanode.rack != two[1].datanode.rack);
+        let rack = has_racks.then(|| {
+            let state = self.state.read();
+            let local = state.datanodes.values().find(|d| d.registration.ip == client);
+            local.map(|datanode| datanode.rack.clone())
+        });
+        let rack = rack.flatten();
+        locations.sort_by_key(|Location { datanode, .. }| {
+            (
+                !datanode.is_live || Duration::from_millis(datanode.silent_ms) >= STALE_AFTER,
+                datanode.admin_state != AdminState::InService,
+                datanode.registration.ip != client,
+                rack.as_deref() != Some(&datanode.rack),
+            )
+        });
     }
 
     /// Returns the locations of stored targets in the same order, without DataNodes that are not

@@ -2,6 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use metafs_namespace::settings::HostSettings;
 use proptest::prelude::*;
 
 use super::*;
@@ -148,6 +149,23 @@ fn locations_have_live_datanodes_first_and_no_dead_ones() {
     assert_eq!(live, [false, true, false]);
     let capacity = Capacity { capacity: 1000, used: 100, remaining: 900 };
     assert_eq!(datanodes.capacity(much_later), capacity);
+}
+
+#[test]
+fn readers_get_the_nearest_replica_first() {
+    let now = Instant::now();
+    let datanodes = registered(&["far", "rack", "local"], now);
+    let ip = Ipv4Addr::new(10, 0, 0, 9).into();
+    datanodes.register(Registration { ip, ..registration("local") }, now).unwrap();
+    let far = HostSettings { rack: Some("/far".into()), ..Default::default() };
+    datanodes.configure(DatanodeSettings {
+        hosts: [("host-far".into(), far)].into(),
+        ..Default::default()
+    });
+    let target = |uuid: &str| Target { datanode: uuid.into(), storage: uuid.into() };
+    let mut found = datanodes.pipeline(&["far", "rack", "local"].map(target), now);
+    datanodes.sort_for(ip, &mut found);
+    assert_eq!(Vec::from_iter(found.iter().map(|at| &at.storage)), ["local", "rack", "far"]);
 }
 
 #[test]

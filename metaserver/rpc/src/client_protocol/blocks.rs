@@ -6,15 +6,14 @@
 use std::time::Instant;
 
 use metafs_datanodes::{Location, placement};
-use metafs_frontend::Backend;
+use metafs_frontend::{Backend, CommittedView};
 use metafs_namespace::blocks::{LAST_RESERVED_BLOCK, Target};
 use metafs_namespace::command::Mutation;
 use metafs_namespace::reply::FileEnd;
 use metafs_namespace::{ErrorKind, FsError, Reply, path};
 
-use super::located::Locator;
 use crate::call::{Call, CallResult, decode, encode};
-use crate::datanodes::{REPORT_TIMEOUT, add_locations, block};
+use crate::datanodes::{REPORT_TIMEOUT, add_locations, block, located_block};
 use crate::error::RpcError;
 use crate::proto::hdfs::{
     AbandonBlockRequestProto, AddBlockFlagProto, AddBlockRequestProto, AddBlockResponseProto,
@@ -48,8 +47,21 @@ pub(super) async fn file_end<B: Backend>(
     path: &str,
     inode: u64,
 ) -> Result<FileEnd, RpcError> {
-    let found = call.read_active(|view, _| Ok(view.file_end(inode)?)).await?;
-    found.ok_or_else(|| no_file(path).into())
+    find_end(call, inode).await?.ok_or_else(|| no_file(path).into())
+}
+
+/// Like [`file_end`]; `None` if there is no such file.
+///
+/// A file that the leader finds needs no ReadIndex. The writer's next command checks it again.
+pub(super) async fn find_end<B: Backend>(
+    call: &Call<'_, B>,
+    inode: u64,
+) -> Result<Option<FileEnd>, RpcError> {
+    let find = |view: &CommittedView<'_>| Ok(view.file_end(inode)?);
+    match call.backend().leader_term().and_then(|_| call.backend().peek(find)?) {
+        Some(end) => Ok(Some(end)),
+        None => call.read_active(|view, _| find(view)).await,
+    }
 }
 
 /// Returns the error for a file whose content can only be written over WebHDFS.
@@ -100,8 +112,8 @@ pub(super) async fn add_block<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
     };
     // A repeated call gets the block and the pipeline of the first one.
     let locations = datanodes.pipeline(&added.pipeline, Instant::now());
-    let locator = Locator::new(datanodes, call.backend().block_pool().await?.pool_id);
-    let block = locator.block_at(added.offset, added.block, locations);
+    let pool = call.backend().block_pool().await?.pool_id;
+    let block = located_block(&pool, added.offset, added.block, locations);
     encode(&AddBlockResponseProto { block })
 }
 

@@ -115,14 +115,13 @@ fn last_block<B: Backend>(
     status: &FileStatus,
     new_block: bool,
 ) -> Option<LocatedBlockProto> {
-    let datanodes = call.backend().datanodes();
     call.backend().peek(|view| {
         let Some(FileBlocks { last: Some((offset, last)), .. }) =
             view.inode_blocks(status.inode, 0, 0)?
         else {
             return Ok(None);
         };
-        let locator = Locator::in_view(datanodes, view)?;
+        let locator = Locator::in_view(call, view)?;
         if new_block {
             return Ok(Some(locator.block_at(offset, last.block, Vec::new())));
         }
@@ -154,7 +153,7 @@ async fn is_replicated<B: Backend>(
     inode: u64,
     last: &Block,
 ) -> Result<bool, RpcError> {
-    let end = call.read_active(|view, _| Ok(view.file_end(inode)?)).await?;
+    let end = blocks::find_end(call, inode).await?;
     let penultimate = end.and_then(|end| end.penultimate).map(|penultimate| penultimate.block);
     let datanodes = call.backend().datanodes();
     for block in penultimate.iter().chain([last]) {

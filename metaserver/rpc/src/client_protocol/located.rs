@@ -1,5 +1,6 @@
 //! Describes the blocks of files in Hadoop's messages, and where clients find them.
 
+use std::net::IpAddr;
 use std::time::Instant;
 
 use metafs_datanodes::{Datanodes, Location};
@@ -17,21 +18,19 @@ pub(super) struct Locator<'a> {
     datanodes: &'a Datanodes,
     /// The id of the block pool.
     pool: String,
+    client: IpAddr,
     now: Instant,
 }
 
 impl<'a> Locator<'a> {
-    pub(super) fn new(datanodes: &'a Datanodes, pool: String) -> Self {
-        Self { datanodes, pool, now: Instant::now() }
-    }
-
     /// Creates a locator for the blocks in `view`. Without a block pool there are none.
-    pub(super) fn in_view(
-        datanodes: &'a Datanodes,
+    pub(super) fn in_view<B: Backend>(
+        call: &'a Call<'_, B>,
         view: &CommittedView<'_>,
     ) -> Result<Self, RowsError> {
-        let pool = view.block_pool()?.map(|pool| pool.pool_id);
-        Ok(Self::new(datanodes, pool.unwrap_or_default()))
+        let pool = view.block_pool()?.map(|pool| pool.pool_id).unwrap_or_default();
+        let (datanodes, client) = (call.backend().datanodes(), call.context.ip);
+        Ok(Self { datanodes, pool, client, now: Instant::now() })
     }
 
     pub(super) fn blocks(&self, file: &FileBlocks) -> LocatedBlocksProto {
@@ -50,7 +49,8 @@ impl<'a> Locator<'a> {
 
     /// Returns a block with its finalized replicas, or with its pipeline while it is being written.
     pub(super) fn block(&self, offset: u64, block: &FileBlock) -> LocatedBlockProto {
-        let locations = metafs_frontend::locate(self.datanodes, block, self.now);
+        let mut locations = metafs_frontend::locate(self.datanodes, block, self.now);
+        self.datanodes.sort_for(self.client, &mut locations);
         self.block_at(offset, block.block, locations)
     }
 

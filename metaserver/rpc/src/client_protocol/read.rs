@@ -73,7 +73,7 @@ struct FileLocator<'a> {
 
 impl<'a> FileLocator<'a> {
     fn new<B: Backend>(call: &'a Call<'_, B>, view: &CommittedView<'_>) -> Result<Self, RowsError> {
-        let datanodes = Locator::in_view(call.backend().datanodes(), view)?;
+        let datanodes = Locator::in_view(call, view)?;
         Ok(Self { datanodes, server: call.context.local, signer: &call.server.signer })
     }
 
