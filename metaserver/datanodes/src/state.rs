@@ -6,7 +6,7 @@ use std::time::Instant;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::settings::DatanodeSettings;
 
-use crate::datanode::{Datanode, Storage};
+use crate::datanode::{Datanode, STALE_AFTER, Storage};
 use crate::leases::ReportLeases;
 use crate::orders::{Leadership, Orders};
 use crate::replicas::{ReplicaMap, StorageNumber};
@@ -172,6 +172,18 @@ impl State {
         }
         self.end_reports(&gone);
         Ok(gone)
+    }
+
+    /// Returns storages that are gone; see [`Self::remove_replicas`].
+    pub fn forget_replaced(&mut self, now: Instant) -> Vec<StorageNumber> {
+        let mut gone = Vec::new();
+        for (_, datanode) in
+            self.datanodes.extract_if(.., |_, d| d.is_replaced && d.silence(now) >= STALE_AFTER)
+        {
+            gone.extend(datanode.numbers());
+        }
+        self.end_reports(&gone);
+        gone
     }
 
     /// Ends full reports of storages that are gone.

@@ -64,6 +64,7 @@ async fn advance(
     let changes = node.take_block_changes();
     let (settings, pool) = node.view(|view| (view.datanode_settings(), view.block_pool()))?;
     server.datanodes().configure(settings?);
+    server.datanodes().forget_replaced(Instant::now());
     let term = pool?.and(leader_term(node));
     // This drops the manager of another term before a new one starts.
     let running = manager.take().filter(|running| Some(running.term()) == term);

@@ -19,13 +19,15 @@ impl Collector for DatanodeMetrics {
         let now = Instant::now();
         let datanodes = self.0.datanodes(now);
         let live = datanodes.iter().filter(|datanode| datanode.is_live).count();
+        // Others are expected to stop, so they must not raise an alert.
+        let in_service = datanodes.iter().filter(|d| d.admin_state == AdminState::InService);
         let help = "DataNodes that have registered with this server";
         let mut family =
             encoder.encode_descriptor("metafs_datanodes", help, None, MetricType::Gauge)?;
         let count = |state| datanodes.iter().filter(|d| d.admin_state == state).count();
         for (state, count) in [
             ("live", live),
-            ("dead", datanodes.len() - live),
+            ("dead", in_service.filter(|datanode| !datanode.is_live).count()),
             ("decommissioning", count(AdminState::Decommissioning)),
             ("decommissioned", count(AdminState::Decommissioned)),
             (

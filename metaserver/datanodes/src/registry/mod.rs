@@ -87,6 +87,12 @@ impl Datanodes {
         Ok(HeartbeatReply { report_lease: lease.unwrap_or(0), commands })
     }
 
+    /// Removes the stale DataNodes whose name and port another one has taken. Call it regularly.
+    pub fn forget_replaced(&self, now: Instant) {
+        let gone = self.state.write().forget_replaced(now);
+        self.remove_replicas(&gone);
+    }
+
     /// Removes the replicas of storages that are gone.
     fn remove_replicas(&self, gone: &[StorageNumber]) {
         let mut next = if gone.is_empty() { None } else { Some(0) };

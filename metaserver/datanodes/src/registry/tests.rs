@@ -333,6 +333,11 @@ fn datanode_is_dead_while_another_one_has_its_name_and_port() {
     assert_eq!(live(), [false, true]);
     datanodes.heartbeat("a", heartbeat(&["a"]), now).unwrap();
     assert_eq!(live(), [true, true]);
+    datanodes.register(registration("a"), now).unwrap();
+    for (time, count) in [(now, 2), (now + STALE_AFTER, 1)] {
+        datanodes.forget_replaced(time);
+        assert_eq!(datanodes.datanodes(time).len(), count);
+    }
 }
 
 #[test]
