@@ -14,6 +14,8 @@
     <!-- host:port of the servers behind webhdfs://contract, separated by commas. -->
     <contract.servers></contract.servers>
     <contract.target>${project.basedir}/target</contract.target>
+    <!-- Timeout of all test classes together, in seconds. -->
+    <contract.timeout>280</contract.timeout>
     <!-- The superuser, who runs the tests. -->
     <contract.user>hdfs</contract.user>
   </properties>
@@ -94,7 +96,8 @@
           <testFailureIgnore>true</testFailureIgnore>
           <redirectTestOutputToFile>true</redirectTestOutputToFile>
           <trimStackTrace>true</trimStackTrace>
-          <forkedProcessTimeoutInSeconds>280</forkedProcessTimeoutInSeconds>
+          <forkedProcessTimeoutInSeconds>${contract.timeout}</forkedProcessTimeoutInSeconds>
+          <argLine>-XX:+UseSerialGC -XX:TieredStopAtLevel=1</argLine>
           <environmentVariables>
             <HADOOP_USER_NAME>${contract.user}</HADOOP_USER_NAME>
           </environmentVariables>

@@ -25,6 +25,7 @@ final class Servers {
       String name = "s" + names.size();
       names.add(name);
       conf.set("dfs.namenode.http-address.contract." + name, address);
+      conf.set("dfs.namenode.rpc-address.contract." + name, address.replace(":9870", ":8020"));
     }
     conf.set("dfs.nameservices", "contract");
     conf.set("dfs.ha.namenodes.contract", String.join(",", names));
