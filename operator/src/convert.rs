@@ -59,36 +59,6 @@ pub fn forced_role(role: settings::MemberRole) -> crds::ForcedRole {
     }
 }
 
-pub fn settings_mode(mode: crds::TablestoreMode) -> settings::TablestoreMode {
-    match mode {
-        crds::TablestoreMode::Disabled => settings::TablestoreMode::Disabled,
-        crds::TablestoreMode::AsyncUpload => settings::TablestoreMode::AsyncUpload,
-        crds::TablestoreMode::Recovery => settings::TablestoreMode::Recovery,
-    }
-}
-
-pub fn status_mode(mode: settings::TablestoreMode) -> crds::TablestoreMode {
-    match mode {
-        settings::TablestoreMode::Disabled => crds::TablestoreMode::Disabled,
-        settings::TablestoreMode::AsyncUpload => crds::TablestoreMode::AsyncUpload,
-        settings::TablestoreMode::Recovery => crds::TablestoreMode::Recovery,
-    }
-}
-
-pub fn on_recovered(action: crds::OnRecovered) -> settings::OnRecovered {
-    match action {
-        crds::OnRecovered::StayReadOnly => settings::OnRecovered::StayReadOnly,
-        crds::OnRecovered::AsyncUpload => settings::OnRecovered::AsyncUpload,
-    }
-}
-
-pub fn existing_backup(action: crds::ExistingBackup) -> settings::ExistingBackup {
-    match action {
-        crds::ExistingBackup::Refuse => settings::ExistingBackup::Refuse,
-        crds::ExistingBackup::Restore => settings::ExistingBackup::Restore,
-    }
-}
-
 pub fn recovery_state(state: admin::RecoveryState) -> crds::RecoveryState {
     match state {
         admin::RecoveryState::Waiting => crds::RecoveryState::Waiting,

@@ -17,7 +17,8 @@ use crate::status::MetadataClusterStatus;
 
 pub use hdfs::{Defaults, Leases, Limits, ObserverReads, Permissions, User};
 pub use kubernetes::{Access, ImagePullPolicy, Scheduling, Storage, VolumeRetention};
-pub use tablestore::{CredentialsSecret, ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
+pub use metafs_namespace::settings::{ExistingBackup, OnRecovered, TablestoreMode};
+pub use tablestore::{CredentialsSecret, Tablestore};
 
 /// The declared state of a cluster of metadata servers.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]

@@ -5,7 +5,7 @@
 //! restore has finished. They reject settings that come too early, and the status shows the error.
 
 use kube::KubeSchema;
-use schemars::JsonSchema;
+use metafs_namespace::settings::{ExistingBackup, OnRecovered, TablestoreMode};
 use serde::{Deserialize, Serialize};
 
 /// Backup of the namespace to Tablestore, or restore from it.
@@ -131,39 +131,6 @@ pub struct Tablestore {
 
 fn default_retention() -> i32 {
     24
-}
-
-/// What a new, empty cluster does if it finds a backup.
-#[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
-pub enum ExistingBackup {
-    /// Serves no client and changes nothing in Tablestore: the backup can still be restored.
-    #[default]
-    Refuse,
-    /// Restores the backup, then takes writes and uploads.
-    Restore,
-}
-
-/// What Tablestore is used for.
-#[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
-pub enum TablestoreMode {
-    /// Nothing is uploaded. If uploads are switched on again, they continue where they stopped or,
-    /// after a long time, start a new backup.
-    #[default]
-    Disabled,
-    /// The leader keeps a backup of the namespace up to date.
-    AsyncUpload,
-    /// The backup is restored. The namespace is read-only until the mode changes.
-    Recovery,
-}
-
-/// What happens after a successful restore.
-#[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
-pub enum OnRecovered {
-    /// The namespace stays read-only until the mode changes.
-    #[default]
-    StayReadOnly,
-    /// The namespace takes writes, and the cluster continues the backup.
-    AsyncUpload,
 }
 
 /// A Secret with credentials for Tablestore, and the names of its keys.

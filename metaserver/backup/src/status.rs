@@ -2,6 +2,7 @@
 //!
 //! Times are in ms since the epoch unless stated otherwise.
 
+use metafs_admin_api::{BackupOwner, Progress};
 use serde::{Deserialize, Serialize};
 
 use crate::inspect::Backup;
@@ -10,18 +11,10 @@ use crate::retry::Outage;
 /// A backup with a smaller lag, in ms, counts as synced; see [`UploadStatus::synced`].
 pub const SYNCED_MS: u64 = 5_000;
 
-/// The owner of a backup, for messages.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OwnerName {
-    /// The cluster's name and id, as "NAME (ID)".
-    pub cluster: String,
-    pub epoch: u64,
-}
-
-impl From<&crate::meta::Owner> for OwnerName {
+impl From<&crate::meta::Owner> for BackupOwner {
     fn from(owner: &crate::meta::Owner) -> Self {
         let crate::meta::Cluster { id, name } = &owner.cluster;
-        Self { cluster: format!("{name} ({id})"), epoch: owner.epoch }
+        Self { cluster_id: id.clone(), name: name.clone(), epoch: owner.epoch }
     }
 }
 
@@ -32,7 +25,7 @@ pub enum UploadPhase {
     #[default]
     Starting,
     /// It waits for this owner, which is alive.
-    Waiting(OwnerName),
+    Waiting(BackupOwner),
     /// It is taking over the backup.
     TakingOver,
     /// It writes the first base backup. Until it is complete, only an older backup, if there is
@@ -41,28 +34,9 @@ pub enum UploadPhase {
     /// It writes all changes to the journal. The backup can be restored.
     Tailing,
     /// This cluster took over the backup. The upload has ended.
-    Fenced(OwnerName),
+    Fenced(BackupOwner),
     /// There is a backup that must not be replaced. The upload waits until that changes.
     BackupExists(Backup),
-}
-
-/// Progress of a backfill.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BackfillStatus {
-    /// Rows written.
-    pub rows: u64,
-    /// About how many rows there are in total.
-    pub total: u64,
-    /// Rows written per second since the backfill started or continued.
-    pub rows_per_s: u64,
-    /// Estimated seconds until the end, if known.
-    pub eta_s: Option<u64>,
-}
-
-impl BackfillStatus {
-    pub fn percent(&self) -> u8 {
-        percent(self.rows, self.total)
-    }
 }
 
 /// The share of `done` in `total`, in percent. It is at most 99: only a finished operation has 100.
@@ -119,7 +93,7 @@ pub struct UploadStatus {
     /// Age of the oldest of these entries, in ms.
     pub lag_ms: u64,
     /// The backfill in progress: the first one, or one that replaces a long journal.
-    pub backfill: Option<BackfillStatus>,
+    pub backfill: Option<Progress>,
     /// Changes in the journal that a restore has to replay.
     pub journal_changes: u64,
     pub counters: UploadCounters,
@@ -139,7 +113,7 @@ pub enum RestorePhase {
     #[default]
     Starting,
     /// It waits for this owner, which is alive.
-    Waiting(OwnerName),
+    Waiting(BackupOwner),
     /// It loads the base backup and replays the journal.
     Loading,
     /// It compares counts and checksum with those of the backup.
@@ -170,7 +144,6 @@ pub struct RestoreStatus {
     pub restored: Moment,
     /// The moment that the source's leader reported last. Entries between [`Self::restored`] and
     /// this one were acknowledged and not backed up. `None`: not known.
-    /// [`Self::restored`] and this were acknowledged and not uploaded. `None`: not known.
     pub reported: Option<Moment>,
 }
 

@@ -3,7 +3,6 @@
 use metafs_crds::{CredentialsSecret, ExistingBackup, Tablestore, TablestoreMode};
 use metafs_namespace::settings;
 
-use crate::convert;
 use crate::validate::invalid::Invalid;
 
 /// `spec.tablestore` without violations, with all defaults filled in.
@@ -68,14 +67,14 @@ impl ValidatedTablestore {
             security_token_key,
         } = credentials_secret;
         let settings = settings::Tablestore {
-            mode: convert::settings_mode(mode),
+            mode,
             endpoint: endpoint.trim_end_matches('/').to_owned(),
             instance,
             region,
             table_prefix: table_prefix.unwrap_or_else(|| default_prefix(namespace, name, uid)),
-            on_recovered: convert::on_recovered(on_recovered),
+            on_recovered,
             takeover,
-            existing_backup: convert::existing_backup(existing_backup),
+            existing_backup,
             replace_backup_of,
             replaced_backup_retention_hours: replaced_backup_retention_hours
                 .try_into()

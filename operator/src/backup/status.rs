@@ -22,7 +22,7 @@ pub fn tablestore(
     let previous = previous
         .and_then(|previous| previous.tablestore.clone())
         .filter(|previous| previous.table_prefix == table_prefix);
-    let mode = reported.replicated.map(|backup| convert::status_mode(backup.mode));
+    let mode = reported.replicated.map(|backup| backup.mode);
     let Some(upload) = reported.upload() else {
         let previous = previous.unwrap_or_else(|| empty(table_prefix));
         return TablestoreStatus {

@@ -9,11 +9,12 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesOrdered;
+use metafs_admin_api::Progress;
 use tokio::time::Instant;
 
 use crate::frame::{Segment, TAG_DATA, encode};
 use crate::meta::{Backfill, BaseBackup, Meta, Span};
-use crate::status::{BackfillStatus, UploadPhase};
+use crate::status::{UploadPhase, percent};
 use crate::store::{Key, Store};
 use crate::traits::{ReplicaError, Source};
 
@@ -250,12 +251,17 @@ fn publish<R, S>(
 ) {
     let rate = base.rows.saturating_sub(resumed_at) as f64 / started.elapsed().as_secs_f64();
     let left = estimated.saturating_sub(base.rows) as f64 / rate;
-    let eta_s = (left.is_finite() && rate > 0.0).then_some(left as u64);
-    let progress =
-        BackfillStatus { rows: base.rows, total: estimated, rows_per_s: rate as u64, eta_s };
+    let eta_seconds = (left.is_finite() && rate > 0.0).then_some(left as u64);
+    let progress = Progress {
+        rows_done: base.rows,
+        rows_total: estimated,
+        percent: percent(base.rows, estimated),
+        rows_per_second: rate as u64,
+        eta_seconds,
+    };
     session.status.send_if_modified(|status| {
         let before = status.backfill.replace(progress);
-        let rows = base.rows.saturating_sub(before.map_or(resumed_at, |b| b.rows));
+        let rows = base.rows.saturating_sub(before.map_or(resumed_at, |b| b.rows_done));
         status.counters.backfilled += rows;
         before != Some(progress)
     });

@@ -190,8 +190,10 @@ async fn a_cluster_waits_for_a_live_owner_and_a_takeover_fences_the_owner() {
 
     // The second cluster waits as long as the owner is alive, and names it.
     let mut second = start_upload_replacing(&b, &server, &rng, false, Some("a"));
-    let waiting =
-        |s: &UploadStatus| matches!(&s.phase, UploadPhase::Waiting(o) if o.cluster == "name-a (a)");
+    let waiting = |s: &UploadStatus| match &s.phase {
+        UploadPhase::Waiting(owner) => owner.name == "name-a" && owner.cluster_id == "a",
+        _ => false,
+    };
     second.status.wait_for(waiting).await.unwrap();
     tokio::time::sleep(Duration::from_secs(60)).await;
     assert!(waiting(&second.status.borrow()));

@@ -8,6 +8,7 @@ use crate::error::{ErrorKind, FsError};
 
 /// What the cluster does with the backup in Tablestore.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum TablestoreMode {
     /// The leader uploads nothing. The change log continues while it has room, so that a later
     /// upload can go on from there.
@@ -22,6 +23,7 @@ pub enum TablestoreMode {
 
 /// What follows a successful restore.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum OnRecovered {
     /// The namespace stays read-only until the mode is changed.
     #[default]
@@ -32,6 +34,7 @@ pub enum OnRecovered {
 
 /// What a new cluster with mode AsyncUpload does with an existing backup.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum ExistingBackup {
     /// It uploads nothing and serves no clients, so that the backup can still be restored into it.
     #[default]

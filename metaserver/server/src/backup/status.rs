@@ -4,7 +4,7 @@ use metafs_admin_api::{
     Backup, BackupOwner, BackupStatus, Problem, ProblemReport, Progress, RecoveryState,
     RecoveryStatus, UploadPhase, UploadStatus,
 };
-use metafs_backup::status::{self, OwnerName};
+use metafs_backup::status;
 use metafs_backup::{FailureKind, Outage, StoreErrorKind};
 use metafs_consensus::Node;
 use metafs_namespace::RowsError;
@@ -41,16 +41,6 @@ fn problem_report(outage: &Outage) -> ProblemReport {
     }
 }
 
-fn owner(name: &OwnerName) -> BackupOwner {
-    let OwnerName { cluster, epoch } = name;
-    // The format is "NAME (ID)".
-    let (name, id) = match cluster.rsplit_once(" (") {
-        Some((name, id)) => (name, id.trim_end_matches(')')),
-        None => (cluster.as_str(), ""),
-    };
-    BackupOwner { cluster_id: id.to_owned(), name: name.to_owned(), epoch: *epoch }
-}
-
 fn existing_backup(backup: &metafs_backup::Backup) -> Backup {
     let metafs_backup::Backup { cluster, directories, files, bytes, time_ms, stored: _ } = backup;
     Backup {
@@ -66,11 +56,11 @@ fn existing_backup(backup: &metafs_backup::Backup) -> Backup {
 fn upload_status(upload: &status::UploadStatus) -> UploadStatus {
     let (phase, other_owner) = match &upload.phase {
         status::UploadPhase::Starting => (UploadPhase::Starting, None),
-        status::UploadPhase::Waiting(name) => (UploadPhase::WaitingForOwner, Some(name)),
+        status::UploadPhase::Waiting(owner) => (UploadPhase::WaitingForOwner, Some(owner)),
         status::UploadPhase::TakingOver => (UploadPhase::TakingOver, None),
         status::UploadPhase::Backfill => (UploadPhase::Backfill, None),
         status::UploadPhase::Tailing => (UploadPhase::Tailing, None),
-        status::UploadPhase::Fenced(name) => (UploadPhase::Fenced, Some(name)),
+        status::UploadPhase::Fenced(owner) => (UploadPhase::Fenced, Some(owner)),
         status::UploadPhase::BackupExists(_) => (UploadPhase::BackupExists, None),
     };
     let existing_backup = match &upload.phase {
@@ -82,18 +72,12 @@ fn upload_status(upload: &status::UploadStatus) -> UploadStatus {
         synced: upload.synced(),
         problem: upload.outage.as_ref().map(problem_report),
         existing_backup,
-        owner: other_owner.map(owner),
+        owner: other_owner.cloned(),
         checkpoint_index: upload.uploaded.index,
         checkpoint_time_ms: upload.uploaded.time_ms,
         lag_entries: upload.lag_entries,
         lag_ms: upload.lag_ms,
-        backfill: upload.backfill.map(|backfill| Progress {
-            rows_done: backfill.rows,
-            rows_total: backfill.total,
-            percent: backfill.percent(),
-            rows_per_second: backfill.rows_per_s,
-            eta_seconds: backfill.eta_s,
-        }),
+        backfill: upload.backfill,
     }
 }
 
@@ -112,7 +96,7 @@ fn recovery_status(
         Some(RestorePhase::Failed { .. }) => RecoveryState::Failed,
     };
     let living_owner = match live.map(|live| &live.phase) {
-        Some(status::RestorePhase::Waiting(name)) => Some(owner(name)),
+        Some(status::RestorePhase::Waiting(owner)) => Some(owner.clone()),
         _ => None,
     };
     let problem = match replicated.map(|restore| &restore.phase) {
