@@ -55,6 +55,11 @@ spec:
       name: Backup
       priority: 1
       type: string
+    - description: Ready DataNodes and declared DataNodes, as in 3/3
+      jsonPath: .status.dataNodes.ready
+      name: DataNodes
+      priority: 1
+      type: string
     - description: Raft term; it increases with each election
       jsonPath: .status.term
       name: Term
@@ -99,7 +104,7 @@ spec:
                 description: Who can reach the servers over the network. The operator creates a NetworkPolicy, which works if the network plugin of the Kubernetes cluster enforces it. Only the servers reach Raft (port 8030), and only the servers and the operator reach the admin API (port 8031). A change restarts nothing.
                 properties:
                   clients:
-                    description: 'Peers that can connect to the ports for clients, 8020 (hdfs://) and 9870 (webhdfs://), as in a rule of a NetworkPolicy. Default: everyone, inside and outside of Kubernetes. An empty list: only the servers. The servers do not verify the user names of clients, so list only peers that you trust.'
+                    description: 'Peers that can connect to the ports for clients, 8020 (hdfs://) and 9870 (webhdfs://), as in a rule of a NetworkPolicy. Default: everyone, inside and outside of Kubernetes. An empty list: only the servers. The servers do not verify the user names of clients, so list only peers that you trust. They also reach the DataNodes. List DataNodes that run elsewhere too.'
                     items:
                       description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                       properties:
@@ -323,6 +328,882 @@ spec:
                 default: true
                 description: Whether the servers write a line to the audit log for each client operation. A change restarts nothing.
                 type: boolean
+              dataNodes:
+                description: 'Hadoop DataNodes that the operator runs, for files of any size. Default: none. To remove the field, set its replicas to 0 first.'
+                properties:
+                  deadAfterSeconds:
+                    default: 630
+                    description: Seconds without a heartbeat after which a DataNode is dead, and its replicas are replaced. It should be longer than a restart takes. A change restarts nothing.
+                    format: int64
+                    maximum: 604800
+                    minimum: 10
+                    type: integer
+                  hdfsSite:
+                    additionalProperties:
+                      maxLength: 4096
+                      type: string
+                    description: Additional properties for hdfs-site.xml of the DataNodes. Addresses and data directories cannot be set. A change restarts the DataNodes one by one.
+                    maxProperties: 64
+                    type: object
+                  image:
+                    default: apache/hadoop:3.4.2
+                    description: Image with Hadoop 3.4. It needs bash, grep and hdfs in its PATH. spec.imagePullPolicy and spec.imagePullSecrets apply to it. A change restarts the DataNodes one by one.
+                    maxLength: 512
+                    minLength: 1
+                    pattern: ^\S+$
+                    type: string
+                  rackLabels:
+                    default:
+                    - topology.kubernetes.io/zone
+                    description: Labels of Kubernetes nodes whose values form the rack of a DataNode, such as /zone-a/rack-1. The replicas of a block are spread over racks. With an empty list, all DataNodes are in one rack. A change restarts nothing.
+                    items:
+                      maxLength: 317
+                      minLength: 1
+                      type: string
+                    maxItems: 4
+                    type: array
+                  replicas:
+                    default: 3
+                    description: Number of DataNodes. Their pods are NAME-datanode-0 and so on. If you lower the number, the operator first decommissions those with the highest numbers. It deletes their pods and volumes after the other DataNodes have all their blocks.
+                    format: int32
+                    maximum: 256
+                    minimum: 0
+                    type: integer
+                  resources:
+                    default:
+                      requests:
+                        cpu: 200m
+                        memory: 512Mi
+                    description: CPU and memory of each DataNode. Java's heap can take half of the memory limit. A change restarts the DataNodes one by one.
+                    properties:
+                      claims:
+                        description: |-
+                          Claims lists the names of resources, defined in spec.resourceClaims, that are used by this container.
+
+                          This field depends on the DynamicResourceAllocation feature gate.
+
+                          This field is immutable. It can only be set for containers.
+                        items:
+                          description: ResourceClaim references one entry in PodSpec.ResourceClaims.
+                          properties:
+                            name:
+                              description: Name must match the name of one entry in pod.spec.resourceClaims of the Pod where this field is used. It makes that resource available inside a container.
+                              maxLength: 4096
+                              type: string
+                            request:
+                              description: Request is the name chosen for a request in the referenced claim. If empty, everything from the claim is made available, otherwise only the result of this request.
+                              maxLength: 4096
+                              type: string
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      limits:
+                        additionalProperties:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: A quantity, such as 500m, 2 or 4Gi.
+                          maxLength: 64
+                          x-kubernetes-int-or-string: true
+                        description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                        maxProperties: 64
+                        type: object
+                      requests:
+                        additionalProperties:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: A quantity, such as 500m, 2 or 4Gi.
+                          maxLength: 64
+                          x-kubernetes-int-or-string: true
+                        description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                        maxProperties: 64
+                        type: object
+                    type: object
+                  scheduling:
+                    default: {}
+                    description: Which nodes the pods run on. By default, DataNodes prefer different nodes and zones. A change restarts them one by one.
+                    properties:
+                      affinity:
+                        description: Replaces the default affinity, which prefers nodes without another pod of this kind.
+                        properties:
+                          nodeAffinity:
+                            description: Describes node affinity scheduling rules for the pod.
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions. The node that is most preferred is the one with the greatest sum of weights, i.e. for each node that meets all of the scheduling requirements (resource request, requiredDuringScheduling affinity expressions, etc.), compute a sum by iterating through the elements of this field and adding "weight" to the sum if the node matches the corresponding matchExpressions; the node(s) with the highest sum are the most preferred.
+                                items:
+                                  description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e. it's a no-op). A null preferred scheduling term matches no objects (i.e. is also a no-op).
+                                  properties:
+                                    preference:
+                                      description: A node selector term, associated with the corresponding weight.
+                                      properties:
+                                        matchExpressions:
+                                          description: A list of node selector requirements by node's labels.
+                                          items:
+                                            description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: The label key that the selector applies to.
+                                                maxLength: 4096
+                                                type: string
+                                              operator:
+                                                description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                maxLength: 4096
+                                                type: string
+                                              values:
+                                                description: An array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. If the operator is Gt or Lt, the values array must have a single element, which will be interpreted as an integer. This array is replaced during a strategic merge patch.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          maxItems: 64
+                                          type: array
+                                        matchFields:
+                                          description: A list of node selector requirements by node's fields.
+                                          items:
+                                            description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: The label key that the selector applies to.
+                                                maxLength: 4096
+                                                type: string
+                                              operator:
+                                                description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                maxLength: 4096
+                                                type: string
+                                              values:
+                                                description: An array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. If the operator is Gt or Lt, the values array must have a single element, which will be interpreted as an integer. This array is replaced during a strategic merge patch.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          maxItems: 64
+                                          type: array
+                                      type: object
+                                    weight:
+                                      description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - preference
+                                  - weight
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node. If the affinity requirements specified by this field cease to be met at some point during pod execution (e.g. due to an update), the system may or may not try to eventually evict the pod from its node.
+                                properties:
+                                  nodeSelectorTerms:
+                                    description: Required. A list of node selector terms. The terms are ORed.
+                                    items:
+                                      description: A null or empty node selector term matches no objects. The requirements of them are ANDed. The TopologySelectorTerm type implements a subset of the NodeSelectorTerm.
+                                      properties:
+                                        matchExpressions:
+                                          description: A list of node selector requirements by node's labels.
+                                          items:
+                                            description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: The label key that the selector applies to.
+                                                maxLength: 4096
+                                                type: string
+                                              operator:
+                                                description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                maxLength: 4096
+                                                type: string
+                                              values:
+                                                description: An array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. If the operator is Gt or Lt, the values array must have a single element, which will be interpreted as an integer. This array is replaced during a strategic merge patch.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          maxItems: 64
+                                          type: array
+                                        matchFields:
+                                          description: A list of node selector requirements by node's fields.
+                                          items:
+                                            description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: The label key that the selector applies to.
+                                                maxLength: 4096
+                                                type: string
+                                              operator:
+                                                description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                maxLength: 4096
+                                                type: string
+                                              values:
+                                                description: An array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. If the operator is Gt or Lt, the values array must have a single element, which will be interpreted as an integer. This array is replaced during a strategic merge patch.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          maxItems: 64
+                                          type: array
+                                      type: object
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - nodeSelectorTerms
+                                type: object
+                            type: object
+                          podAffinity:
+                            description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions. The node that is most preferred is the one with the greatest sum of weights, i.e. for each node that meets all of the scheduling requirements (resource request, requiredDuringScheduling affinity expressions, etc.), compute a sum by iterating through the elements of this field and adding "weight" to the sum if the node has pods which matches the corresponding podAffinityTerm; the node(s) with the highest sum are the most preferred.
+                                items:
+                                  description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
+                                  properties:
+                                    podAffinityTerm:
+                                      description: Required. A pod affinity term, associated with the corresponding weight.
+                                      properties:
+                                        labelSelector:
+                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          properties:
+                                            matchExpressions:
+                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              items:
+                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                                properties:
+                                                  key:
+                                                    description: key is the label key that the selector applies to.
+                                                    maxLength: 4096
+                                                    type: string
+                                                  operator:
+                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    maxLength: 4096
+                                                    type: string
+                                                  values:
+                                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                    items:
+                                                      maxLength: 4096
+                                                      type: string
+                                                    maxItems: 64
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              maxItems: 64
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                maxLength: 4096
+                                                type: string
+                                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                              maxProperties: 64
+                                              type: object
+                                          type: object
+                                        matchLabelKeys:
+                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key in (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be set when labelSelector isn't set.
+                                          items:
+                                            maxLength: 4096
+                                            type: string
+                                          maxItems: 64
+                                          type: array
+                                        mismatchLabelKeys:
+                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key notin (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys cannot be set when labelSelector isn't set.
+                                          items:
+                                            maxLength: 4096
+                                            type: string
+                                          maxItems: 64
+                                          type: array
+                                        namespaceSelector:
+                                          description: A label query over the set of namespaces that the term applies to. The term is applied to the union of the namespaces selected by this field and the ones listed in the namespaces field. null selector and null or empty namespaces list means "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                          properties:
+                                            matchExpressions:
+                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              items:
+                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                                properties:
+                                                  key:
+                                                    description: key is the label key that the selector applies to.
+                                                    maxLength: 4096
+                                                    type: string
+                                                  operator:
+                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    maxLength: 4096
+                                                    type: string
+                                                  values:
+                                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                    items:
+                                                      maxLength: 4096
+                                                      type: string
+                                                    maxItems: 64
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              maxItems: 64
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                maxLength: 4096
+                                                type: string
+                                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                              maxProperties: 64
+                                              type: object
+                                          type: object
+                                        namespaces:
+                                          description: namespaces specifies a static list of namespace names that the term applies to. The term is applied to the union of the namespaces listed in this field and the ones selected by namespaceSelector. null or empty namespaces list and null namespaceSelector means "this pod's namespace".
+                                          items:
+                                            maxLength: 4096
+                                            type: string
+                                          maxItems: 64
+                                          type: array
+                                        topologyKey:
+                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running. Empty topologyKey is not allowed.
+                                          maxLength: 4096
+                                          type: string
+                                      required:
+                                      - topologyKey
+                                      type: object
+                                    weight:
+                                      description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - podAffinityTerm
+                                  - weight
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node. If the affinity requirements specified by this field cease to be met at some point during pod execution (e.g. due to a pod label update), the system may or may not try to eventually evict the pod from its node. When there are multiple elements, the lists of nodes corresponding to each podAffinityTerm are intersected, i.e. all terms must be satisfied.
+                                items:
+                                  description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
+                                  properties:
+                                    labelSelector:
+                                      description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                      properties:
+                                        matchExpressions:
+                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          items:
+                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: key is the label key that the selector applies to.
+                                                maxLength: 4096
+                                                type: string
+                                              operator:
+                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                maxLength: 4096
+                                                type: string
+                                              values:
+                                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          maxItems: 64
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            maxLength: 4096
+                                            type: string
+                                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                          maxProperties: 64
+                                          type: object
+                                      type: object
+                                    matchLabelKeys:
+                                      description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key in (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be set when labelSelector isn't set.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    mismatchLabelKeys:
+                                      description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key notin (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys cannot be set when labelSelector isn't set.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    namespaceSelector:
+                                      description: A label query over the set of namespaces that the term applies to. The term is applied to the union of the namespaces selected by this field and the ones listed in the namespaces field. null selector and null or empty namespaces list means "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                      properties:
+                                        matchExpressions:
+                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          items:
+                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: key is the label key that the selector applies to.
+                                                maxLength: 4096
+                                                type: string
+                                              operator:
+                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                maxLength: 4096
+                                                type: string
+                                              values:
+                                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          maxItems: 64
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            maxLength: 4096
+                                            type: string
+                                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                          maxProperties: 64
+                                          type: object
+                                      type: object
+                                    namespaces:
+                                      description: namespaces specifies a static list of namespace names that the term applies to. The term is applied to the union of the namespaces listed in this field and the ones selected by namespaceSelector. null or empty namespaces list and null namespaceSelector means "this pod's namespace".
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    topologyKey:
+                                      description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running. Empty topologyKey is not allowed.
+                                      maxLength: 4096
+                                      type: string
+                                  required:
+                                  - topologyKey
+                                  type: object
+                                maxItems: 64
+                                type: array
+                            type: object
+                          podAntiAffinity:
+                            description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions. The node that is most preferred is the one with the greatest sum of weights, i.e. for each node that meets all of the scheduling requirements (resource request, requiredDuringScheduling anti-affinity expressions, etc.), compute a sum by iterating through the elements of this field and subtracting "weight" from the sum if the node has pods which matches the corresponding podAffinityTerm; the node(s) with the highest sum are the most preferred.
+                                items:
+                                  description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
+                                  properties:
+                                    podAffinityTerm:
+                                      description: Required. A pod affinity term, associated with the corresponding weight.
+                                      properties:
+                                        labelSelector:
+                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          properties:
+                                            matchExpressions:
+                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              items:
+                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                                properties:
+                                                  key:
+                                                    description: key is the label key that the selector applies to.
+                                                    maxLength: 4096
+                                                    type: string
+                                                  operator:
+                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    maxLength: 4096
+                                                    type: string
+                                                  values:
+                                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                    items:
+                                                      maxLength: 4096
+                                                      type: string
+                                                    maxItems: 64
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              maxItems: 64
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                maxLength: 4096
+                                                type: string
+                                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                              maxProperties: 64
+                                              type: object
+                                          type: object
+                                        matchLabelKeys:
+                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key in (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be set when labelSelector isn't set.
+                                          items:
+                                            maxLength: 4096
+                                            type: string
+                                          maxItems: 64
+                                          type: array
+                                        mismatchLabelKeys:
+                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key notin (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys cannot be set when labelSelector isn't set.
+                                          items:
+                                            maxLength: 4096
+                                            type: string
+                                          maxItems: 64
+                                          type: array
+                                        namespaceSelector:
+                                          description: A label query over the set of namespaces that the term applies to. The term is applied to the union of the namespaces selected by this field and the ones listed in the namespaces field. null selector and null or empty namespaces list means "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                          properties:
+                                            matchExpressions:
+                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              items:
+                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                                properties:
+                                                  key:
+                                                    description: key is the label key that the selector applies to.
+                                                    maxLength: 4096
+                                                    type: string
+                                                  operator:
+                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    maxLength: 4096
+                                                    type: string
+                                                  values:
+                                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                    items:
+                                                      maxLength: 4096
+                                                      type: string
+                                                    maxItems: 64
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              maxItems: 64
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                maxLength: 4096
+                                                type: string
+                                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                              maxProperties: 64
+                                              type: object
+                                          type: object
+                                        namespaces:
+                                          description: namespaces specifies a static list of namespace names that the term applies to. The term is applied to the union of the namespaces listed in this field and the ones selected by namespaceSelector. null or empty namespaces list and null namespaceSelector means "this pod's namespace".
+                                          items:
+                                            maxLength: 4096
+                                            type: string
+                                          maxItems: 64
+                                          type: array
+                                        topologyKey:
+                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running. Empty topologyKey is not allowed.
+                                          maxLength: 4096
+                                          type: string
+                                      required:
+                                      - topologyKey
+                                      type: object
+                                    weight:
+                                      description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - podAffinityTerm
+                                  - weight
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node. If the anti-affinity requirements specified by this field cease to be met at some point during pod execution (e.g. due to a pod label update), the system may or may not try to eventually evict the pod from its node. When there are multiple elements, the lists of nodes corresponding to each podAffinityTerm are intersected, i.e. all terms must be satisfied.
+                                items:
+                                  description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
+                                  properties:
+                                    labelSelector:
+                                      description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                      properties:
+                                        matchExpressions:
+                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          items:
+                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: key is the label key that the selector applies to.
+                                                maxLength: 4096
+                                                type: string
+                                              operator:
+                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                maxLength: 4096
+                                                type: string
+                                              values:
+                                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          maxItems: 64
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            maxLength: 4096
+                                            type: string
+                                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                          maxProperties: 64
+                                          type: object
+                                      type: object
+                                    matchLabelKeys:
+                                      description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key in (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be set when labelSelector isn't set.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    mismatchLabelKeys:
+                                      description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key notin (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys cannot be set when labelSelector isn't set.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    namespaceSelector:
+                                      description: A label query over the set of namespaces that the term applies to. The term is applied to the union of the namespaces selected by this field and the ones listed in the namespaces field. null selector and null or empty namespaces list means "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                      properties:
+                                        matchExpressions:
+                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          items:
+                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: key is the label key that the selector applies to.
+                                                maxLength: 4096
+                                                type: string
+                                              operator:
+                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                maxLength: 4096
+                                                type: string
+                                              values:
+                                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          maxItems: 64
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            maxLength: 4096
+                                            type: string
+                                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                          maxProperties: 64
+                                          type: object
+                                      type: object
+                                    namespaces:
+                                      description: namespaces specifies a static list of namespace names that the term applies to. The term is applied to the union of the namespaces listed in this field and the ones selected by namespaceSelector. null or empty namespaces list and null namespaceSelector means "this pod's namespace".
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    topologyKey:
+                                      description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running. Empty topologyKey is not allowed.
+                                      maxLength: 4096
+                                      type: string
+                                  required:
+                                  - topologyKey
+                                  type: object
+                                maxItems: 64
+                                type: array
+                            type: object
+                        type: object
+                      nodeSelector:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Labels that a node must have.
+                        maxProperties: 64
+                        type: object
+                      priorityClassName:
+                        description: Priority class of the pods.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      tolerations:
+                        description: Taints of nodes that the pods tolerate.
+                        items:
+                          description: The pod this Toleration is attached to tolerates any taint that matches the triple <key,value,effect> using the matching operator <operator>.
+                          properties:
+                            effect:
+                              description: Effect indicates the taint effect to match. Empty means match all taint effects. When specified, allowed values are NoSchedule, PreferNoSchedule and NoExecute.
+                              maxLength: 4096
+                              type: string
+                            key:
+                              description: Key is the taint key that the toleration applies to. Empty means match all taint keys. If the key is empty, operator must be Exists; this combination means to match all values and all keys.
+                              maxLength: 4096
+                              type: string
+                            operator:
+                              description: Operator represents a key's relationship to the value. Valid operators are Exists, Equal, Lt, and Gt. Defaults to Equal. Exists is equivalent to wildcard for value, so that a pod can tolerate all taints of a particular category. Lt and Gt perform numeric comparisons (requires feature gate TaintTolerationComparisonOperators).
+                              maxLength: 4096
+                              type: string
+                            tolerationSeconds:
+                              description: TolerationSeconds represents the period of time the toleration (which must be of effect NoExecute, otherwise this field is ignored) tolerates the taint. By default, it is not set, which means tolerate the taint forever (do not evict). Zero and negative values will be treated as 0 (evict immediately) by the system.
+                              format: int64
+                              type: integer
+                            value:
+                              description: Value is the taint value the toleration matches to. If the operator is Exists, the value should be empty, otherwise just a regular string.
+                              maxLength: 4096
+                              type: string
+                          type: object
+                        maxItems: 32
+                        type: array
+                      topologySpreadConstraints:
+                        description: Replaces the default constraint, which spreads the pods over zones.
+                        items:
+                          description: TopologySpreadConstraint specifies how to spread matching pods among the given topology.
+                          properties:
+                            labelSelector:
+                              description: LabelSelector is used to find matching pods. Pods that match this label selector are counted to determine the number of pods in their corresponding topology domain.
+                              properties:
+                                matchExpressions:
+                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                  items:
+                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
+                                    properties:
+                                      key:
+                                        description: key is the label key that the selector applies to.
+                                        maxLength: 4096
+                                        type: string
+                                      operator:
+                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                        maxLength: 4096
+                                        type: string
+                                      values:
+                                        description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                        items:
+                                          maxLength: 4096
+                                          type: string
+                                        maxItems: 64
+                                        type: array
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
+                                  maxItems: 64
+                                  type: array
+                                matchLabels:
+                                  additionalProperties:
+                                    maxLength: 4096
+                                    type: string
+                                  description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                  maxProperties: 64
+                                  type: object
+                              type: object
+                            matchLabelKeys:
+                              description: |-
+                                MatchLabelKeys is a set of pod label keys to select the pods over which spreading will be calculated. The keys are used to lookup values from the incoming pod labels, those key-value labels are ANDed with labelSelector to select the group of existing pods over which spreading will be calculated for the incoming pod. The same key is forbidden to exist in both MatchLabelKeys and LabelSelector. MatchLabelKeys cannot be set when LabelSelector isn't set. Keys that don't exist in the incoming pod labels will be ignored. A null or empty list means only match against labelSelector.
+
+                                This is a beta field and requires the MatchLabelKeysInPodTopologySpread feature gate to be enabled (enabled by default).
+                              items:
+                                maxLength: 4096
+                                type: string
+                              maxItems: 64
+                              type: array
+                            maxSkew:
+                              description: 'MaxSkew describes the degree to which pods may be unevenly distributed. When `whenUnsatisfiable=DoNotSchedule`, it is the maximum permitted difference between the number of matching pods in the target topology and the global minimum. The global minimum is the minimum number of matching pods in an eligible domain or zero if the number of eligible domains is less than MinDomains. For example, in a 3-zone cluster, MaxSkew is set to 1, and pods with the same labelSelector spread as 2/2/1: In this case, the global minimum is 1. | zone1 | zone2 | zone3 | |  P P  |  P P  |   P   | - if MaxSkew is 1, incoming pod can only be scheduled to zone3 to become 2/2/2; scheduling it onto zone1(zone2) would make the ActualSkew(3-1) on zone1(zone2) violate MaxSkew(1). - if MaxSkew is 2, incoming pod can be scheduled onto any zone. When `whenUnsatisfiable=ScheduleAnyway`, it is used to give higher precedence to topologies that satisfy it. It''s a required field. Default value is 1 and 0 is not allowed.'
+                              format: int32
+                              type: integer
+                            minDomains:
+                              description: |-
+                                MinDomains indicates a minimum number of eligible domains. When the number of eligible domains with matching topology keys is less than minDomains, Pod Topology Spread treats "global minimum" as 0, and then the calculation of Skew is performed. And when the number of eligible domains with matching topology keys equals or greater than minDomains, this value has no effect on scheduling. As a result, when the number of eligible domains is less than minDomains, scheduler won't schedule more than maxSkew Pods to those domains. If value is nil, the constraint behaves as if MinDomains is equal to 1. Valid values are integers greater than 0. When value is not nil, WhenUnsatisfiable must be DoNotSchedule.
+
+                                For example, in a 3-zone cluster, MaxSkew is set to 2, MinDomains is set to 5 and pods with the same labelSelector spread as 2/2/2: | zone1 | zone2 | zone3 | |  P P  |  P P  |  P P  | The number of domains is less than 5(MinDomains), so "global minimum" is treated as 0. In this situation, new pod with the same labelSelector cannot be scheduled, because computed skew will be 3(3 - 0) if new Pod is scheduled to any of the three zones, it will violate MaxSkew.
+                              format: int32
+                              type: integer
+                            nodeAffinityPolicy:
+                              description: |-
+                                NodeAffinityPolicy indicates how we will treat Pod's nodeAffinity/nodeSelector when calculating pod topology spread skew. Options are: - Honor: only nodes matching nodeAffinity/nodeSelector are included in the calculations. - Ignore: nodeAffinity/nodeSelector are ignored. All nodes are included in the calculations.
+
+                                If this value is nil, the behavior is equivalent to the Honor policy.
+                              maxLength: 4096
+                              type: string
+                            nodeTaintsPolicy:
+                              description: |-
+                                NodeTaintsPolicy indicates how we will treat node taints when calculating pod topology spread skew. Options are: - Honor: nodes without taints, along with tainted nodes for which the incoming pod has a toleration, are included. - Ignore: node taints are ignored. All nodes are included.
+
+                                If this value is nil, the behavior is equivalent to the Ignore policy.
+                              maxLength: 4096
+                              type: string
+                            topologyKey:
+                              description: TopologyKey is the key of node labels. Nodes that have a label with this key and identical values are considered to be in the same topology. We consider each <key, value> as a "bucket", and try to put balanced number of pods into each bucket. We define a domain as a particular instance of a topology. Also, we define an eligible domain as a domain whose nodes meet the requirements of nodeAffinityPolicy and nodeTaintsPolicy. e.g. If TopologyKey is "kubernetes.io/hostname", each Node is a domain of that topology. And, if TopologyKey is "topology.kubernetes.io/zone", each zone is a domain of that topology. It's a required field.
+                              maxLength: 4096
+                              type: string
+                            whenUnsatisfiable:
+                              description: 'WhenUnsatisfiable indicates how to deal with a pod if it doesn''t satisfy the spread constraint. - DoNotSchedule (default) tells the scheduler not to schedule it. - ScheduleAnyway tells the scheduler to schedule the pod in any location,   but giving higher precedence to topologies that would help reduce the   skew. A constraint is considered "Unsatisfiable" for an incoming pod if and only if every possible node assignment for that pod would violate "MaxSkew" on some topology. For example, in a 3-zone cluster, MaxSkew is set to 1, and pods with the same labelSelector spread as 3/1/1: | zone1 | zone2 | zone3 | | P P P |   P   |   P   | If WhenUnsatisfiable is set to DoNotSchedule, incoming pod can only be scheduled to zone2(zone3) to become 3/2/1(3/1/2) as ActualSkew(2-1) on zone2(zone3) satisfies MaxSkew(1). In other words, the cluster can still be imbalanced, but scheduler won''t make it *more* imbalanced. It''s a required field.'
+                              maxLength: 4096
+                              type: string
+                          required:
+                          - maxSkew
+                          - topologyKey
+                          - whenUnsatisfiable
+                          type: object
+                        maxItems: 16
+                        type: array
+                    type: object
+                  storage:
+                    default:
+                      disks: 1
+                      size: 20Gi
+                    description: The volumes of each DataNode. They stay when the MetadataCluster is deleted, whatever spec.volumeRetention says, because no backup has their data.
+                    properties:
+                      disks:
+                        default: 1
+                        description: Number of volumes of each DataNode. Cannot be changed while DataNodes exist.
+                        format: int32
+                        maximum: 24
+                        minimum: 1
+                        type: integer
+                      size:
+                        anyOf:
+                        - {}
+                        - {}
+                        default: 20Gi
+                        description: Size of each volume. Smaller volumes grow if the storage class allows volume expansion. Larger ones keep their size. A change restarts nothing.
+                        maxLength: 64
+                        pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                        x-kubernetes-int-or-string: true
+                      storageClassName:
+                        description: 'Storage class of new volumes. Default: the default class of the Kubernetes cluster.'
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                        type: string
+                    type: object
+                    x-kubernetes-validations:
+                    - fieldPath: .size
+                      message: 'spec.dataNodes.storage.size must be at least 2Gi: Hadoop keeps 1Gi free'
+                      rule: quantity(string(self.size)).compareTo(quantity('2Gi')) >= 0
+                type: object
               defaults:
                 default:
                   blockSizeBytes: 134217728
@@ -656,7 +1537,7 @@ spec:
                 description: Which nodes the pods run on. By default, the servers prefer different nodes and zones. A change restarts the pods one by one.
                 properties:
                   affinity:
-                    description: Replaces the default affinity, which prefers nodes without another server of this cluster.
+                    description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                     properties:
                       nodeAffinity:
                         description: Describes node affinity scheduling rules for the pod.
@@ -1307,7 +2188,7 @@ spec:
                     maxItems: 32
                     type: array
                   topologySpreadConstraints:
-                    description: Replaces the default constraint, which spreads the servers over zones.
+                    description: Replaces the default constraint, which spreads the pods over zones.
                     items:
                       description: TopologySpreadConstraint specifies how to spread matching pods among the given topology.
                       properties:
@@ -1552,7 +2433,7 @@ spec:
                 type: integer
               volumeRetention:
                 default: Retain
-                description: 'What happens to the volumes when the MetadataCluster is deleted. Retain: the volumes and the Secret NAME-cluster stay, and a new MetadataCluster of the same name uses them again. Delete: they are deleted too.'
+                description: 'What happens to the volumes when the MetadataCluster is deleted. Retain: the volumes and the Secret NAME-cluster stay, and a new MetadataCluster of the same name uses them again. Delete: they are deleted too. The volumes of DataNodes always stay.'
                 enum:
                 - Retain
                 - Delete
@@ -1570,7 +2451,7 @@ spec:
                 maxLength: 4096
                 type: string
               conditions:
-                description: Ready, Available, Progressing, Stalled, ObserversReady and StorageReady. With spec.tablestore also Synced, Uploading, Recovered, ReadOnly and RemoteFenced. Each has a reason, and a message that says what to do.
+                description: Ready, Available, Progressing, Stalled, ObserversReady and StorageReady. With spec.tablestore also Synced, Uploading, Recovered, ReadOnly and RemoteFenced. With DataNodes also DataNodesReady, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and BlocksFromFuture. Each has a reason, and a message that says what to do.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -1605,11 +2486,155 @@ spec:
                   - status
                   - type
                   type: object
-                maxItems: 16
+                maxItems: 24
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              dataNodes:
+                description: State of the DataNodes, including those that run elsewhere.
+                properties:
+                  blocks:
+                    description: Counts of blocks. Absent until the leader has checked all blocks.
+                    properties:
+                      corrupt:
+                        description: Blocks with a damaged replica.
+                        format: int64
+                        minimum: 0
+                        type: integer
+                      deletingAheadOfBackup:
+                        description: The backup lags and the DataNodes are nearly full, so replicas were deleted without waiting. A restore would bring back files without their data. Ends when the backup has caught up.
+                        type: boolean
+                      fromFuture:
+                        description: Blocks that are newer than the namespace. While there are any, no replica is deleted.
+                        format: int64
+                        minimum: 0
+                        type: integer
+                      missing:
+                        description: Blocks without a good replica on a live DataNode.
+                        format: int64
+                        minimum: 0
+                        type: integer
+                      orphaned:
+                        description: Blocks that the former cluster wrote after its last backup. No file has them.
+                        format: int64
+                        minimum: 0
+                        type: integer
+                      paused:
+                        description: Whether the leader copies and deletes no replicas, for example while it waits for reports.
+                        type: boolean
+                      pendingCopies:
+                        description: Copies of replicas that DataNodes are making.
+                        format: int64
+                        minimum: 0
+                        type: integer
+                      pendingDeletions:
+                        description: Replicas that DataNodes have to delete.
+                        format: int64
+                        minimum: 0
+                        type: integer
+                      underReplicated:
+                        description: Blocks that can be read, but have too few replicas or have all of them in one rack.
+                        format: int64
+                        minimum: 0
+                        type: integer
+                      waitingForBackup:
+                        description: Blocks whose removal is not in the backup yet. Their replicas are kept until it is.
+                        format: int64
+                        minimum: 0
+                        type: integer
+                    required:
+                    - corrupt
+                    - deletingAheadOfBackup
+                    - fromFuture
+                    - missing
+                    - orphaned
+                    - paused
+                    - pendingCopies
+                    - pendingDeletions
+                    - underReplicated
+                    - waitingForBackup
+                    type: object
+                  capacityBytes:
+                    description: Size of the volumes of all live DataNodes in bytes.
+                    format: int64
+                    type: integer
+                  dead:
+                    description: Number of DataNodes that send no heartbeats, without those that are decommissioned or in maintenance.
+                    format: int32
+                    type: integer
+                  decommissioning:
+                    description: Number of DataNodes whose blocks are being copied to others.
+                    format: int32
+                    type: integer
+                  live:
+                    description: Number of DataNodes that send heartbeats.
+                    format: int32
+                    type: integer
+                  nodes:
+                    description: The DataNodes that have registered with the leader.
+                    items:
+                      description: State of one DataNode.
+                      properties:
+                        address:
+                          description: IP address and data port.
+                          maxLength: 4096
+                          type: string
+                        live:
+                          description: Whether the DataNode sends heartbeats.
+                          type: boolean
+                        name:
+                          description: Name of the pod, or the host name of a DataNode that runs elsewhere.
+                          maxLength: 4096
+                          type: string
+                        rack:
+                          description: Rack of the DataNode.
+                          maxLength: 4096
+                          type: string
+                        state:
+                          description: 'InService: it gets new replicas. Decommissioning and EnteringMaintenance: its blocks are being copied to others. Decommissioned and InMaintenance: it can be stopped.'
+                          enum:
+                          - InService
+                          - Decommissioning
+                          - Decommissioned
+                          - EnteringMaintenance
+                          - InMaintenance
+                          type: string
+                      required:
+                      - address
+                      - live
+                      - name
+                      - rack
+                      - state
+                      type: object
+                    maxItems: 512
+                    type: array
+                  ready:
+                    description: Ready DataNodes and declared DataNodes, as in 3/3. A DataNode is ready when it has reported its blocks to all servers.
+                    maxLength: 4096
+                    type: string
+                  remainingBytes:
+                    description: Free space on their volumes in bytes.
+                    format: int64
+                    type: integer
+                  replicas:
+                    description: Number of pods in the StatefulSet, including those that are being decommissioned.
+                    format: int32
+                    type: integer
+                  usedBytes:
+                    description: Size of their replicas in bytes.
+                    format: int64
+                    type: integer
+                required:
+                - capacityBytes
+                - dead
+                - decommissioning
+                - live
+                - ready
+                - remainingBytes
+                - replicas
+                - usedBytes
+                type: object
               directories:
                 description: Number of directories in the namespace, including the root directory.
                 format: int64
@@ -1805,7 +2830,7 @@ spec:
                 maxLength: 4096
                 type: string
               rpcUri:
-                description: URI for clients that use Hadoop RPC, for everything except the content of files.
+                description: URI for clients that use Hadoop RPC. They need DataNodes to write contents.
                 maxLength: 4096
                 type: string
               selector:
@@ -1899,7 +2924,7 @@ spec:
                     format: int64
                     type: integer
                   mode:
-                    description: What Tablestore is used for.
+                    description: What the cluster does with the backup in Tablestore.
                     enum:
                     - Disabled
                     - AsyncUpload
@@ -1986,6 +3011,9 @@ spec:
         - fieldPath: .spec.tablestore.credentialsSecret.name
           message: 'spec.tablestore.credentialsSecret.name must not be the name of the resource followed by -tablestore: the operator makes a Secret of that name; choose another one'
           rule: '!has(self.spec.tablestore) || self.spec.tablestore.credentialsSecret.name != self.metadata.name + ''-tablestore'''
+        - fieldPath: .spec.dataNodes
+          message: 'spec.dataNodes cannot be removed, and its storage.disks cannot change, while DataNodes exist: set spec.dataNodes.replicas to 0, and wait until status.dataNodes.replicas is 0'
+          rule: '!has(oldSelf.spec.dataNodes) || (has(self.spec.dataNodes) && self.spec.dataNodes.storage.disks == oldSelf.spec.dataNodes.storage.disks) || (oldSelf.spec.dataNodes.replicas == 0 && has(self.status) && has(self.status.dataNodes) && self.status.dataNodes.replicas == 0)'
     served: true
     storage: true
     subresources:

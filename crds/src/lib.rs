@@ -14,13 +14,15 @@ pub mod spec;
 pub mod status;
 
 pub use spec::{
-    Access, CredentialsSecret, Defaults, ExistingBackup, ImagePullPolicy, Leases, Limits,
-    MetadataCluster, MetadataClusterSpec, ObserverReads, OnRecovered, Permissions, Raft,
-    Scheduling, Storage, Tablestore, TablestoreMode, User, VolumeRetention,
+    Access, CredentialsSecret, DataNodeStorage, DataNodes, Defaults, ExistingBackup,
+    ImagePullPolicy, Leases, Limits, MetadataCluster, MetadataClusterSpec, ObserverReads,
+    OnRecovered, Permissions, Raft, Scheduling, Storage, Tablestore, TablestoreMode, User,
+    VolumeRetention,
 };
 pub use status::{
-    BackfillStatus, BackupOwner, BackupSummary, ForcedRole, MemberRole, MemberStatus,
-    MetadataClusterStatus, RecoveryState, RecoveryStatus, TablestoreStatus, condition,
+    BackfillStatus, BackupOwner, BackupSummary, DataNodeStatus, DataNodesStatus, ForcedRole,
+    MemberRole, MemberStatus, MetadataClusterStatus, RecoveryState, RecoveryStatus,
+    TablestoreStatus, condition,
 };
 
 /// API group of all resources, and prefix of the project's own labels and annotations.

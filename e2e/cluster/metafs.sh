@@ -120,6 +120,14 @@ pod_field() { in_namespace get pod "$1" -o "jsonpath={$2}"; }
 node_of() { pod_field "$1" .spec.nodeName; }
 claim_of() { pod_field "$1" '.spec.volumes[*].persistentVolumeClaim.claimName'; }
 
+# The admission controller warns about pods that the restricted level would reject.
+pods_are_restricted() {
+  local warnings
+  warnings=$(kubectl label --dry-run=server --overwrite namespace "$NAMESPACE" \
+    pod-security.kubernetes.io/enforce=restricted 2>&1)
+  echo "$warnings"
+  [[ $warnings != *"$NAME"* ]]
+}
 # has_members NUMBER: the status lists this number of members, and all are ready.
 has_members() {
   prints "$1" members

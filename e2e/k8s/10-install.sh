@@ -4,14 +4,6 @@ set -euo pipefail
 # shellcheck source=SCRIPTDIR/../cluster/metafs.sh
 source "$(dirname "$(readlink -f "$0")")/../cluster/metafs.sh"
 
-# The admission controller warns about pods that the restricted level would reject.
-pods_are_restricted() {
-  local warnings
-  warnings=$(kubectl label --dry-run=server --overwrite namespace "$NAMESPACE" \
-    pod-security.kubernetes.io/enforce=restricted 2>&1)
-  echo "$warnings"
-  [[ $warnings != *"$NAME"* ]]
-}
 leader_is_a_member() { mentions "$(leader)" mdc_field '.status.members[*].name'; }
 status_is_current() {
   prints "$(mdc_field .metadata.generation)" mdc_field .status.observedGeneration

@@ -20,6 +20,7 @@ remove_clusters() {
       kubectl -n default delete metadatacluster "$cluster" --ignore-not-found --timeout=60s
     fi
     kubectl -n default delete pvc -l "metafs.dev/cluster=$cluster" --timeout=120s
+    kubectl -n default delete pvc -l "metafs.dev/datanodes=$cluster" --timeout=120s
     kubectl -n default delete secret "$cluster-cluster" --ignore-not-found
   done
   kubectl -n default delete secret tablestore-keys --ignore-not-found

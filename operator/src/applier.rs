@@ -200,7 +200,7 @@ mod tests {
 
     fn config_map() -> ConfigMap {
         let cluster = valid(MetadataClusterSpec::default());
-        objects(&cluster, PodCounts { voters: 3, read_replicas: 0 }).unwrap().config
+        objects(&cluster, PodCounts { voters: 3, read_replicas: 0, datanodes: 0 }).unwrap().config
     }
 
     #[tokio::test]

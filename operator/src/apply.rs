@@ -13,6 +13,7 @@ use tracing::info;
 
 use crate::applier::Applier;
 use crate::backup::credentials::pod_credentials;
+use crate::build::datanodes::DataNodeObjects;
 use crate::build::{Objects, ReadReplicaObjects, secret, tablestore_secret};
 use crate::error::{Error, ErrorContext};
 use crate::fetch::FetchedObjects;
@@ -28,10 +29,14 @@ pub struct AppliedObjects {
     pub voter_set: Option<StatefulSet>,
     /// StatefulSet of the read replicas. `None` while it is being replaced, or if there are none.
     pub read_replica_set: Option<StatefulSet>,
+    /// StatefulSet of the DataNodes. `None` while it cannot be applied, or if there are none.
+    pub datanode_set: Option<StatefulSet>,
     /// A StatefulSet is being replaced. Until it exists again, the present pod template is unknown.
     pub replacing_set: bool,
     /// Why Kubernetes rejects larger volumes.
     pub resize_error: Option<String>,
+    /// The same for the volumes of DataNodes.
+    pub datanode_resize_error: Option<String>,
     /// Why an object cannot be applied until a person changes something.
     pub object_error: Option<String>,
     /// What is wrong with the credentials for Tablestore.
@@ -48,6 +53,7 @@ impl AppliedObjects {
         Self {
             voter_set: fetched.voter_set.clone(),
             read_replica_set: fetched.read_replica_set.clone(),
+            datanode_set: fetched.datanodes.set.clone(),
             credentials_error: credentials.and_then(|credentials| credentials.error),
             ..Self::default()
         }
@@ -88,6 +94,7 @@ pub async fn apply(
         disruption_budget,
         stateful_set,
         read_replicas,
+        datanodes,
     } = objects;
     let client = &applier.client;
     let mut applied = AppliedObjects::default();
@@ -100,14 +107,7 @@ pub async fn apply(
     for service in [members, client_service, active, observers] {
         applied.record(applier.ensure(service).await)?;
     }
-    applied.record(match network_policy {
-        Some(policy) => applier.ensure(policy).await,
-        None => {
-            let ValidatedCluster { name, namespace, .. } = cluster;
-            let params = DeleteParams::default();
-            delete_if_managed::<NetworkPolicy>(client, namespace, name, name, params).await
-        }
-    })?;
+    applied.record(apply_policy(applier, cluster, &cluster.name, network_policy.as_ref()).await)?;
     applied.record(applier.ensure(disruption_budget).await)?;
     applied.resize_error = resize::resize_claims(client, cluster, fetched).await?;
     apply_credentials(applier, cluster, fetched, &mut applied).await?;
@@ -136,7 +136,51 @@ pub async fn apply(
             delete_read_replica_objects(client, &cluster.name, set).await?;
         }
     }
+    if let Some(objects) = datanodes {
+        let result = apply_datanodes(applier, cluster, fetched, objects, &mut applied).await;
+        applied.record(result)?;
+    }
     Ok(applied)
+}
+
+/// Applies the objects of the DataNodes. The StatefulSet comes last, as its pods need the rest.
+async fn apply_datanodes(
+    applier: &Applier,
+    cluster: &ValidatedCluster,
+    fetched: &FetchedObjects,
+    objects: &DataNodeObjects,
+    applied: &mut AppliedObjects,
+) -> Result<(), Error> {
+    let DataNodeObjects { config, service, network_policy, disruption_budget, stateful_set } =
+        objects;
+    applier.ensure(config).await?;
+    applier.ensure(service).await?;
+    apply_policy(applier, cluster, &stateful_set.name_any(), network_policy.as_ref()).await?;
+    applied.record(applier.ensure(disruption_budget).await)?;
+    let existing = &fetched.datanodes;
+    if let Some(declared) = &cluster.datanodes {
+        let (size, bytes) = (&declared.spec.storage.size, declared.storage_bytes);
+        applied.datanode_resize_error =
+            resize::grow_claims(&applier.client, cluster, &existing.claims, size, bytes).await?;
+    }
+    applied.datanode_set =
+        apply_or_replace_set(applier, cluster, existing.set.as_ref(), stateful_set).await?;
+    Ok(())
+}
+
+/// Applies a NetworkPolicy, or deletes the one of that name if none is wanted.
+async fn apply_policy(
+    applier: &Applier,
+    cluster: &ValidatedCluster,
+    name: &str,
+    policy: Option<&NetworkPolicy>,
+) -> Result<(), Error> {
+    if let Some(policy) = policy {
+        return applier.ensure(policy).await;
+    }
+    let (client, params) = (&applier.client, DeleteParams::default());
+    delete_if_managed::<NetworkPolicy>(client, &cluster.namespace, name, &cluster.name, params)
+        .await
 }
 
 /// Applies the Secret with the credentials for Tablestore. Wrong credentials do not affect the rest
@@ -181,7 +225,11 @@ async fn apply_set(
     applied: &mut AppliedObjects,
 ) -> Result<Option<StatefulSet>, Error> {
     let live = fetched.stateful_set(group);
-    let set = match apply_or_replace_set(applier, cluster, fetched, live, wanted).await {
+    let result = async {
+        check_claims(&applier.client, cluster, fetched, wanted).await?;
+        apply_or_replace_set(applier, cluster, live, wanted).await
+    };
+    let set = match result.await {
         Err(error) if error.is_permanent() => {
             applied.record(Err(error))?;
             return Ok(live.cloned());
@@ -197,7 +245,6 @@ async fn apply_set(
 async fn apply_or_replace_set(
     applier: &Applier,
     cluster: &ValidatedCluster,
-    fetched: &FetchedObjects,
     live: Option<&StatefulSet>,
     wanted: &StatefulSet,
 ) -> Result<Option<StatefulSet>, Error> {
@@ -205,7 +252,6 @@ async fn apply_or_replace_set(
     if live.is_some_and(|live| live.meta().deletion_timestamp.is_some()) {
         return Ok(None);
     }
-    check_claims(&applier.client, cluster, fetched, wanted).await?;
     let Some(live) = live.filter(|live| resize::template_differs(live, wanted)) else {
         return applier.apply(wanted).await.map(Some);
     };
@@ -319,7 +365,8 @@ mod tests {
         let api = FakeApi::default();
         let applier = Applier::new(api.client());
         let cluster = valid(MetadataClusterSpec::default());
-        let objects = objects(&cluster, PodCounts { voters: 3, read_replicas: 0 }).unwrap();
+        let objects =
+            objects(&cluster, PodCounts { voters: 3, read_replicas: 0, datanodes: 0 }).unwrap();
         api.put::<PersistentVolumeClaim>(&json!({ "metadata": { "name": "data-demo-2" } }));
         let fetched = fetch(&applier.client, "data", "demo", None).await.unwrap();
         let applied = apply(&applier, &cluster, &fetched, &objects).await.unwrap();

@@ -13,11 +13,13 @@ use metafs_admin_api::{
     InitRequest, LearnerRequest, LogLevel, NodeId, TransferRequest, VotersRequest,
 };
 use metafs_crds::{MetadataCluster, RESTORE_ROLES_ANNOTATION};
+use metafs_namespace::settings::DatanodeSettings;
 use serde_json::{Value, json};
 use tracing::warn;
 
 use crate::applier::apply_once;
 use crate::build::{self, secret};
+use crate::datanodes::names::SERVERS;
 use crate::decide::{Housekeeping, Step};
 use crate::error::{Error, ErrorContext};
 use crate::events::ClusterEvent;
@@ -146,6 +148,7 @@ pub async fn execute(context: StepContext<'_>, step: &Step) -> Result<Vec<Cluste
             apply_once(client, &build::resized(cluster, *group, *to)?).await?;
             return Ok(Vec::new());
         }
+        Step::DataNodes(step) => return crate::datanodes::execute::execute(context, step).await,
     };
     Ok(vec![event])
 }
@@ -197,6 +200,13 @@ pub async fn execute_housekeeping(
                 let metadata = json!({ "uid": uid, "annotations": annotations });
                 patch_pod_metadata(context, pod, metadata).await
             }
+            Housekeeping::PutDataNodeSettings(settings) => {
+                put_datanode_settings(context, settings).await
+            }
+            Housekeeping::AnnotateServers { pod, uid, servers } => {
+                let metadata = json!({ "uid": uid, "annotations": { SERVERS: servers } });
+                patch_pod_metadata(context, pod, metadata).await
+            }
         };
         if let Err(error) = result {
             if *task == Housekeeping::PutSettings {
@@ -211,6 +221,14 @@ pub async fn execute_housekeeping(
 
 async fn put_settings(context: StepContext<'_>) -> Result<(), Error> {
     leader(context)?.put_settings(&context.cluster.settings).await?;
+    Ok(())
+}
+
+async fn put_datanode_settings(
+    context: StepContext<'_>,
+    settings: &DatanodeSettings,
+) -> Result<(), Error> {
+    leader(context)?.put_datanode_settings(settings).await?;
     Ok(())
 }
 
@@ -286,7 +304,7 @@ async fn record(context: StepContext<'_>, fields: &[(&str, &str)]) -> Result<(),
 
 /// Deletes a pod, unless another one has the name by now. `force`: without the confirmation of its
 /// node.
-async fn delete_pod(
+pub(crate) async fn delete_pod(
     client: &Client,
     cluster: &ValidatedCluster,
     name: &str,

@@ -6,6 +6,7 @@ use kube::api::{Api, ListParams};
 use kube::{Client, Resource, ResourceExt};
 
 use crate::build::secret;
+use crate::datanodes::fetch::FetchedDataNodes;
 use crate::error::{Error, ErrorContext};
 use crate::names::{self, Group};
 use crate::ownership::is_managed;
@@ -30,6 +31,8 @@ pub struct FetchedObjects {
     pub tablestore_secret: Option<Secret>,
     /// The user's Secret with the credentials.
     pub user_credentials: Option<Secret>,
+    /// Objects of the DataNodes, which [`crate::datanodes::fetch::fetch`] adds.
+    pub datanodes: FetchedDataNodes,
 }
 
 /// Fetches all objects. `credentials` is the name of the user's Secret with credentials for
@@ -101,6 +104,7 @@ pub async fn fetch(
             .context(|| format!("reading Secret {tablestore_secret_name}"))?,
         user_credentials: user_credentials
             .context(|| "reading the Secret in spec.tablestore.credentialsSecret".into())?,
+        datanodes: FetchedDataNodes::default(),
     })
 }
 
@@ -114,8 +118,7 @@ impl FetchedObjects {
 
     /// The number of pods in the StatefulSet of a group, unless it is being deleted.
     pub fn live_replicas(&self, group: Group) -> Option<u32> {
-        let set = self.stateful_set(group).filter(|set| set.meta().deletion_timestamp.is_none())?;
-        Some(u32::try_from(set.spec.as_ref()?.replicas.unwrap_or(1)).unwrap_or(0))
+        self.stateful_set(group).and_then(live_replicas)
     }
 
     /// The volume claim that a pod uses. Others may have made it.
@@ -152,6 +155,12 @@ impl FetchedObjects {
             stands_in_for: field(secret, secret::STANDS_IN_FOR),
         }
     }
+}
+
+/// The number of pods in a StatefulSet, unless it is being deleted.
+pub fn live_replicas(set: &StatefulSet) -> Option<u32> {
+    let spec = set.spec.as_ref().filter(|_| set.meta().deletion_timestamp.is_none())?;
+    Some(u32::try_from(spec.replicas.unwrap_or(1)).unwrap_or(0))
 }
 
 fn field(secret: &Secret, name: &str) -> Option<String> {

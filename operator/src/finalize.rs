@@ -140,7 +140,8 @@ mod tests {
         resource.finalizers_mut().push(names::FINALIZER.into());
         api.put::<MetadataCluster>(&resource);
         let cluster = valid(spec);
-        let objects = objects(&cluster, PodCounts { voters: 3, read_replicas: 0 }).unwrap();
+        let objects =
+            objects(&cluster, PodCounts { voters: 3, read_replicas: 0, datanodes: 0 }).unwrap();
         api.put::<StatefulSet>(&objects.stateful_set);
         api.put::<Secret>(&secret::build(&cluster, "key"));
         (api, resource)

@@ -12,8 +12,9 @@
 //! 7. [`execute`]: executes the step.
 //! 8. [`status`]: computes the new status of the resource, and events about changes. Pure.
 //!
-//! [`backup`] has what steps 1, 3 and 8 do for the backup in Tablestore. [`triggers`] starts
-//! reconciles for changes that Kubernetes does not report.
+//! [`backup`] has what steps 1, 3 and 8 do for the backup in Tablestore, and [`datanodes`]
+//! what the steps do for DataNodes. [`triggers`] starts reconciles for changes that Kubernetes does
+//! not report.
 //!
 //! No decision depends on memory of earlier reconciles. If the operator dies at any point, another
 //! one continues from what it observes.
@@ -25,6 +26,7 @@ pub mod build;
 pub mod config;
 pub mod controller;
 pub mod convert;
+pub mod datanodes;
 pub mod decide;
 pub mod election;
 pub mod error;

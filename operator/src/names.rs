@@ -34,6 +34,14 @@ pub const RAFT_PORT: u16 = 8030;
 pub const ADMIN_PORT: u16 = 8031;
 /// Port of health checks and metrics.
 pub const HEALTH_PORT: u16 = 9872;
+/// All ports of a server with their names.
+pub const PORTS: [(&str, u16); 5] = [
+    ("rpc", RPC_PORT),
+    ("web", WEB_PORT),
+    ("raft", RAFT_PORT),
+    ("admin", ADMIN_PORT),
+    ("health", HEALTH_PORT),
+];
 
 /// Values of [`ROLE`]: the roles that Hadoop knows.
 pub mod role {
@@ -50,6 +58,8 @@ pub mod role {
 /// `app.kubernetes.io/instance` is not used, because other tools claim it: Argo CD deletes objects
 /// that have its application's name there.
 pub const CLUSTER: &str = "metafs.dev/cluster";
+/// Label with the kind of pods that an object belongs to.
+pub const COMPONENT: &str = "app.kubernetes.io/component";
 /// Label of all objects that the operator made.
 pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 /// Selects all objects that the operator made, for all clusters.
@@ -74,7 +84,7 @@ impl Group {
     }
 }
 
-/// Labels that select all pods of a cluster.
+/// Labels that select the pods of all servers of a cluster.
 pub fn cluster_selector(cluster: &str) -> BTreeMap<String, String> {
     BTreeMap::from([(CLUSTER.into(), cluster.into())])
 }
@@ -90,7 +100,7 @@ pub fn managed_selector(cluster: &str) -> BTreeMap<String, String> {
 /// immutable.
 pub fn group_selector(cluster: &str, group: Group) -> BTreeMap<String, String> {
     let mut labels = cluster_selector(cluster);
-    labels.insert("app.kubernetes.io/component".into(), group.component().into());
+    labels.insert(COMPONENT.into(), group.component().into());
     labels
 }
 
@@ -103,7 +113,11 @@ pub fn role_selector(cluster: &str, role: &str) -> BTreeMap<String, String> {
 
 /// Labels of all objects of a group.
 pub fn labels(cluster: &str, group: Group) -> BTreeMap<String, String> {
-    let mut labels = group_selector(cluster, group);
+    with_managed_labels(group_selector(cluster, group))
+}
+
+/// Adds the labels of [`MANAGED_SELECTOR`].
+pub fn with_managed_labels(mut labels: BTreeMap<String, String>) -> BTreeMap<String, String> {
     labels.insert("app.kubernetes.io/name".into(), "metafs".into());
     labels.insert(MANAGED_BY.into(), FIELD_MANAGER.into());
     labels

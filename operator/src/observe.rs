@@ -15,6 +15,7 @@ use tracing::debug;
 use crate::apply::AppliedObjects;
 use crate::backup::spec::ValidatedTablestore;
 use crate::convert::time_since;
+use crate::datanodes::observe::observe as observe_datanodes;
 use crate::error::Error;
 use crate::fetch::FetchedObjects;
 use crate::local_volumes::{self, UnreachableMember};
@@ -24,7 +25,7 @@ use crate::validate::ValidatedCluster;
 use crate::view::{MemberView, PodView, View, VolumeView};
 
 /// Timeout for the status of a server.
-const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
+pub(crate) const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time for the scheduler before an unscheduled pod counts as stuck. A new node may be starting.
 const SCHEDULING_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -149,7 +150,7 @@ pub async fn observe(
     .into_iter()
     .collect::<Result<Vec<_>, Error>>()?;
 
-    Ok(View {
+    let view = View {
         cluster: name.clone(),
         voters_wanted: cluster.replicas,
         voter_pods,
@@ -168,17 +169,22 @@ pub async fn observe(
         log_filter: cluster.log_level.clone(),
         node_loss_grace: cluster.node_loss_grace,
         credentials_version: applied.credentials_version.clone(),
-    })
+        datanodes: None,
+    };
+    let set = applied.datanode_set.as_ref();
+    let datanodes =
+        observe_datanodes(client, cluster, &fetched.datanodes, set, admin, &view).await?;
+    Ok(View { datanodes, ..view })
 }
 
-struct StatefulSetView<'a> {
+pub(crate) struct StatefulSetView<'a> {
     replicas: Option<u32>,
     /// Revision of the present pod template, if the StatefulSet controller has processed it.
-    revision: Option<&'a str>,
+    pub revision: Option<&'a str>,
 }
 
 impl<'a> StatefulSetView<'a> {
-    fn new(set: Option<&'a StatefulSet>) -> Self {
+    pub fn new(set: Option<&'a StatefulSet>) -> Self {
         let replicas = set.and_then(|set| set.spec.as_ref()?.replicas);
         let status = set.and_then(|set| set.status.as_ref());
         let generation = set.and_then(|set| set.metadata.generation);
@@ -190,7 +196,7 @@ impl<'a> StatefulSetView<'a> {
         }
     }
 
-    fn template_observed(&self) -> bool {
+    pub fn template_observed(&self) -> bool {
         self.revision.is_some()
     }
 }
@@ -226,7 +232,7 @@ async fn request_status(admin: &AdminClients, pod: &str) -> ServerReport {
     }
 }
 
-fn pod_view(pod: &Pod, revision: Option<&str>, now: Timestamp) -> PodView {
+pub(crate) fn pod_view(pod: &Pod, revision: Option<&str>, now: Timestamp) -> PodView {
     let status = pod.status.as_ref();
     let condition = |type_: &str| {
         status?.conditions.as_deref()?.iter().find(|condition| condition.type_ == type_)
@@ -286,7 +292,9 @@ fn container_error(container: &ContainerStatus) -> Option<String> {
     let crash =
         last_exit.filter(|exit| exit.exit_code != 0 && container.restart_count >= MAX_RESTARTS);
     if let Some(exit) = crash {
-        let last_line = exit.message.as_deref().and_then(|text| text.trim().lines().last());
+        let log = || exit.message.as_deref().unwrap_or_default().trim().lines();
+        // A DataNode prints a banner after the reason.
+        let last_line = log().rfind(|line| line.contains("Exiting with status")).or(log().last());
         let reason = last_line.or(exit.reason.as_deref()).unwrap_or("no reason given");
         let reason: String = reason.chars().take(300).collect();
         return Some(format!(

@@ -96,7 +96,8 @@ mod tests {
     #[test]
     fn built_objects_are_managed() {
         let cluster = valid(MetadataClusterSpec::default());
-        let objects = objects(&cluster, PodCounts { voters: 3, read_replicas: 0 }).unwrap();
+        let objects =
+            objects(&cluster, PodCounts { voters: 3, read_replicas: 0, datanodes: 0 }).unwrap();
         let mut service = objects.client.metadata;
         assert!(is_managed(&service, "demo"));
         assert!(!is_managed(&service, "other"));

@@ -19,6 +19,7 @@ use crate::error::{Error, ErrorContext};
 use crate::fetch::FetchedObjects;
 use crate::names::{self, Group};
 use crate::ownership::ignore_missing;
+use crate::status::Blockers;
 use crate::status::condition::{ConditionValue, sentence};
 use crate::validate::ValidatedCluster;
 use crate::view::{MemberView, View};
@@ -55,12 +56,13 @@ pub fn new_volume_size(cluster: &ValidatedCluster, claims: &[PersistentVolumeCla
     }
 }
 
-/// Whether the two StatefulSets have different sizes or storage classes for new volumes.
+/// Whether the two StatefulSets differ in number, size or storage class of new volumes.
 pub fn template_differs(live: &StatefulSet, wanted: &StatefulSet) -> bool {
     let template = |set: &StatefulSet| {
-        let claim = set.spec.as_ref()?.volume_claim_templates.as_ref()?.first()?.clone();
+        let claims = set.spec.as_ref()?.volume_claim_templates.as_ref()?;
+        let claim = claims.first()?;
         let class = claim.spec.as_ref().and_then(|spec| spec.storage_class_name.clone());
-        Some((requested(claim.spec.as_ref()), class))
+        Some((claims.len(), requested(claim.spec.as_ref()), class))
     };
     template(live) != template(wanted)
 }
@@ -85,11 +87,25 @@ pub async fn resize_claims(
     cluster: &ValidatedCluster,
     fetched: &FetchedObjects,
 ) -> Result<Option<String>, Error> {
+    grow_claims(client, cluster, &fetched.claims, &cluster.storage.size, cluster.storage_bytes)
+        .await
+}
+
+/// Like [`resize_claims`], for these claims and this size.
+///
+/// # Errors
+/// Errors that may pass.
+pub async fn grow_claims(
+    client: &Client,
+    cluster: &ValidatedCluster,
+    existing: &[PersistentVolumeClaim],
+    size: &Quantity,
+    bytes: u64,
+) -> Result<Option<String>, Error> {
     let claims: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), &cluster.namespace);
-    let size = &cluster.storage.size;
     let mut rejection = None;
-    for claim in fetched.claims.iter().filter(|claim| claim.meta().deletion_timestamp.is_none()) {
-        if !must_resize(claim, cluster.storage_bytes) {
+    for claim in existing.iter().filter(|claim| claim.meta().deletion_timestamp.is_none()) {
+        if !must_resize(claim, bytes) {
             continue;
         }
         let name = claim.name_any();
@@ -186,12 +202,8 @@ pub fn common_size(view: &View) -> Quantity {
     quantity::from_bytes(volumes.filter_map(|volume| volume.provided).min().unwrap_or(0))
 }
 
-/// Returns the condition StorageReady. `resize_error` says why Kubernetes rejects larger volumes.
-pub fn condition(
-    cluster: &ValidatedCluster,
-    view: &View,
-    resize_error: Option<&str>,
-) -> ConditionValue {
+/// Returns the condition StorageReady.
+pub fn condition(cluster: &ValidatedCluster, view: &View, blockers: &Blockers) -> ConditionValue {
     let size = &cluster.storage.size.0;
     let claims = |matches: &dyn Fn(Option<u64>) -> bool| -> Vec<String> {
         let capacity = |member: &MemberView| member.volume.as_ref()?.capacity;
@@ -200,13 +212,21 @@ pub fn condition(
     };
     let smaller = claims(&|bytes| bytes.is_some_and(|bytes| bytes < cluster.storage_bytes));
     let unbound = claims(&|bytes| bytes.is_none());
-    if let Some(error) = resize_error {
+    if let Some(error) = &blockers.resize_error {
         let message = format!(
             "The volumes cannot be resized to {size}, and keep their size. {} Set \
              spec.storage.size back to {}, or let the storage class expand volumes. The cluster \
              works without this.",
             sentence(error),
             common_size(view).0,
+        );
+        return ConditionValue::new(false, REFUSED, message);
+    }
+    if let Some(error) = &blockers.datanode_resize_error {
+        let message = format!(
+            "The volumes of the DataNodes keep their size. {} Set spec.dataNodes.storage.size \
+             back, or let the storage class expand volumes.",
+            sentence(error),
         );
         return ConditionValue::new(false, REFUSED, message);
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use metafs_admin_api::{MemberProgress, NodeId, Role, Status};
 use metafs_namespace::settings::MemberRole;
 
+use crate::datanodes::view::DataNodesView;
 use crate::names::Group;
 
 /// Log entries by which a member may be behind the leader and still count as caught up. A busy
@@ -62,6 +63,8 @@ pub struct View {
     pub node_loss_grace: Duration,
     /// Version of the Secret with credentials for Tablestore, if it exists.
     pub credentials_version: Option<String>,
+    /// `None`: the cluster has no DataNodes.
+    pub datanodes: Option<DataNodesView>,
 }
 
 /// The observed state of one ordinal.

@@ -51,4 +51,88 @@ spec:
             summary: Tablestore holds a backup that is not replaced
             description: {{ "{{ $labels.pod }} in {{ $labels.namespace }} leads and writes nothing to Tablestore, as there is a backup of another cluster. A new cluster serves no client meanwhile." | quote }}
             runbook_url: {{ printf "%s/backup-exists.md" $runbooks | quote }}
+    # Only the leader has metafs_blocks_*. "and metafs_blocks_missing" selects its view of the DataNodes.
+    - name: metafs-datanodes
+      rules:
+        - alert: MetafsBlocksMissing
+          expr: metafs_blocks_missing > 0
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: Blocks are missing
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} blocks have no replica on a live DataNode, so their files cannot be read." | quote }}
+            runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
+        - alert: MetafsBlocksCorrupt
+          expr: metafs_blocks_corrupt > 0
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: Replicas are damaged
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} blocks have a damaged replica." | quote }}
+            runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
+        - alert: MetafsBlocksUnderReplicated
+          expr: metafs_blocks_under_replicated > 0
+          for: 1h
+          labels:
+            severity: warning
+          annotations:
+            summary: Blocks have too few replicas
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} blocks are under-replicated." | quote }}
+            runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
+        - alert: MetafsDecommissionSlow
+          expr: metafs_datanodes{state="decommissioning"} > 0 and ignoring (state) metafs_blocks_missing
+          for: 6h
+          labels:
+            severity: warning
+          annotations:
+            summary: Decommissioning does not end
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: blocks still need {{ $value }} DataNodes that should leave." | quote }}
+            runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
+        - alert: MetafsDataNodeDead
+          expr: metafs_datanodes{state="dead"} > 0 and ignoring (state) metafs_blocks_missing
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: A DataNode is dead
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} DataNodes send no heartbeats." | quote }}
+            runbook_url: {{ printf "%s/datanode-dead.md" $runbooks | quote }}
+        - alert: MetafsDataNodesFull
+          expr: metafs_datanodes_remaining_bytes < 0.15 * metafs_datanodes_capacity_bytes and metafs_blocks_missing
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: The DataNodes are nearly full
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: less than 15% of the space on the DataNodes is free." | quote }}
+            runbook_url: {{ printf "%s/datanodes-full.md" $runbooks | quote }}
+        - alert: MetafsDeletingAheadOfBackup
+          expr: metafs_blocks_deleting_ahead_of_backup == 1
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: Blocks of the backup are deleted
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the backup lags and the DataNodes are nearly full. A restore would bring back removed files without their data." | quote }}
+            runbook_url: {{ printf "%s/datanodes-full.md" $runbooks | quote }}
+        - alert: MetafsOrphanedBlocks
+          expr: metafs_blocks_orphaned > 0
+          for: 1h
+          labels:
+            severity: info
+          annotations:
+            summary: A restore left blocks without files
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the former cluster wrote {{ $value }} blocks after its last backup." | quote }}
+            runbook_url: {{ printf "%s/unknown-blocks.md" $runbooks | quote }}
+        - alert: MetafsBlocksFromFuture
+          expr: metafs_blocks_from_future > 0
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: Blocks are newer than the namespace
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} blocks are newer than the namespace, so no replica is deleted." | quote }}
+            runbook_url: {{ printf "%s/unknown-blocks.md" $runbooks | quote }}
 {{- end }}

@@ -52,6 +52,7 @@ rules:
   {{- include "metafs-operator.rules" . | nindent 2 }}
   {{- end }}
   # Whether a member's node is gone, and its volume with it: a local volume names its node by a label.
+  # The labels of nodes also give the racks of DataNodes.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list]

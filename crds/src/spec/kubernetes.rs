@@ -81,11 +81,11 @@ pub struct Scheduling {
     #[schemars(length(max = 32))]
     pub tolerations: Vec<Toleration>,
 
-    /// Replaces the default affinity, which prefers nodes without another server of this cluster.
+    /// Replaces the default affinity, which prefers nodes without another pod of this kind.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub affinity: Option<Affinity>,
 
-    /// Replaces the default constraint, which spreads the servers over zones.
+    /// Replaces the default constraint, which spreads the pods over zones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16))]
     pub topology_spread_constraints: Option<Vec<TopologySpreadConstraint>>,
@@ -108,7 +108,7 @@ pub struct Access {
     /// Peers that can connect to the ports for clients, 8020 (hdfs://) and 9870 (webhdfs://), as in
     /// a rule of a NetworkPolicy. Default: everyone, inside and outside of Kubernetes. An empty
     /// list: only the servers. The servers do not verify the user names of clients, so list only
-    /// peers that you trust.
+    /// peers that you trust. They also reach the DataNodes. List DataNodes that run elsewhere too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     #[x_kube(validation = peer_rule())]

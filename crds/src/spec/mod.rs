@@ -4,6 +4,7 @@
 //! Every field is optional or has a default in the schema. Absent fields are not serialized,
 //! because CEL's `has()` counts `null` as present.
 
+mod datanodes;
 mod hdfs;
 mod kubernetes;
 mod tablestore;
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::status::MetadataClusterStatus;
 
+pub use datanodes::{DataNodeStorage, DataNodes};
 pub use hdfs::{Defaults, Leases, Limits, ObserverReads, Permissions, User};
 pub use kubernetes::{Access, ImagePullPolicy, Scheduling, Storage, VolumeRetention};
 pub use metafs_namespace::settings::{ExistingBackup, OnRecovered, TablestoreMode};
@@ -94,6 +96,13 @@ pub use tablestore::{CredentialsSecret, Tablestore};
         json_path = ".status.tablestore.existingBackup.clusterName",
         priority = 1,
         description = "Cluster whose backup was found in Tablestore and is not replaced"
+    ),
+    printcolumn(
+        name = "DataNodes",
+        type_ = "string",
+        json_path = ".status.dataNodes.ready",
+        priority = 1,
+        description = "Ready DataNodes and declared DataNodes, as in 3/3"
     ),
     printcolumn(
         name = "Term",
@@ -221,6 +230,18 @@ pub use tablestore::{CredentialsSecret, Tablestore};
              by -tablestore: the operator makes a Secret of that name; choose another one"
         )
         .field_path(".spec.tablestore.credentialsSecret.name"),
+    validation = Rule::new(
+        "!has(oldSelf.spec.dataNodes) || (has(self.spec.dataNodes) && \
+         self.spec.dataNodes.storage.disks == oldSelf.spec.dataNodes.storage.disks) || \
+         (oldSelf.spec.dataNodes.replicas == 0 && has(self.status) && \
+         has(self.status.dataNodes) && self.status.dataNodes.replicas == 0)"
+    )
+        .message(
+            "spec.dataNodes cannot be removed, and its storage.disks cannot change, while \
+             DataNodes exist: set spec.dataNodes.replicas to 0, and wait until \
+             status.dataNodes.replicas is 0"
+        )
+        .field_path(".spec.dataNodes"),
 )]
 #[serde(rename_all = "camelCase")]
 pub struct MetadataClusterSpec {
@@ -249,6 +270,11 @@ pub struct MetadataClusterSpec {
     #[serde(default)]
     #[schemars(range(min = 0, max = 16))]
     pub read_replicas: i32,
+
+    /// Hadoop DataNodes that the operator runs, for files of any size. Default: none. To remove the
+    /// field, set its replicas to 0 first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_nodes: Option<DataNodes>,
 
     /// Limits for reads on observers. A change restarts nothing.
     #[serde(default)]
@@ -282,7 +308,7 @@ pub struct MetadataClusterSpec {
 
     /// What happens to the volumes when the MetadataCluster is deleted. Retain: the volumes and the
     /// Secret NAME-cluster stay, and a new MetadataCluster of the same name uses them again.
-    /// Delete: they are deleted too.
+    /// Delete: they are deleted too. The volumes of DataNodes always stay.
     #[serde(default)]
     pub volume_retention: VolumeRetention,
 
@@ -431,6 +457,7 @@ impl Default for MetadataClusterSpec {
             replicas: default_replicas(),
             observers: 0,
             read_replicas: 0,
+            data_nodes: None,
             observer_reads: ObserverReads::default(),
             nameservice: None,
             image: None,

@@ -4,6 +4,7 @@
 //! Numbers that change all the time are updated rarely. Exact ones are metrics of the servers.
 
 mod backup;
+mod datanodes;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::KubeSchema;
@@ -13,10 +14,11 @@ use serde::{Deserialize, Serialize};
 pub use backup::{
     BackfillStatus, BackupOwner, BackupSummary, RecoveryState, RecoveryStatus, TablestoreStatus,
 };
+pub use datanodes::{DataNodeStatus, DataNodesStatus, MAX_LISTED_DATANODES};
 
 /// Types of the conditions in the status.
 pub mod condition {
-    /// The present spec is in force, and all servers are ready.
+    /// The present spec is in force, and all servers and declared DataNodes are ready.
     pub const READY: &str = "Ready";
     /// A leader with a quorum serves clients.
     pub const AVAILABLE: &str = "Available";
@@ -39,6 +41,16 @@ pub mod condition {
     pub const READ_ONLY: &str = "ReadOnly";
     /// Another cluster has taken the backup over.
     pub const REMOTE_FENCED: &str = "RemoteFenced";
+    /// All declared DataNodes have reported their blocks to all servers, and no other one is dead.
+    pub const DATANODES_READY: &str = "DataNodesReady";
+    /// No block is missing, damaged or under-replicated.
+    pub const BLOCKS_HEALTHY: &str = "BlocksHealthy";
+    /// DataNodes delete blocks of files whose removal is not in the backup yet.
+    pub const DELETING_AHEAD_OF_BACKUP: &str = "DeletingAheadOfBackup";
+    /// DataNodes keep blocks that the former cluster wrote after its last backup.
+    pub const ORPHANED_BLOCKS: &str = "OrphanedBlocks";
+    /// DataNodes have blocks that are newer than the namespace.
+    pub const BLOCKS_FROM_FUTURE: &str = "BlocksFromFuture";
 }
 
 /// What the operator last observed of the cluster.
@@ -50,10 +62,11 @@ pub struct MetadataClusterStatus {
     pub observed_generation: Option<i64>,
 
     /// Ready, Available, Progressing, Stalled, ObserversReady and StorageReady. With
-    /// spec.tablestore also Synced, Uploading, Recovered, ReadOnly and RemoteFenced. Each has a
-    /// reason, and a message that says what to do.
+    /// spec.tablestore also Synced, Uploading, Recovered, ReadOnly and RemoteFenced. With DataNodes
+    /// also DataNodesReady, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and
+    /// BlocksFromFuture. Each has a reason, and a message that says what to do.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 16))]
+    #[schemars(length(max = 24))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
 
@@ -96,7 +109,7 @@ pub struct MetadataClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub uri: Option<String>,
 
-    /// URI for clients that use Hadoop RPC, for everything except the content of files.
+    /// URI for clients that use Hadoop RPC. They need DataNodes to write contents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rpc_uri: Option<String>,
 
@@ -123,6 +136,10 @@ pub struct MetadataClusterStatus {
     /// Total size of all files in bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes: Option<i64>,
+
+    /// State of the DataNodes, including those that run elsewhere.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_nodes: Option<DataNodesStatus>,
 
     /// State of the backup in Tablestore.
     #[serde(default, skip_serializing_if = "Option::is_none")]

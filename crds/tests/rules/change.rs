@@ -1,6 +1,7 @@
 //! Rules for changes of existing resources.
 
 use kube::api::{Patch, PatchParams, PostParams};
+use metafs_crds::DataNodesStatus;
 use serde_json::{Value, json};
 
 use crate::{api, client, install, object, tablestore};
@@ -172,18 +173,39 @@ async fn invalid_changes_are_rejected() {
         ("0", of_class(json!("a")), of_class(Value::Null), ""),
         ("0", json!({}), of_class(json!("a")), ""),
     ];
+    // Pods of DataNodes in the status, declared ones, change, and a part of the expected error.
+    let disks = || json!({ "storage": { "disks": 2 } });
+    let with_datanodes = [
+        (3, 3, json!({ "replicas": 0, "storage": { "size": "2Gi" } }), ""),
+        (3, 3, disks(), "while DataNodes exist"),
+        (1, 0, Value::Null, "while DataNodes exist"),
+        (0, 1, Value::Null, "while DataNodes exist"),
+        (0, 0, disks(), ""),
+        (0, 0, Value::Null, ""),
+    ]
+    .map(|(replicas, declared, change, expected)| {
+        let status = json!(DataNodesStatus { replicas, ..DataNodesStatus::default() });
+        let [status, before, change] = [status, json!({ "replicas": declared }), change]
+            .map(|value| json!({ "dataNodes": value }));
+        (Some(status), before, change, expected)
+    });
     let cases = cases
         .into_iter()
         .map(|(before, change, expected)| (None, before, change, expected))
-        .chain(with_status.into_iter().map(|(s, b, c, expected)| (Some(s), b, c, expected)));
+        .chain(
+            with_status
+                .into_iter()
+                .map(|(s, b, c, expected)| (Some(json!({ "storageSize": s })), b, c, expected)),
+        )
+        .chain(with_datanodes);
     let api = api(&client);
-    for (storage_size, before, change, expected) in cases {
+    for (status, before, change, expected) in cases {
         let _ = api.delete("changing", &Default::default()).await;
         api.create(&PostParams::default(), &object("changing", &json!({ "spec": before })))
             .await
             .unwrap();
-        if let Some(size) = storage_size {
-            let status = Patch::Merge(json!({ "status": { "storageSize": size } }));
+        if let Some(status) = status {
+            let status = Patch::Merge(json!({ "status": status }));
             api.patch_status("changing", &PatchParams::default(), &status).await.unwrap();
         }
         let patch = Patch::Merge(json!({ "spec": change }));

@@ -16,6 +16,8 @@ RUN ls /opt/hadoop/lib/*.jar | paste -s -d : >/opt/hadoop/classpath && \
 COPY hadoop /usr/local/bin/hadoop
 COPY hadoop /usr/local/bin/hdfs
 COPY log4j.properties /opt/hadoop/etc/
+# A DataNode needs the directories of its web pages, which the jars lack.
+RUN mkdir -p /opt/hadoop/etc/webapps/datanode /opt/hadoop/etc/webapps/static
 ENV PATH=/opt/java/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     HADOOP_CONF_DIR=/etc/hadoop/conf
 USER 65532:65532

@@ -50,6 +50,7 @@ pub struct DatanodeStatus {
 
 /// Whether a DataNode is in service.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum AdminState {
     /// It gets new replicas.
     #[default]
@@ -66,6 +67,7 @@ pub enum AdminState {
 
 /// Counts of blocks, as the leader knows them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct BlocksStatus {
     /// Blocks that can be read, but have too few replicas or have all of them in one rack.

@@ -105,7 +105,7 @@ fn server_yaml(cluster: &ValidatedCluster, filter: &str) -> Result<String, Error
         .map_err(|error| Error::Serialize { what: FILE, message: error.to_string() })
 }
 
-fn hash(text: &str) -> String {
+pub(super) fn hash(text: &str) -> String {
     Sha256::digest(text.as_bytes()).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
 }
 

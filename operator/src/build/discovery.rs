@@ -17,8 +17,11 @@ const ACTIVE_ONLY: &str =
     "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider";
 
 /// Value of `fs.defaultFS` for clients.
-pub fn uri(nameservice: &str) -> String {
-    format!("webhdfs://{nameservice}")
+pub fn uri(cluster: &ValidatedCluster) -> String {
+    match cluster.datanodes {
+        Some(_) => rpc_uri(&cluster.nameservice),
+        None => format!("webhdfs://{}", cluster.nameservice),
+    }
 }
 
 /// URI for clients that use Hadoop RPC.
@@ -27,12 +30,12 @@ pub fn rpc_uri(nameservice: &str) -> String {
 }
 
 /// An element of a site file.
-enum Line {
+pub(super) enum Line {
     Property(String, String),
     Comment(&'static str),
 }
 
-fn property(name: impl Into<String>, value: impl Into<String>) -> Line {
+pub(super) fn property(name: impl Into<String>, value: impl Into<String>) -> Line {
     Line::Property(name.into(), value.into())
 }
 
@@ -52,13 +55,10 @@ pub fn build(cluster: &ValidatedCluster, pods: PodCounts) -> ConfigMap {
     }
 }
 
-fn core(cluster: &ValidatedCluster) -> Vec<Line> {
+pub(super) fn core(cluster: &ValidatedCluster) -> Vec<Line> {
     vec![
-        Line::Comment(
-            "hdfs:// works for everything except the content of files, which a later version will \
-             support",
-        ),
-        property("fs.defaultFS", uri(&cluster.nameservice)),
+        Line::Comment("hdfs:// works for everything, but needs DataNodes to write contents"),
+        property("fs.defaultFS", uri(cluster)),
         property("fs.trash.interval", cluster.settings.trash_interval_minutes.to_string()),
         // A lost node does not reject connections. Clients try the next server after 5 s.
         property("ipc.client.connect.timeout", "5000"),
@@ -71,7 +71,7 @@ fn core(cluster: &ValidatedCluster) -> Vec<Line> {
     ]
 }
 
-fn hdfs(cluster: &ValidatedCluster, pods: PodCounts) -> Vec<Line> {
+pub(super) fn hdfs(cluster: &ValidatedCluster, pods: PodCounts) -> Vec<Line> {
     let nameservice = &cluster.nameservice;
     let pod_names = |set: &str, pods: u32| -> Vec<String> {
         (0..pods).map(|ordinal| names::pod(set, ordinal)).collect()
@@ -141,10 +141,16 @@ fn hdfs(cluster: &ValidatedCluster, pods: PodCounts) -> Vec<Line> {
         property("dfs.replication", cluster.settings.default_replication.to_string()),
         property("dfs.blocksize", cluster.settings.default_block_size.to_string()),
     ]);
+    // If no spare DataNode can replace one that restarts, a write continues with the others.
+    let replication = u32::from(cluster.settings.default_replication);
+    if cluster.datanodes.as_ref().is_some_and(|datanodes| datanodes.replicas <= replication) {
+        let name = "dfs.client.block.write.replace-datanode-on-failure.best-effort";
+        lines.push(property(name, "true"));
+    }
     lines
 }
 
-fn site(lines: &[Line]) -> String {
+pub(super) fn site(lines: &[Line]) -> String {
     let mut xml = String::from("<?xml version=\"1.0\"?>\n<configuration>\n");
     for line in lines {
         // Writing to a String cannot fail.
@@ -173,7 +179,8 @@ mod tests {
     use metafs_crds::MetadataClusterSpec;
 
     fn files(spec: MetadataClusterSpec, read_replicas: u32) -> (String, String) {
-        let mut data = build(&valid(spec), PodCounts { voters: 3, read_replicas }).data.unwrap();
+        let mut data =
+            build(&valid(spec), PodCounts { voters: 3, read_replicas, datanodes: 0 }).data.unwrap();
         (data.remove("core-site.xml").unwrap(), data.remove("hdfs-site.xml").unwrap())
     }
 

@@ -1,6 +1,7 @@
 //! Step 3: builds the Kubernetes objects of a cluster from its [`ValidatedCluster`]. Pure.
 
 pub mod config_map;
+pub mod datanodes;
 pub mod discovery;
 pub mod network_policy;
 pub mod pdb;
@@ -28,6 +29,7 @@ use crate::validate::ValidatedCluster;
 pub struct PodCounts {
     pub voters: u32,
     pub read_replicas: u32,
+    pub datanodes: u32,
 }
 
 impl PodCounts {
@@ -46,6 +48,7 @@ impl PodCounts {
                 cluster.read_replicas,
                 live(Group::ReadReplicas),
             ),
+            datanodes: fetched.datanodes.pod_count(cluster),
         }
     }
 }
@@ -76,6 +79,8 @@ pub struct Objects {
     pub stateful_set: StatefulSet,
     /// `None` if there are no read replicas.
     pub read_replicas: Option<ReadReplicaObjects>,
+    /// `None` without `spec.dataNodes`.
+    pub datanodes: Option<datanodes::DataNodeObjects>,
 }
 
 /// The additional objects of read replicas.
@@ -108,6 +113,7 @@ pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Result<Objects, E
             disruption_budget: pdb::build(cluster, Group::ReadReplicas),
             stateful_set: build_set(Group::ReadReplicas, pods.read_replicas),
         }),
+        datanodes: datanodes::objects(cluster, pods),
         config: config.object,
     })
 }

@@ -9,10 +9,11 @@ use k8s_openapi::api::networking::v1::{
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use kube::core::ObjectMeta;
 use metafs_crds::Access;
 
-use crate::names;
 use crate::validate::ValidatedCluster;
+use crate::{datanodes, names};
 
 /// Builds the NetworkPolicy. Returns `None` if `spec.access.networkPolicy` is false.
 pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
@@ -20,10 +21,9 @@ pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
     if !network_policy {
         return None;
     }
-    let members = NetworkPolicyPeer {
-        pod_selector: Some(labelled(names::cluster_selector(&cluster.name))),
-        ..NetworkPolicyPeer::default()
-    };
+    let members = pods_with(names::cluster_selector(&cluster.name));
+    let datanodes =
+        cluster.datanodes.as_ref().map(|_| pods_with(datanodes::names::selector(&cluster.name)));
     let operator = NetworkPolicyPeer {
         namespace_selector: Some(labelled(BTreeMap::from([(
             "kubernetes.io/metadata.name".into(),
@@ -35,28 +35,46 @@ pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
         )]))),
         ip_block: None,
     };
-    let every_port =
-        [names::RPC_PORT, names::WEB_PORT, names::RAFT_PORT, names::ADMIN_PORT, names::HEALTH_PORT];
+    let every_port = names::PORTS.map(|(_, port)| port);
     let rules = [
         allow(Some(&[members]), &every_port),
         allow(Some(&[operator]), &[names::ADMIN_PORT]),
         allow(clients.as_deref(), &[names::RPC_PORT, names::WEB_PORT]),
         allow(monitoring.as_deref(), &[names::HEALTH_PORT]),
+        allow(Some(datanodes.as_slice()), &[names::RPC_PORT]),
     ];
-    Some(NetworkPolicy {
-        metadata: super::metadata(cluster, cluster.name.clone()),
+    let metadata = super::metadata(cluster, cluster.name.clone());
+    Some(ingress_policy(metadata, names::cluster_selector(&cluster.name), rules))
+}
+
+/// Returns a policy with which the selected pods accept only what the rules allow.
+pub(super) fn ingress_policy(
+    metadata: ObjectMeta,
+    selector: BTreeMap<String, String>,
+    rules: impl IntoIterator<Item = Option<NetworkPolicyIngressRule>>,
+) -> NetworkPolicy {
+    NetworkPolicy {
+        metadata,
         spec: Some(NetworkPolicySpec {
-            pod_selector: Some(labelled(names::cluster_selector(&cluster.name))),
+            pod_selector: Some(labelled(selector)),
             policy_types: Some(vec!["Ingress".into()]),
             ingress: Some(rules.into_iter().flatten().collect()),
             egress: None,
         }),
-    })
+    }
+}
+
+/// The pods with these labels in the namespace of the policy.
+pub(super) fn pods_with(labels: BTreeMap<String, String>) -> NetworkPolicyPeer {
+    NetworkPolicyPeer { pod_selector: Some(labelled(labels)), ..NetworkPolicyPeer::default() }
 }
 
 /// Returns a rule that opens ports to these peers. `None` stands for everyone. For an empty list
 /// there is no rule, because Kubernetes reads a rule without peers as "everyone".
-fn allow(peers: Option<&[NetworkPolicyPeer]>, ports: &[u16]) -> Option<NetworkPolicyIngressRule> {
+pub(super) fn allow(
+    peers: Option<&[NetworkPolicyPeer]>,
+    ports: &[u16],
+) -> Option<NetworkPolicyIngressRule> {
     if peers.is_some_and(<[_]>::is_empty) {
         return None;
     }
@@ -121,9 +139,12 @@ mod tests {
     /// are.
     fn reaches(cluster: &ValidatedCluster, from: &Source, port: u16) -> bool {
         let Some(policy) = build(cluster) else { return true };
-        let spec = policy.spec.unwrap();
-        let member = names::labels(&cluster.name, Group::ReadReplicas);
-        if !selects(&spec.pod_selector.unwrap(), &member) {
+        admits(policy, &names::labels(&cluster.name, Group::ReadReplicas), from, port)
+    }
+
+    fn admits(policy: NetworkPolicy, target: &Labels, from: &Source, port: u16) -> bool {
+        let (namespace, spec) = (policy.metadata.namespace.unwrap(), policy.spec.unwrap());
+        if !selects(&spec.pod_selector.unwrap(), target) {
             return true;
         }
         spec.ingress.unwrap().iter().any(|rule| {
@@ -132,7 +153,7 @@ mod tests {
                     && open.protocol.as_deref() == Some("TCP")
             };
             let peers = rule.from.as_deref().unwrap_or_default();
-            let from_peer = |peer| is_peer(peer, from, &cluster.namespace);
+            let from_peer = |peer| is_peer(peer, from, &namespace);
             rule.ports.iter().flatten().any(to_port)
                 && (peers.is_empty() || peers.iter().any(from_peer))
         })
@@ -194,6 +215,33 @@ mod tests {
             open(access),
             [PORTS.to_vec(), vec![8031], clients.clone(), Vec::new(), clients]
         );
+    }
+
+    #[test]
+    fn datanodes_reach_only_the_rpc_port_and_only_clients_reach_them() {
+        let clients = Some(vec![pods_with(labels([("app", "spark")]))]);
+        let cluster = valid(MetadataClusterSpec {
+            access: Access { clients, monitoring: Some(Vec::new()), ..Access::default() },
+            data_nodes: Some(metafs_crds::DataNodes::default()),
+            ..MetadataClusterSpec::default()
+        });
+        let datanode = pod("data", datanodes::names::labels("demo"));
+        let open: Vec<u16> =
+            PORTS.into_iter().filter(|port| reaches(&cluster, &datanode, *port)).collect();
+        assert_eq!(open, [8020]);
+
+        let pods = crate::build::PodCounts { voters: 3, read_replicas: 0, datanodes: 3 };
+        let policy = crate::build::datanodes::objects(&cluster, pods).unwrap().network_policy;
+        let target = datanodes::names::labels("demo");
+        for (from, expected) in [
+            (datanode, true),
+            (pod("data", labels([("app", "spark")])), true),
+            (pod("data", datanodes::names::labels("other")), false),
+        ] {
+            for port in [9864, 9866, 9867] {
+                assert_eq!(admits(policy.clone().unwrap(), &target, &from, port), expected);
+            }
+        }
     }
 
     #[test]

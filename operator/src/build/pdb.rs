@@ -1,8 +1,11 @@
 //! The PodDisruptionBudgets: a node drain evicts one server of each group at a time.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use kube::core::ObjectMeta;
 
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
@@ -13,11 +16,19 @@ use crate::validate::ValidatedCluster;
 /// because new members are ready before they have a vote. A single server can be evicted too; its
 /// volume moves with it.
 pub fn build(cluster: &ValidatedCluster, group: Group) -> PodDisruptionBudget {
+    let metadata = super::group_metadata(cluster, group, names::stateful_set(&cluster.name, group));
+    one_at_a_time(metadata, names::group_selector(&cluster.name, group))
+}
+
+pub(super) fn one_at_a_time(
+    metadata: ObjectMeta,
+    selector: BTreeMap<String, String>,
+) -> PodDisruptionBudget {
     PodDisruptionBudget {
-        metadata: super::group_metadata(cluster, group, names::stateful_set(&cluster.name, group)),
+        metadata,
         spec: Some(PodDisruptionBudgetSpec {
             selector: Some(LabelSelector {
-                match_labels: Some(names::group_selector(&cluster.name, group)),
+                match_labels: Some(selector),
                 ..LabelSelector::default()
             }),
             max_unavailable: Some(IntOrString::Int(1)),

@@ -19,108 +19,101 @@ use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
 
 /// User and group of the servers, as in the image.
-const USER: i64 = 65532;
+pub(super) const USER: i64 = 65532;
 /// Seconds for a server to transfer leadership and close its databases.
 const GRACE_SECONDS: i64 = 30;
 
 /// Builds the template of a group. `config_hash` changes if the configuration requires a restart.
 pub fn template(cluster: &ValidatedCluster, group: Group, config_hash: &str) -> PodTemplateSpec {
+    let selector = names::group_selector(&cluster.name, group);
+    // Voters prefer nodes without other voters. Read replicas prefer nodes without any server, so
+    // that they do not take the place of a voter.
+    let others = match group {
+        Group::Voters => selector.clone(),
+        Group::ReadReplicas => names::cluster_selector(&cluster.name),
+    };
+    let labels = names::labels(&cluster.name, group);
+    PodTemplateSpec {
+        metadata: Some(pod_metadata(labels, names::CONTAINER, config_hash)),
+        spec: Some(PodSpec {
+            volumes: Some(vec![
+                config_volume(names::config(&cluster.name)),
+                secret_volume(cluster),
+                tablestore_volume(cluster),
+            ]),
+            containers: vec![container(cluster)],
+            ..restricted_pod(cluster, &cluster.scheduling, selector, others)
+        }),
+    }
+}
+
+pub(super) fn pod_metadata(
+    labels: BTreeMap<String, String>,
+    container: &str,
+    config_hash: &str,
+) -> ObjectMeta {
+    ObjectMeta {
+        labels: Some(labels),
+        annotations: Some(BTreeMap::from([
+            (names::CONFIG_HASH.into(), config_hash.to_owned()),
+            ("kubectl.kubernetes.io/default-container".into(), container.into()),
+        ])),
+        ..ObjectMeta::default()
+    }
+}
+
+/// What the pods of servers and DataNodes have in common. By default, the pods of `group` spread
+/// over zones, and avoid the nodes of `others`.
+pub(super) fn restricted_pod(
+    cluster: &ValidatedCluster,
+    scheduling: &Scheduling,
+    group: BTreeMap<String, String>,
+    others: BTreeMap<String, String>,
+) -> PodSpec {
     let Scheduling {
         node_selector,
         tolerations,
         affinity,
         topology_spread_constraints,
         priority_class_name,
-    } = cluster.scheduling.clone();
+    } = scheduling.clone();
     let pull_secrets = cluster.image_pull_secrets.clone();
-    PodTemplateSpec {
-        metadata: Some(ObjectMeta {
-            labels: Some(names::labels(&cluster.name, group)),
-            annotations: Some(BTreeMap::from([
-                (names::CONFIG_HASH.into(), config_hash.to_owned()),
-                ("kubectl.kubernetes.io/default-container".into(), names::CONTAINER.into()),
-            ])),
-            ..ObjectMeta::default()
-        }),
-        spec: Some(PodSpec {
-            service_account_name: Some(cluster.name.clone()),
-            automount_service_account_token: Some(false),
-            // The servers do not use environment variables about Services.
-            enable_service_links: Some(false),
-            termination_grace_period_seconds: Some(GRACE_SECONDS),
-            image_pull_secrets: (!pull_secrets.is_empty()).then_some(pull_secrets),
-            security_context: Some(PodSecurityContext {
-                run_as_non_root: Some(true),
-                run_as_user: Some(USER),
-                run_as_group: Some(USER),
-                fs_group: Some(USER),
-                fs_group_change_policy: Some("OnRootMismatch".into()),
-                seccomp_profile: Some(SeccompProfile {
-                    type_: "RuntimeDefault".into(),
-                    ..SeccompProfile::default()
-                }),
-                ..PodSecurityContext::default()
+    PodSpec {
+        service_account_name: Some(cluster.name.clone()),
+        automount_service_account_token: Some(false),
+        // The servers do not use environment variables about Services.
+        enable_service_links: Some(false),
+        termination_grace_period_seconds: Some(GRACE_SECONDS),
+        image_pull_secrets: (!pull_secrets.is_empty()).then_some(pull_secrets),
+        security_context: Some(PodSecurityContext {
+            run_as_non_root: Some(true),
+            run_as_user: Some(USER),
+            run_as_group: Some(USER),
+            fs_group: Some(USER),
+            fs_group_change_policy: Some("OnRootMismatch".into()),
+            seccomp_profile: Some(SeccompProfile {
+                type_: "RuntimeDefault".into(),
+                ..SeccompProfile::default()
             }),
-            node_selector: (!node_selector.is_empty()).then_some(node_selector),
-            tolerations: (!tolerations.is_empty()).then_some(tolerations),
-            affinity: Some(affinity.unwrap_or_else(|| default_affinity(&cluster.name, group))),
-            topology_spread_constraints: Some(
-                topology_spread_constraints
-                    .unwrap_or_else(|| vec![zone_spread(&cluster.name, group)]),
-            ),
-            priority_class_name,
-            volumes: Some(vec![
-                config_volume(cluster),
-                secret_volume(cluster),
-                tablestore_volume(cluster),
-            ]),
-            containers: vec![container(cluster)],
-            ..PodSpec::default()
+            ..PodSecurityContext::default()
         }),
+        node_selector: (!node_selector.is_empty()).then_some(node_selector),
+        tolerations: (!tolerations.is_empty()).then_some(tolerations),
+        affinity: Some(affinity.unwrap_or_else(|| default_affinity(others))),
+        topology_spread_constraints: Some(
+            topology_spread_constraints.unwrap_or_else(|| vec![zone_spread(group)]),
+        ),
+        priority_class_name,
+        ..PodSpec::default()
     }
 }
 
 fn container(cluster: &ValidatedCluster) -> Container {
-    let pull_policy = match cluster.image_pull_policy {
-        ImagePullPolicy::Always => "Always",
-        ImagePullPolicy::IfNotPresent => "IfNotPresent",
-        ImagePullPolicy::Never => "Never",
-    };
-    let port = |name: &str, port: u16| ContainerPort {
-        name: Some(name.into()),
-        container_port: port.into(),
-        protocol: Some("TCP".into()),
-        ..ContainerPort::default()
-    };
-    let mount = |name: &str, path: &str, read_only: bool| VolumeMount {
-        name: name.into(),
-        mount_path: path.into(),
-        read_only: read_only.then_some(true),
-        ..VolumeMount::default()
-    };
     Container {
         name: names::CONTAINER.into(),
         image: Some(cluster.image.clone()),
-        image_pull_policy: Some(pull_policy.into()),
         command: Some(vec!["metaserver".into(), "--config".into(), format!("{CONFIG_DIR}/{FILE}")]),
-        env: Some(vec![EnvVar {
-            name: "METAFS_NAME".into(),
-            value_from: Some(EnvVarSource {
-                field_ref: Some(ObjectFieldSelector {
-                    field_path: "metadata.name".into(),
-                    ..Default::default()
-                }),
-                ..EnvVarSource::default()
-            }),
-            ..EnvVar::default()
-        }]),
-        ports: Some(vec![
-            port("rpc", names::RPC_PORT),
-            port("web", names::WEB_PORT),
-            port("raft", names::RAFT_PORT),
-            port("admin", names::ADMIN_PORT),
-            port("health", names::HEALTH_PORT),
-        ]),
+        env: Some(vec![pod_name_variable("METAFS_NAME")]),
         volume_mounts: Some(vec![
             mount(names::VOLUME, DATA_DIR, false),
             mount("config", CONFIG_DIR, true),
@@ -128,14 +121,34 @@ fn container(cluster: &ValidatedCluster) -> Container {
             mount("tablestore", TABLESTORE_DIR, true),
         ]),
         resources: Some(cluster.resources.clone()),
-        // Conditions of the resource quote the last log line of a failed server.
-        termination_message_policy: Some("FallbackToLogsOnError".into()),
         // Opening the databases is quick. Two minutes are enough for a slow disk.
         startup_probe: Some(probe("/healthz", 1, 120)),
         // A server that cannot serve fails only the readiness probe. Only a server that hangs is
         // restarted.
         liveness_probe: Some(probe("/healthz", 10, 6)),
         readiness_probe: Some(probe("/readyz", 2, 3)),
+        ..restricted_container(cluster, &names::PORTS)
+    }
+}
+
+/// What the containers of servers and DataNodes have in common.
+pub(super) fn restricted_container(cluster: &ValidatedCluster, ports: &[(&str, u16)]) -> Container {
+    let pull_policy = match cluster.image_pull_policy {
+        ImagePullPolicy::Always => "Always",
+        ImagePullPolicy::IfNotPresent => "IfNotPresent",
+        ImagePullPolicy::Never => "Never",
+    };
+    let port = |&(name, port): &(&str, u16)| ContainerPort {
+        name: Some(name.into()),
+        container_port: port.into(),
+        protocol: Some("TCP".into()),
+        ..ContainerPort::default()
+    };
+    Container {
+        image_pull_policy: Some(pull_policy.into()),
+        ports: Some(ports.iter().map(port).collect()),
+        // Conditions of the resource quote the last log line of a failed server.
+        termination_message_policy: Some("FallbackToLogsOnError".into()),
         security_context: Some(SecurityContext {
             allow_privilege_escalation: Some(false),
             read_only_root_filesystem: Some(true),
@@ -143,6 +156,29 @@ fn container(cluster: &ValidatedCluster) -> Container {
             ..SecurityContext::default()
         }),
         ..Container::default()
+    }
+}
+
+pub(super) fn mount(name: &str, path: &str, read_only: bool) -> VolumeMount {
+    VolumeMount {
+        name: name.into(),
+        mount_path: path.into(),
+        read_only: read_only.then_some(true),
+        ..VolumeMount::default()
+    }
+}
+
+pub(super) fn pod_name_variable(name: &str) -> EnvVar {
+    EnvVar {
+        name: name.into(),
+        value_from: Some(EnvVarSource {
+            field_ref: Some(ObjectFieldSelector {
+                field_path: "metadata.name".into(),
+                ..Default::default()
+            }),
+            ..EnvVarSource::default()
+        }),
+        ..EnvVar::default()
     }
 }
 
@@ -160,13 +196,10 @@ fn probe(path: &str, period_seconds: i32, failures: i32) -> Probe {
     }
 }
 
-fn config_volume(cluster: &ValidatedCluster) -> Volume {
+pub(super) fn config_volume(name: String) -> Volume {
     Volume {
         name: "config".into(),
-        config_map: Some(ConfigMapVolumeSource {
-            name: names::config(&cluster.name),
-            ..Default::default()
-        }),
+        config_map: Some(ConfigMapVolumeSource { name, ..Default::default() }),
         ..Volume::default()
     }
 }
@@ -208,13 +241,7 @@ fn labelled(labels: BTreeMap<String, String>) -> LabelSelector {
     LabelSelector { match_labels: Some(labels), ..LabelSelector::default() }
 }
 
-/// Voters prefer nodes without other voters. Read replicas prefer nodes without any server, so that
-/// they do not take the place of a voter.
-fn default_affinity(cluster: &str, group: Group) -> Affinity {
-    let others = match group {
-        Group::Voters => names::group_selector(cluster, group),
-        Group::ReadReplicas => names::cluster_selector(cluster),
-    };
+fn default_affinity(others: BTreeMap<String, String>) -> Affinity {
     Affinity {
         pod_anti_affinity: Some(PodAntiAffinity {
             preferred_during_scheduling_ignored_during_execution: Some(vec![
@@ -233,12 +260,12 @@ fn default_affinity(cluster: &str, group: Group) -> Affinity {
     }
 }
 
-fn zone_spread(cluster: &str, group: Group) -> TopologySpreadConstraint {
+fn zone_spread(group: BTreeMap<String, String>) -> TopologySpreadConstraint {
     TopologySpreadConstraint {
         max_skew: 1,
         topology_key: "topology.kubernetes.io/zone".into(),
         when_unsatisfiable: "ScheduleAnyway".into(),
-        label_selector: Some(labelled(names::group_selector(cluster, group))),
+        label_selector: Some(labelled(group)),
         ..TopologySpreadConstraint::default()
     }
 }

@@ -1,7 +1,10 @@
 //! The Services: DNS names of the servers, an address of any server, and an address for each role.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use kube::core::ObjectMeta;
 
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
@@ -19,19 +22,22 @@ fn port(name: &str, port: u16) -> ServicePort {
 /// Builds the headless Service, which gives each pod a DNS name. Pods that are not ready have one
 /// too, because they must reach each other to become ready.
 pub fn members(cluster: &ValidatedCluster) -> Service {
+    let metadata = super::metadata(cluster, names::members_service(&cluster.name));
+    headless(metadata, names::cluster_selector(&cluster.name), &names::PORTS)
+}
+
+pub(super) fn headless(
+    metadata: ObjectMeta,
+    selector: BTreeMap<String, String>,
+    ports: &[(&str, u16)],
+) -> Service {
     Service {
-        metadata: super::metadata(cluster, names::members_service(&cluster.name)),
+        metadata,
         spec: Some(ServiceSpec {
             cluster_ip: Some("None".into()),
             publish_not_ready_addresses: Some(true),
-            selector: Some(names::cluster_selector(&cluster.name)),
-            ports: Some(vec![
-                port("rpc", names::RPC_PORT),
-                port("web", names::WEB_PORT),
-                port("raft", names::RAFT_PORT),
-                port("admin", names::ADMIN_PORT),
-                port("health", names::HEALTH_PORT),
-            ]),
+            selector: Some(selector),
+            ports: Some(ports.iter().map(|(name, number)| port(name, *number)).collect()),
             ..ServiceSpec::default()
         }),
         ..Service::default()

@@ -7,8 +7,9 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
 use k8s_openapi::api::core::v1::{
-    PersistentVolumeClaim, PersistentVolumeClaimSpec, VolumeResourceRequirements,
+    PersistentVolumeClaim, PersistentVolumeClaimSpec, PodTemplateSpec, VolumeResourceRequirements,
 };
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::core::ObjectMeta;
 
@@ -48,46 +49,64 @@ pub fn build(
     // ([`crate::installation`]).
     let operator = (metafs_crds::OPERATOR_ANNOTATION.into(), cluster.installation.clone());
     metadata.annotations = Some(BTreeMap::from([operator]));
-    StatefulSet {
-        metadata,
-        spec: Some(StatefulSetSpec {
-            replicas: Some(i32::try_from(pods).unwrap_or(i32::MAX)),
-            service_name: Some(names::members_service(&cluster.name)),
-            // The first pod gets ready only when a quorum runs.
-            pod_management_policy: Some("Parallel".into()),
-            update_strategy: Some(StatefulSetUpdateStrategy {
-                type_: Some("OnDelete".into()),
-                ..StatefulSetUpdateStrategy::default()
-            }),
-            revision_history_limit: Some(3),
-            selector: LabelSelector {
-                match_labels: Some(names::group_selector(&cluster.name, group)),
-                ..LabelSelector::default()
-            },
-            template: pod::template(cluster, group, config_hash),
-            volume_claim_templates: Some(vec![claim(cluster, group)]),
-            ..StatefulSetSpec::default()
+    let claim = claim_template(
+        names::VOLUME,
+        names::labels(&cluster.name, group),
+        cluster.storage.storage_class_name.clone(),
+        cluster.new_volume_size.clone(),
+    );
+    let spec = set_spec(
+        pods,
+        names::members_service(&cluster.name),
+        names::group_selector(&cluster.name, group),
+        pod::template(cluster, group, config_hash),
+        vec![claim],
+    );
+    StatefulSet { metadata, spec: Some(spec), ..StatefulSet::default() }
+}
+
+pub(super) fn set_spec(
+    pods: u32,
+    service: String,
+    selector: BTreeMap<String, String>,
+    template: PodTemplateSpec,
+    claims: Vec<PersistentVolumeClaim>,
+) -> StatefulSetSpec {
+    StatefulSetSpec {
+        replicas: Some(i32::try_from(pods).unwrap_or(i32::MAX)),
+        service_name: Some(service),
+        // The first pod gets ready only when a quorum runs.
+        pod_management_policy: Some("Parallel".into()),
+        update_strategy: Some(StatefulSetUpdateStrategy {
+            type_: Some("OnDelete".into()),
+            ..StatefulSetUpdateStrategy::default()
         }),
-        ..StatefulSet::default()
+        revision_history_limit: Some(3),
+        selector: LabelSelector { match_labels: Some(selector), ..LabelSelector::default() },
+        template,
+        volume_claim_templates: Some(claims),
+        ..StatefulSetSpec::default()
     }
 }
 
-fn claim(cluster: &ValidatedCluster, group: Group) -> PersistentVolumeClaim {
+pub(super) fn claim_template(
+    name: &str,
+    labels: BTreeMap<String, String>,
+    storage_class_name: Option<String>,
+    size: Quantity,
+) -> PersistentVolumeClaim {
     PersistentVolumeClaim {
         metadata: ObjectMeta {
-            name: Some(names::VOLUME.into()),
-            labels: Some(names::labels(&cluster.name, group)),
+            name: Some(name.into()),
+            labels: Some(labels),
             annotations: Some(names::kept_annotations()),
             ..ObjectMeta::default()
         },
         spec: Some(PersistentVolumeClaimSpec {
             access_modes: Some(vec!["ReadWriteOnce".into()]),
-            storage_class_name: cluster.storage.storage_class_name.clone(),
+            storage_class_name,
             resources: Some(VolumeResourceRequirements {
-                requests: Some(BTreeMap::from([(
-                    "storage".into(),
-                    cluster.new_volume_size.clone(),
-                )])),
+                requests: Some(BTreeMap::from([("storage".into(), size)])),
                 limits: None,
             }),
             ..PersistentVolumeClaimSpec::default()

@@ -32,7 +32,7 @@ use crate::triggers::{Counts, GuardedCluster, PolledLeader, WatchTargets};
 use crate::validate::invalid::Invalid;
 use crate::validate::{ValidatedCluster, validate};
 use crate::view::View;
-use crate::{build, events, resize};
+use crate::{build, datanodes, events, resize};
 
 pub use self::context::Context;
 pub use self::watches::run;
@@ -136,6 +136,7 @@ async fn reconcile_cluster(
 
     let mut fetched =
         fetch(client, &cluster.namespace, &cluster.name, cluster.credentials_secret()).await?;
+    fetched.datanodes = datanodes::fetch::fetch(client, &cluster).await?;
     add_existing_state(&mut cluster, &fetched);
     let applied = if cluster.paused {
         AppliedObjects::unchanged(&cluster, &fetched)
@@ -192,6 +193,7 @@ async fn execute_decision(
     let mut blockers = Blockers {
         object_error: applied.object_error.clone(),
         resize_error: applied.resize_error.clone(),
+        datanode_resize_error: applied.datanode_resize_error.clone(),
         step_error: None,
         settings_error: execute_housekeeping(step_context, &decision.housekeeping).await,
         credentials_error: applied.credentials_error.clone(),

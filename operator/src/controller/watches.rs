@@ -18,8 +18,8 @@ use tracing::{debug, warn};
 
 use super::{Context, on_error, reconcile};
 use crate::metrics::ClusterLabels;
-use crate::names;
 use crate::triggers::GuardedCluster;
+use crate::{datanodes, names};
 
 /// Number of resources that are reconciled at the same time.
 const CONCURRENCY: u16 = 8;
@@ -85,6 +85,7 @@ where
 
 /// Maps a pod or a volume claim to the cluster in its label.
 fn by_label<K: ResourceExt>(object: &K) -> Option<ObjectRef<GuardedCluster>> {
-    let cluster = object.labels().get(names::CLUSTER)?;
+    let labels = object.labels();
+    let cluster = labels.get(names::CLUSTER).or(labels.get(datanodes::names::CLUSTER))?;
     Some(ObjectRef::new(cluster).within(&object.namespace()?))
 }

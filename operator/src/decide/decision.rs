@@ -1,6 +1,6 @@
 //! The result of [`super::decide`].
 
-use super::{Housekeeping, Step};
+use super::{DataNodeStep, Housekeeping, Step};
 use crate::view::{MemberView, View};
 
 /// The state of the cluster: the reason in its conditions.
@@ -101,7 +101,7 @@ pub struct Decision {
 }
 
 impl Decision {
-    pub(super) fn take(step: Step, reason: Reason, message: impl Into<String>) -> Self {
+    pub(crate) fn take(step: Step, reason: Reason, message: impl Into<String>) -> Self {
         Self { step: Some(step), ..Self::wait(reason, message) }
     }
 
@@ -109,11 +109,12 @@ impl Decision {
         Self { step: None, housekeeping: Vec::new(), reason, message: message.into() }
     }
 
-    /// Whether the step interrupts a healthy server only to give it a new pod template.
+    /// Whether the step interrupts a healthy server or a DataNode only for a new pod template.
     pub fn interrupts_healthy_server(&self, view: &View) -> bool {
         match &self.step {
             Some(Step::Restart { pod, uid: _ }) => view.member(pod).is_some_and(MemberView::ready),
             Some(Step::TransferLeader { .. }) => self.reason == Reason::Rolling,
+            Some(Step::DataNodes(DataNodeStep::Restart { .. })) => true,
             _ => false,
         }
     }

@@ -20,13 +20,16 @@ use crate::names::Group;
 use crate::view::{Leader, MemberView, View};
 
 pub use decision::{Decision, Reason};
-pub use step::{Housekeeping, Step};
+pub use step::{DataNodeStep, Housekeeping, Step};
 
 /// Decides what to do next.
 pub fn decide(view: &View) -> Decision {
     let mut decision = next(view);
     decision.housekeeping.extend(housekeeping::pod_tasks(view));
-    decision
+    match &view.datanodes {
+        Some(datanodes) => crate::datanodes::decide::combine(view, datanodes, decision),
+        None => decision,
+    }
 }
 
 fn next(view: &View) -> Decision {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use metafs_admin_api::{Member, NodeId};
+use metafs_namespace::settings::DatanodeSettings;
 
 use crate::names::Group;
 
@@ -69,6 +70,19 @@ pub enum Step {
     DeleteVolume { pod: String, claim_uid: String },
     /// Reduce the number of pods in a StatefulSet.
     Shrink { group: Group, to: u32 },
+    /// Change the DataNodes.
+    DataNodes(DataNodeStep),
+}
+
+/// A change of the DataNodes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DataNodeStep {
+    /// Delete a pod, so that it starts again with the present template.
+    Restart { pod: String, uid: String },
+    /// Reduce the number of pods.
+    Shrink { to: u32 },
+    /// Delete the volume claims of a removed pod.
+    DeleteVolumes { pod: String, uids: Vec<String> },
 }
 
 /// Small tasks without an effect on the service. All of them run in each reconcile, beside the
@@ -89,6 +103,11 @@ pub enum Housekeeping {
     /// Annotate a pod with the version of the credentials that it mounts. This makes the kubelet
     /// update the files.
     AnnotateCredentials { pod: String, uid: String, version: String },
+    /// Send the settings about DataNodes to the leader.
+    PutDataNodeSettings(DatanodeSettings),
+    /// Annotate the pod of a DataNode with the number of servers. This makes the kubelet update its
+    /// configuration.
+    AnnotateServers { pod: String, uid: String, servers: String },
 }
 
 impl Housekeeping {
@@ -101,7 +120,9 @@ impl Housekeeping {
             | Housekeeping::SetLogLevel { .. }
             | Housekeeping::RestoreRoles
             | Housekeeping::RecordClaims { .. }
-            | Housekeeping::AnnotateCredentials { .. } => false,
+            | Housekeeping::AnnotateCredentials { .. }
+            | Housekeeping::PutDataNodeSettings(_)
+            | Housekeeping::AnnotateServers { .. } => false,
         }
     }
 }

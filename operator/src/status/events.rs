@@ -5,6 +5,7 @@ use metafs_crds::{ForcedRole, MetadataClusterStatus, condition};
 
 use super::observers;
 use crate::backup;
+use crate::datanodes;
 use crate::decide::Reason;
 use crate::events::ClusterEvent;
 use crate::resize;
@@ -20,6 +21,7 @@ pub fn changes(
     events.extend(promotion_event(previous, current));
     events.extend(forced_roles_event(previous, current));
     events.extend(backup::events::changes(previous, current));
+    events.extend(datanodes::events::changes(previous, current));
     events.extend(rollout_event(previous, current));
     events.extend(stalled_event(previous, current));
     events

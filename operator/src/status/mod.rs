@@ -20,7 +20,8 @@ use crate::backup::conditions::{self as backup_conditions, ConditionInputs, Rest
 use crate::backup::reported::ReportedBackup;
 use crate::backup::status as backup_status;
 use crate::build::discovery;
-use crate::convert::{self, int};
+use crate::convert::{self, count, int};
+use crate::datanodes::status as datanode_status;
 use crate::decide::{Decision, why_unready};
 use crate::names::{self, Group};
 use crate::resize;
@@ -57,12 +58,10 @@ pub fn status(
     values.extend([
         (condition_type::AVAILABLE, available(view, decision, blockers, &reported)),
         (condition_type::OBSERVERS_READY, observers.condition.clone()),
-        (
-            condition_type::STORAGE_READY,
-            resize::condition(cluster, view, blockers.resize_error.as_deref()),
-        ),
+        (condition_type::STORAGE_READY, resize::condition(cluster, view, blockers)),
     ]);
     values.extend(backup.iter().flat_map(|(_, conditions)| conditions.clone()));
+    values.extend(view.datanodes.iter().flat_map(datanode_status::conditions));
 
     let recovery = backup.as_ref().and_then(|(tablestore, conditions)| {
         let (_, recovered) =
@@ -96,7 +95,7 @@ pub fn status(
         ))),
         storage_size: Some(resize::common_size(view).0),
         cluster_id: view.record.cluster_id.clone(),
-        uri: Some(discovery::uri(&cluster.nameservice)),
+        uri: Some(discovery::uri(cluster)),
         rpc_uri: Some(discovery::rpc_uri(&cluster.nameservice)),
         leader: leader.map(|leader| leader.member.name.clone()),
         term: or_last(leader.map(|leader| leader.status.term), |last| last.term),
@@ -105,6 +104,9 @@ pub fn status(
         files: or_last(namespace.map(|n| n.files), |last| last.files),
         directories: or_last(namespace.map(|n| n.directories), |last| last.directories),
         bytes: or_last(namespace.map(|n| n.bytes), |last| last.bytes),
+        data_nodes: view.datanodes.as_ref().map(|datanodes| {
+            datanode_status::status(datanodes, previous.and_then(|last| last.data_nodes.as_ref()))
+        }),
         tablestore: backup
             .map(|(tablestore, _)| backup_status::tablestore(tablestore, &reported, previous)),
         recovery,
@@ -200,6 +202,11 @@ fn stalled(
         (condition_type::RECOVERED, None, false),
         (condition_type::READ_ONLY, None, false),
         (condition_type::REMOTE_FENCED, None, true),
+        (condition_type::DATANODES_READY, None, true),
+        (condition_type::BLOCKS_HEALTHY, None, true),
+        (condition_type::DELETING_AHEAD_OF_BACKUP, None, true),
+        (condition_type::ORPHANED_BLOCKS, None, true),
+        (condition_type::BLOCKS_FROM_FUTURE, None, true),
     ] {
         let value = match (last(type_), default) {
             // Only the present leader can report it, and this reconcile did not ask the leader.
@@ -310,10 +317,6 @@ fn lowest_version(view: &View) -> Option<String> {
     view.members.iter().filter_map(|m| m.server.as_ref()).map(|s| s.version.clone()).min_by_key(key)
 }
 
-fn count(value: usize) -> i32 {
-    i32::try_from(value).unwrap_or(i32::MAX)
-}
-
 /// Returns the status without the numbers that change all the time in a healthy cluster.
 fn without_volatile_numbers(status: &MetadataClusterStatus) -> MetadataClusterStatus {
     let mut status = status.clone();
@@ -325,6 +328,7 @@ fn without_volatile_numbers(status: &MetadataClusterStatus) -> MetadataClusterSt
         member.lag = None;
         member.disk_used_bytes = None;
     }
+    status.data_nodes.iter_mut().for_each(datanode_status::remove_volatile_numbers);
     backup_status::remove_volatile_numbers(&mut status);
     status
 }

@@ -19,6 +19,8 @@ pub struct Blockers {
     pub object_error: Option<String>,
     /// Why Kubernetes rejects larger volumes.
     pub resize_error: Option<String>,
+    /// The same for the volumes of DataNodes.
+    pub datanode_resize_error: Option<String>,
     /// Why the step of this reconcile failed.
     pub step_error: Option<String>,
     /// Why the servers reject the settings.

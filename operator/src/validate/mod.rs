@@ -23,6 +23,7 @@ use metafs_namespace::Settings;
 
 use self::invalid::Invalid;
 use crate::backup::spec::ValidatedTablestore;
+use crate::datanodes::spec::ValidatedDataNodes;
 use crate::{config, names};
 
 /// Endings of the names of Services and StatefulSets.
@@ -43,6 +44,7 @@ pub struct ValidatedCluster {
     /// How many of the voters are observers.
     pub observers: u32,
     pub read_replicas: u32,
+    pub datanodes: Option<ValidatedDataNodes>,
     /// Milliseconds after which clients that read from observers synchronize with the active
     /// server; -1: never.
     pub auto_msync_period_ms: i64,
@@ -107,6 +109,7 @@ pub fn validate(
         replicas,
         observers,
         read_replicas,
+        data_nodes,
         observer_reads,
         nameservice,
         image,
@@ -181,6 +184,7 @@ pub fn validate(
         replicas,
         observers,
         read_replicas,
+        datanodes: data_nodes.map(ValidatedDataNodes::new).transpose()?,
         auto_msync_period_ms: auto_msync_period_milliseconds,
         nameservice,
         image: image.unwrap_or_else(|| config.image.clone()),

@@ -203,7 +203,7 @@ impl Loop {
         let own = self.nodes.get(ordinal % self.nodes.len()).filter(|node| !lost.contains(*node));
         let claims: Api<PersistentVolumeClaim> =
             Api::namespaced(self.client.clone(), &self.namespace);
-        let Some(claim) = claims.get_opt(&format!("data-{name}")).await? else { return Ok(()) };
+        let Some(claim) = claims.get_opt(&first_claim(pod)).await? else { return Ok(()) };
         let only = self.only_node(&claim).await?;
         let fits = requested_memory(pod).as_deref() != Some(TOO_MUCH_MEMORY);
         let node = match &only {
@@ -316,7 +316,8 @@ impl Loop {
         }
         let Some(running) = self.running.get_mut(&name) else { return Ok(()) };
         let broken = image.contains(BROKEN);
-        let ready = !broken && self.servers.ready(&name);
+        let is_datanode = pod.labels().contains_key("metafs.dev/datanodes");
+        let ready = !broken && (is_datanode || self.servers.ready(&name));
         if running.ready == Some(ready) {
             return Ok(());
         }
@@ -336,12 +337,15 @@ impl Loop {
         let (name, namespace) = (pod.name_any(), &self.namespace);
         let cluster = pod.labels().get("metafs.dev/cluster").cloned().unwrap_or_default();
         let claims: Api<PersistentVolumeClaim> = Api::namespaced(self.client.clone(), namespace);
-        let Some(claim) = claims.get_opt(&format!("data-{name}")).await? else { return Ok(false) };
+        let Some(claim) = claims.get_opt(&first_claim(pod)).await? else { return Ok(false) };
         if claim.metadata.deletion_timestamp.is_some() {
             return Ok(false);
         }
         let ip = new_address();
-        if !image.contains(BROKEN) {
+        if let Some(cluster) = pod.labels().get("metafs.dev/datanodes") {
+            let host = format!("{name}.{cluster}-datanode.{namespace}.svc.cluster.local");
+            self.servers.datanodes(|datanodes| datanodes.register(&host, ip));
+        } else if !image.contains(BROKEN) {
             let secrets: Api<Secret> = Api::namespaced(self.client.clone(), namespace);
             let Some(secret) = secrets.get_opt(&format!("{cluster}-cluster")).await? else {
                 return Ok(false);
@@ -362,6 +366,13 @@ impl Loop {
         self.running.insert(name, Running { uid: pod.uid().unwrap_or_default(), ip, ready: None });
         Ok(true)
     }
+}
+
+/// Returns the name of a pod's first volume claim. Only this one gets a volume.
+fn first_claim(pod: &Pod) -> String {
+    let volumes = pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten());
+    let claims = volumes.filter_map(|volume| volume.persistent_volume_claim.as_ref());
+    claims.map(|claim| claim.claim_name.clone()).min().unwrap_or_default()
 }
 
 fn requested_memory(pod: &Pod) -> Option<String> {

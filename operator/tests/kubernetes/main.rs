@@ -6,6 +6,7 @@
 //! `METAFS_TEST_KUBECONFIG` must name a kubeconfig with administrator permissions, for a control
 //! plane (etcd, kube-apiserver, kube-controller-manager) without scheduler and nodes.
 
+mod datanodes;
 mod deletion;
 mod formation;
 mod harness;

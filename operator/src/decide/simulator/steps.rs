@@ -129,6 +129,7 @@ impl Simulator {
                 let Some(ordinal) = ordinal(pod) else { return false };
                 self.volumes.remove(&ordinal);
             }
+            Step::DataNodes(_) => return false,
             Step::Shrink { group, to } => {
                 match group {
                     Group::Voters => self.voter_pods = *to,

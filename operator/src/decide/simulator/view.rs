@@ -37,6 +37,7 @@ impl Simulator {
             log_filter: "info".into(),
             node_loss_grace: GRACE,
             credentials_version: None,
+            datanodes: None,
         }
     }
 

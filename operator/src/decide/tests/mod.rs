@@ -77,6 +77,7 @@ fn step_names(steps: &[Step]) -> Vec<&'static str> {
             Step::ReplaceVolume { .. } => "replace volume",
             Step::DeleteVolume { .. } => "delete volume",
             Step::Shrink { .. } => "shrink",
+            Step::DataNodes(_) => "change DataNodes",
         })
         .collect()
 }

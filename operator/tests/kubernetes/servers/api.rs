@@ -9,10 +9,11 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post, put};
 use axum::{Json, Router};
 use metafs_admin_api::{
-    ApiError, Done, ErrorCode, Guard, InitRequest, LearnerRequest, LogLevel, NodeId, Status,
-    TransferRequest, VERSION, VERSION_HEADER, VotersRequest, authenticate,
+    ApiError, DatanodesStatus, Done, ErrorCode, Guard, InitRequest, LearnerRequest, LogLevel,
+    NodeId, Status, TransferRequest, VERSION, VERSION_HEADER, VotersRequest, authenticate,
 };
 use metafs_namespace::Settings;
+use metafs_namespace::settings::DatanodeSettings;
 
 use super::{Cluster, Servers, Shared};
 
@@ -56,6 +57,8 @@ pub fn routes(servers: Servers, pod: &str) -> Router {
         .route("/v1/members/{node}", delete(remove_member))
         .route("/v1/transfer-leader", post(transfer_leader))
         .route("/v1/settings", put(put_settings))
+        .route("/v1/datanodes", get(datanodes))
+        .route("/v1/datanodes/settings", put(put_datanode_settings))
         .route("/v1/roles", delete(clear_forced_roles))
         .route("/v1/log-level", get(get_log_level).put(set_log_level))
         .layer(middleware::from_fn_with_state(Arc::new(guard), authenticate))
@@ -209,6 +212,21 @@ async fn put_settings(
         }
         Ok(Json(Done::default()))
     })
+}
+
+async fn datanodes(State(server): State<Server>, headers: HeaderMap) -> Answer<DatanodesStatus> {
+    server.handle(&headers, |shared, _| Ok(Json(shared.datanodes.status())))
+}
+
+async fn put_datanode_settings(
+    State(server): State<Server>,
+    headers: HeaderMap,
+    Json(settings): Json<DatanodeSettings>,
+) -> Answer<Done> {
+    settings.check().unwrap();
+    let done = server.handle_as_leader(&headers, |_| Ok(Json(Done::default())))?;
+    server.servers.datanodes(|datanodes| datanodes.settings = settings);
+    Ok(done)
 }
 
 async fn clear_forced_roles(State(server): State<Server>, headers: HeaderMap) -> Answer<Done> {

@@ -4,6 +4,7 @@
 //! All running servers of a cluster share its replicated state.
 
 mod api;
+mod datanodes;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
@@ -77,6 +78,7 @@ struct Shared {
     voter_history: Vec<BTreeSet<String>>,
     /// The smallest number of running voters beyond a quorum so far.
     smallest_margin: i64,
+    datanodes: datanodes::DataNodes,
 }
 
 /// All servers of one namespace.
@@ -135,6 +137,11 @@ impl Servers {
         let mut shared = self.lock();
         let volume = shared.volume(&shared.servers[pod]).clone();
         shared.snapshots.insert(pod.to_owned(), volume);
+    }
+
+    /// Reads or changes what the servers know about DataNodes.
+    pub fn datanodes(&self, access: impl FnOnce(&mut datanodes::DataNodes)) {
+        access(&mut self.lock().datanodes);
     }
 
     /// Stops the server of a pod.

@@ -1,0 +1,28 @@
+# MetadataClusters with DataNodes. Sourced after metafs.sh.
+# shellcheck shell=bash
+
+# datanodes_spec REPLICAS [MORE]: prints the line of a spec that declares DataNodes.
+datanodes_spec() {
+  printf 'dataNodes: {replicas: %s, image: "%s", %s%s}\n' "$1" "$(client_image)" \
+    'resources: {requests: {cpu: 200m, memory: 128Mi}}' "${2:-}"
+}
+
+# of_datanodes KIND JSONPATH: prints a field of each pod or volume claim of the DataNodes.
+of_datanodes() {
+  in_namespace get "$1" -l "metafs.dev/datanodes=$NAME" -o jsonpath="{.items[*]$2}"
+}
+
+delete_datanode_volumes() {
+  in_namespace delete pvc -l "metafs.dev/datanodes=$NAME" --timeout=120s
+}
+
+# A command that prints 31 MB.
+LARGE_CONTENT='seq 4000000'
+
+# write_large_file PATH [OPTION...]
+write_large_file() { in_client sh -c "$LARGE_CONTENT | hadoop fs ${*:2} -put - $1"; }
+
+# large_file_is_intact PATH
+large_file_is_intact() {
+  prints "$($LARGE_CONTENT | sha256sum)" in_client sh -c "hadoop fs -cat $1 | sha256sum"
+}

@@ -1,0 +1,83 @@
+#!/usr/bin/env bash
+# Keeps a large file while DataNodes leave and restart, servers come and go, and the cluster is
+# restored from its backup. Each block has one replica, so the loss of any volume shows.
+set -euo pipefail
+export METAFS_NAME=blocks
+# shellcheck source=SCRIPTDIR/../cluster/metafs.sh
+source "$(dirname "$(readlink -f "$0")")/../cluster/metafs.sh"
+# shellcheck source=SCRIPTDIR/../cluster/datanodes.sh
+source "$LIB/datanodes.sh"
+# shellcheck source=SCRIPTDIR/../cluster/tablestore.sh
+source "$LIB/tablestore.sh"
+
+cleanup() {
+  delete_cluster
+  delete_datanode_volumes
+  delete_emulator
+}
+
+# declare_cluster DATANODES HANDLERS [SPEC LINE...]: applies the manifest, and waits until it is in
+# force. Another number of handlers restarts the DataNodes.
+declare_cluster() {
+  local site="hdfsSite: {dfs.heartbeat.interval: '1', dfs.datanode.handler.count: '$2'}"
+  make_cluster 'replicas: 1' "$SMALL" 'defaults: {replication: 1, blockSizeBytes: 1048576}' \
+    "$(tablestore_spec AsyncUpload blocks ', existingBackup: Restore, takeover: true')" \
+    "$(datanodes_spec "$1" ", storage: {disks: 2}, $site")" "${@:3}"
+  wait_ready 420 || { mdc -o jsonpath='{.status.conditions}' && return 1; }
+}
+datanode_field() { mdc_field ".status.dataNodes.nodes[?(@.name==\"$1\")].$2"; }
+datanode_uids() { of_datanodes pods .metadata.uid; }
+claim_count() { of_datanodes pvc .metadata.name | wc -w; }
+racks_are_zones() {
+  local pod zone
+  for pod in "$NAME"-datanode-{0,1,2}; do
+    zone=$(kubectl get node "$(node_of "$pod")" \
+      -o 'jsonpath={.metadata.labels.topology\.kubernetes\.io/zone}')
+    prints "/${zone:-default-rack}" datanode_field "$pod" rack
+  done
+}
+# has_blocks POD
+has_blocks() { mentions blk_ in_namespace exec "$1" -- ls -R /disks/0/hdfs /disks/1/hdfs; }
+# all_restarted OLD-UIDS
+all_restarted() {
+  local uid
+  for uid in $(datanode_uids); do [[ $1 != *"$uid"* ]]; done
+}
+# The client's pod has the discovery ConfigMap, and nothing else of the cluster.
+datanode_joins_from_elsewhere() {
+  in_client sh -c 'HADOOP_LOG_DIR=/tmp hdfs datanode >/tmp/datanode.log 2>&1 &'
+  wait_for 180 "the DataNode in the status" prints true datanode_field "$CLIENT" live
+}
+delete_cluster_and_pods() {
+  delete_cluster
+  wait_for 120 "the DataNodes to end" prints '' datanode_uids
+}
+
+must "the Tablestore emulator starts" start_emulator
+must "a cluster with three DataNodes becomes ready" declare_cluster 3 4
+check "the rack of each DataNode is the zone of its node" racks_are_zones
+check "the pods pass the restricted Pod Security level" pods_are_restricted
+must "the Hadoop client starts" start_client
+must "a file of 30 blocks is written" write_large_file /large
+check "the last DataNode has some of them" has_blocks "$NAME-datanode-2"
+
+must "the last DataNode is decommissioned" declare_cluster 2 4
+check "its volumes are deleted" wait_for 120 "the volumes" prints 4 claim_count
+uids=$(datanode_uids)
+must "a new property is rolled out" declare_cluster 2 5
+check "each DataNode has restarted" all_restarted "$uids"
+check "the file has the same SHA-256" large_file_is_intact /large
+
+uids=$(datanode_uids)
+must "the DataNodes report to a new server, and to a restarted one" \
+  declare_cluster 2 5 'readReplicas: 1' 'raft: {heartbeatMs: 250}'
+check "no DataNode has restarted for this" prints "$uids" datanode_uids
+
+must "everything is backed up" wait_condition Synced 120
+must "the cluster is deleted with the volumes of its servers" delete_cluster_and_pods
+must "the manifest is applied again" declare_cluster 2 5
+check "the backup is restored" wait_condition Recovered 120
+check "no block is missing" wait_condition BlocksHealthy 120
+must "the Hadoop client starts again" start_client
+check "the restored file has the same SHA-256" large_file_is_intact /large
+check "another DataNode joins with the discovery ConfigMap alone" datanode_joins_from_elsewhere

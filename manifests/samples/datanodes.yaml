@@ -1,0 +1,25 @@
+# A complete HDFS: three servers, and three DataNodes of Hadoop for files of any size.
+# See docs/datanodes-on-kubernetes.md.
+apiVersion: metafs.dev/v1alpha1
+kind: MetadataCluster
+metadata:
+  name: lake
+spec:
+  replicas: 3
+  dataNodes:
+    replicas: 3
+    image: apache/hadoop:3.4.2
+    # These volumes stay when the MetadataCluster is deleted.
+    storage:
+      disks: 2
+      size: 20Gi
+    resources:
+      requests:
+        cpu: 250m
+        memory: 1Gi
+      limits:
+        memory: 2Gi
+    # The replicas of each block are spread over zones.
+    rackLabels: [topology.kubernetes.io/zone]
+    hdfsSite:
+      dfs.datanode.failed.volumes.tolerated: "1"

@@ -1,0 +1,68 @@
+//! The configuration of the DataNodes: that of clients, and what a DataNode needs in addition.
+
+use k8s_openapi::api::core::v1::ConfigMap;
+use metafs_crds::DataNodes;
+
+use crate::build::PodCounts;
+use crate::build::config_map::hash;
+use crate::build::discovery::{self, Line, property, site};
+use crate::build::pod::USER;
+use crate::datanodes::names::HostNames;
+use crate::validate::ValidatedCluster;
+
+/// Key of the file that replaces /etc/passwd. Hadoop fails if its user has no name, and images
+/// differ in their users.
+pub const PASSWD: &str = "passwd";
+/// Environment variable with the name of the pod.
+pub const POD_NAME: &str = "POD_NAME";
+
+const LOG4J: &str = "\
+log4j.rootLogger=INFO, stderr
+log4j.appender.stderr=org.apache.log4j.ConsoleAppender
+log4j.appender.stderr.target=System.err
+log4j.appender.stderr.layout=org.apache.log4j.PatternLayout
+log4j.appender.stderr.layout.ConversionPattern=%d{ISO8601} %p %c{2}: %m%n
+log4j.logger.http.requests=WARN
+";
+
+/// Mount path of a volume.
+pub fn disk_path(disk: u8) -> String {
+    format!("/disks/{disk}")
+}
+
+pub fn build(cluster: &ValidatedCluster, spec: &DataNodes, pods: PodCounts) -> ConfigMap {
+    let mut hdfs = discovery::hdfs(cluster, pods);
+    hdfs.extend(own_properties(cluster, spec));
+    let files = [
+        ("core-site.xml", site(&discovery::core(cluster))),
+        ("hdfs-site.xml", site(&hdfs)),
+        ("log4j.properties", LOG4J.to_owned()),
+        (PASSWD, format!("hdfs:x:{USER}:{USER}::/tmp:/bin/bash\n")),
+    ];
+    ConfigMap {
+        metadata: super::metadata(cluster),
+        data: Some(files.map(|(name, text)| (name.to_owned(), text)).into()),
+        ..ConfigMap::default()
+    }
+}
+
+/// Hash of the properties that require a restart. The list of servers is not among them.
+pub fn restart_hash(cluster: &ValidatedCluster, spec: &DataNodes) -> String {
+    hash(&site(&own_properties(cluster, spec)))
+}
+
+fn own_properties(cluster: &ValidatedCluster, spec: &DataNodes) -> Vec<Line> {
+    let hosts = HostNames::new(&cluster.name, &cluster.namespace, &cluster.cluster_domain);
+    // A DataNode must own its directories, and does not own the roots of its volumes.
+    let directories: Vec<String> =
+        (0..spec.storage.disks).map(|disk| format!("{}/hdfs", disk_path(disk))).collect();
+    let mut lines = vec![
+        property("dfs.datanode.hostname", hosts.host(&format!("${{env.{POD_NAME}}}"))),
+        property("dfs.datanode.data.dir", directories.join(",")),
+        // One request for each volume, because the size of a request is limited.
+        property("dfs.blockreport.split.threshold", "0"),
+    ];
+    // The last value of a property counts.
+    lines.extend(spec.hdfs_site.iter().map(|(name, value)| property(name, value)));
+    lines
+}

@@ -1,0 +1,78 @@
+//! The objects of the DataNodes. All have the name of their StatefulSet.
+
+mod config_map;
+mod pod;
+
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{ConfigMap, Service};
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+use kube::core::ObjectMeta;
+use metafs_crds::{DataNodeStorage, DataNodes};
+
+use super::network_policy::{allow, ingress_policy, pods_with};
+use super::stateful_set::{claim_template, set_spec};
+use super::{PodCounts, pdb, services};
+use crate::datanodes::names;
+use crate::validate::ValidatedCluster;
+
+#[derive(Clone, Debug)]
+pub struct DataNodeObjects {
+    pub config: ConfigMap,
+    /// DNS names of the pods.
+    pub service: Service,
+    /// `None` if `spec.access.networkPolicy` is false.
+    pub network_policy: Option<NetworkPolicy>,
+    /// Lets a node drain evict one DataNode at a time.
+    pub disruption_budget: PodDisruptionBudget,
+    pub stateful_set: StatefulSet,
+}
+
+/// Builds all objects. `None`: the cluster declares no DataNodes.
+pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Option<DataNodeObjects> {
+    let spec = &cluster.datanodes.as_ref()?.spec;
+    let selector = || names::selector(&cluster.name);
+    Some(DataNodeObjects {
+        config: config_map::build(cluster, spec, pods),
+        service: services::headless(metadata(cluster), selector(), &names::PORTS),
+        network_policy: cluster.access.network_policy.then(|| network_policy(cluster)),
+        disruption_budget: pdb::one_at_a_time(metadata(cluster), selector()),
+        stateful_set: stateful_set(cluster, spec, pods.datanodes),
+    })
+}
+
+/// Builds the StatefulSet with this number of pods.
+pub fn stateful_set(cluster: &ValidatedCluster, spec: &DataNodes, pods: u32) -> StatefulSet {
+    let DataNodeStorage { disks, size, storage_class_name } = &spec.storage;
+    let claims = (0..*disks).map(|disk| {
+        let labels = names::labels(&cluster.name);
+        claim_template(&names::disk(disk), labels, storage_class_name.clone(), size.clone())
+    });
+    StatefulSet {
+        metadata: metadata(cluster),
+        spec: Some(set_spec(
+            pods,
+            names::stateful_set(&cluster.name),
+            names::selector(&cluster.name),
+            pod::template(cluster, spec),
+            claims.collect(),
+        )),
+        ..StatefulSet::default()
+    }
+}
+
+/// Admits DataNodes, servers and clients. `spec.access.monitoring` opens nothing, because the port
+/// with a DataNode's metrics also serves files.
+fn network_policy(cluster: &ValidatedCluster) -> NetworkPolicy {
+    let selector = names::selector(&cluster.name);
+    let own = [selector.clone(), crate::names::cluster_selector(&cluster.name)].map(pods_with);
+    let ports = names::PORTS.map(|(_, port)| port);
+    let rules = [allow(Some(&own), &ports), allow(cluster.access.clients.as_deref(), &ports)];
+    ingress_policy(metadata(cluster), selector, rules)
+}
+
+fn metadata(cluster: &ValidatedCluster) -> ObjectMeta {
+    let mut metadata = super::metadata(cluster, names::stateful_set(&cluster.name));
+    metadata.labels.get_or_insert_default().extend(names::labels(&cluster.name));
+    metadata
+}

@@ -1,0 +1,78 @@
+//! Names, labels and ports of the DataNodes' objects. They must not change.
+
+use std::collections::BTreeMap;
+
+use crate::names;
+
+/// Label of the DataNodes' pods and volume claims, with the name of their cluster.
+///
+/// They lack [`names::CLUSTER`]. So whatever selects the pods or volumes of servers skips them.
+pub const CLUSTER: &str = "metafs.dev/datanodes";
+/// Pod annotation with the number of servers. A change makes the kubelet update the mounted
+/// configuration at once.
+pub const SERVERS: &str = "metafs.dev/servers";
+/// Name of the container in each pod.
+pub const CONTAINER: &str = "datanode";
+/// First part of the names of the volume claim templates.
+const DISK: &str = "disk";
+
+/// Port for the data of blocks.
+pub const DATA_PORT: u16 = 9866;
+/// Port of WebHDFS and JMX.
+pub const WEB_PORT: u16 = 9864;
+/// Port of Hadoop RPC.
+pub const RPC_PORT: u16 = 9867;
+/// All ports with their names.
+pub const PORTS: [(&str, u16); 3] = [("data", DATA_PORT), ("web", WEB_PORT), ("rpc", RPC_PORT)];
+
+/// Name of the StatefulSet, and of all other objects of the DataNodes.
+pub fn stateful_set(cluster: &str) -> String {
+    format!("{cluster}-datanode")
+}
+
+/// Labels that select the pods and volume claims.
+pub fn selector(cluster: &str) -> BTreeMap<String, String> {
+    BTreeMap::from([(CLUSTER.into(), cluster.into())])
+}
+
+/// Labels of the pods and volume claims.
+pub fn labels(cluster: &str) -> BTreeMap<String, String> {
+    let mut labels = selector(cluster);
+    labels.insert(names::COMPONENT.into(), CONTAINER.into());
+    names::with_managed_labels(labels)
+}
+
+/// Name of a volume claim template.
+pub fn disk(number: u8) -> String {
+    format!("{DISK}{number}")
+}
+
+/// Returns the ordinal of the pod that uses a volume claim, if it belongs to this StatefulSet.
+pub fn claim_ordinal(stateful_set: &str, claim: &str) -> Option<u32> {
+    let (_, pod) = claim.strip_prefix(DISK)?.split_once('-')?;
+    names::ordinal(stateful_set, pod)
+}
+
+/// The names with which the DataNodes of a cluster register.
+#[derive(Clone, Debug)]
+pub struct HostNames {
+    pub stateful_set: String,
+    /// DNS name of the headless Service.
+    domain: String,
+}
+
+impl HostNames {
+    pub fn new(cluster: &str, namespace: &str, cluster_domain: &str) -> Self {
+        let stateful_set = stateful_set(cluster);
+        Self { domain: format!("{stateful_set}.{namespace}.svc.{cluster_domain}"), stateful_set }
+    }
+
+    pub fn host(&self, pod: &str) -> String {
+        format!("{pod}.{}", self.domain)
+    }
+
+    /// Returns the pod with this host name. `None`: the DataNode runs elsewhere.
+    pub fn pod<'a>(&self, host: &'a str) -> Option<&'a str> {
+        host.strip_suffix(&self.domain)?.strip_suffix('.')
+    }
+}

@@ -1,0 +1,54 @@
+//! What the simulated servers know about DataNodes. All servers of a namespace know the same.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use metafs_admin_api::{AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus};
+use metafs_namespace::settings::{DatanodeSettings, Service};
+
+#[derive(Default)]
+pub struct DataNodes {
+    /// By host name.
+    registered: BTreeMap<String, DatanodeStatus>,
+    pub settings: DatanodeSettings,
+    /// DataNodes that register from now on send no report.
+    pub hold_reports: bool,
+    /// Decommissioning does not finish.
+    pub hold_copies: bool,
+}
+
+impl DataNodes {
+    pub fn register(&mut self, host: &str, ip: IpAddr) {
+        let status = DatanodeStatus {
+            uuid: host.to_owned(),
+            host_name: host.to_owned(),
+            address: format!("{ip}:9866"),
+            live: true,
+            reported: !self.hold_reports,
+            ..DatanodeStatus::default()
+        };
+        self.registered.insert(host.to_owned(), status);
+    }
+
+    pub(super) fn status(&self) -> DatanodesStatus {
+        let datanodes = self.registered.iter().map(|(host, status)| {
+            let entry = self.settings.hosts.get(host).cloned().unwrap_or_default();
+            DatanodeStatus {
+                rack: entry.rack.unwrap_or_default(),
+                reported: status.reported || !self.hold_reports,
+                admin_state: match entry.service {
+                    Service::InService => AdminState::InService,
+                    Service::Decommission if self.hold_copies => AdminState::Decommissioning,
+                    Service::Decommission => AdminState::Decommissioned,
+                    Service::Maintenance => AdminState::InMaintenance,
+                },
+                ..status.clone()
+            }
+        });
+        DatanodesStatus {
+            settings: self.settings.clone(),
+            datanodes: datanodes.collect(),
+            blocks: Some(BlocksStatus::default()),
+        }
+    }
+}
