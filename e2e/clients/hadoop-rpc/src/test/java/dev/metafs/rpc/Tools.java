@@ -15,25 +15,25 @@ import org.apache.hadoop.util.Tool;
 import org.apache.hadoop.util.ToolRunner;
 
 /** Runs Hadoop's command line tools in this process, and captures their output. */
-final class Tools {
+public final class Tools {
   private Tools() {}
 
   /** The exit status and the output of one run. */
-  record Result(int status, String out, String err) {
-    Result succeeds() {
+  public record Result(int status, String out, String err) {
+    public Result succeeds() {
       assertEquals(toString(), 0, status);
       return this;
     }
 
     /** Asserts that the run failed and printed {@code text}. */
-    Result refuses(String text) {
+    public Result refuses(String text) {
       assertNotEquals(toString(), 0, status);
       assertTrue("expected '" + text + "' of " + this, err.contains(text));
       return this;
     }
 
     /** Asserts that the run succeeded and printed {@code text}. */
-    Result mentions(String text) {
+    public Result mentions(String text) {
       succeeds();
       assertTrue("expected '" + text + "' of " + this, out.contains(text));
       return this;
@@ -47,7 +47,8 @@ final class Tools {
   }
 
   /** Creates and runs a tool while the standard streams are captured. */
-  static Result run(Configuration conf, String input, Supplier<Tool> tool, String... arguments)
+  public static synchronized Result run(
+      Configuration conf, String input, Supplier<Tool> tool, String... arguments)
       throws Exception {
     PrintStream out = System.out;
     PrintStream err = System.err;

@@ -1,0 +1,76 @@
+package dev.metafs.blocks;
+
+import static dev.metafs.blocks.Output.OUT;
+
+import java.time.Duration;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+
+/** What all campaigns share: options, a timeout, and the lines that they print. */
+final class Campaign {
+  private final long start = System.nanoTime();
+  private final String name;
+  private final Map<String, String> options;
+
+  interface Body {
+    /** Returns a summary. */
+    String run(Cluster cluster) throws Exception;
+  }
+
+  /** Reads NAME [--OPTION NUMBER]..., and exits if an option is not among the defaults. */
+  Campaign(String[] arguments, Map<String, String> defaults) {
+    name = arguments[0];
+    options = new TreeMap<>(defaults);
+    for (int i = 1; i < arguments.length; i += 2) {
+      String value = i + 1 < arguments.length ? arguments[i + 1] : "";
+      if (!value.matches("\\d+(\\.\\d+)?") || options.replace(arguments[i], value) == null) {
+        OUT.println("error: " + name + " takes these options with a number: " + options.keySet());
+        System.exit(2);
+      }
+    }
+  }
+
+  long number(String option) {
+    return (long) Double.parseDouble(options.get(option));
+  }
+
+  /** Returns the option --minutes in seconds. */
+  long seconds() {
+    return (long) (60 * Double.parseDouble(options.getOrDefault("--minutes", "0")));
+  }
+
+  void log(String text) {
+    OUT.printf("%7.0f s  %s%n", Conditions.secondsSince(start), text);
+  }
+
+  static <T> Future<T> inBackground(Callable<T> work) {
+    FutureTask<T> task = new FutureTask<>(work);
+    new Thread(task).start();
+    return task;
+  }
+
+  /** Runs the body on new servers, and exits. It may take {@code margin} more than --minutes. */
+  void run(Map<String, String> hadoopSettings, Duration margin, Body body) {
+    OUT.print(name + ": repeat with e2e/clients/blocks/run " + name);
+    options.forEach((option, value) -> OUT.print(" " + option + " " + value));
+    OUT.println();
+    long timeout = seconds() + margin.toSeconds();
+    StringBuilder summary = new StringBuilder();
+    try {
+      Cluster.with(
+          hadoopSettings,
+          cluster ->
+              summary.append(inBackground(() -> body.run(cluster)).get(timeout, TimeUnit.SECONDS)));
+    } catch (Throwable error) {
+      Output.printFailure(error);
+      OUT.println(name + ": FAILED");
+      System.exit(1);
+    }
+    OUT.printf("%s: PASSED, %.0f s: %s%n", name, Conditions.secondsSince(start), summary);
+    System.exit(0);
+  }
+}

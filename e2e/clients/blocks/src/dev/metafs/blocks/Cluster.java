@@ -1,0 +1,156 @@
+package dev.metafs.blocks;
+
+import static dev.metafs.blocks.Conditions.eventually;
+import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertNotNull;
+import static org.junit.Assert.assertTrue;
+
+import java.io.File;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.FileStatus;
+import org.apache.hadoop.fs.FileUtil;
+import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.hdfs.protocol.LocatedBlock;
+import org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider;
+
+/** Servers, DataNodes and a client, with addresses and a directory of their own. */
+final class Cluster {
+  private static final AtomicInteger COUNT = new AtomicInteger();
+
+  final Processes processes;
+  final Servers servers;
+  final Configuration conf;
+  final Client client;
+  final List<Node> nodes = new ArrayList<>();
+
+  interface Scenario {
+    void run(Cluster cluster) throws Throwable;
+  }
+
+  /** Runs a scenario on new servers. Keeps logs and data only if it fails. */
+  static void with(Map<String, String> hadoopSettings, Scenario scenario) throws Exception {
+    Cluster cluster = new Cluster(COUNT.incrementAndGet(), hadoopSettings);
+    try {
+      cluster.servers.form("");
+      scenario.run(cluster);
+    } catch (Throwable error) {
+      throw new AssertionError("logs and data are in " + cluster.processes.directory, error);
+    } finally {
+      cluster.stop();
+    }
+    FileUtil.fullyDelete(cluster.processes.directory);
+  }
+
+  private Cluster(int number, Map<String, String> hadoopSettings) throws IOException {
+    String name = "cluster" + number;
+    processes = new Processes(new File(System.getProperty("blocks.work"), name));
+    servers = new Servers(processes, name, "127.83." + number);
+    Configuration site = site(name, servers.hosts);
+    hadoopSettings.forEach(site::set);
+    conf = processes.configureHadoop(site);
+    client = new Client(conf);
+  }
+
+  /** Returns what Hadoop needs to find these servers. */
+  static Configuration site(String nameservice, List<String> hosts) {
+    Configuration site = new Configuration(false);
+    site.set("fs.defaultFS", "hdfs://" + nameservice);
+    site.set("dfs.nameservices", nameservice);
+    List<String> ids = new ArrayList<>();
+    for (String host : hosts) {
+      String id = "s" + ids.size();
+      ids.add(id);
+      site.set("dfs.namenode.rpc-address." + nameservice + "." + id, host + ":8020");
+      site.set("dfs.namenode.http-address." + nameservice + "." + id, host + ":9870");
+    }
+    site.set("dfs.ha.namenodes." + nameservice, String.join(",", ids));
+    site.set(
+        "dfs.client.failover.proxy.provider." + nameservice,
+        ConfiguredFailoverProxyProvider.class.getName());
+    site.set("dfs.datanode.hostname", "localhost");
+    site.set("hadoop.tmp.dir", System.getProperty("java.io.tmpdir"));
+    site.set("mapreduce.jobtracker.staging.root.dir", "${hadoop.tmp.dir}/staging");
+    return site;
+  }
+
+  /** Starts more DataNodes, and waits until the leader can use them. */
+  <N extends Node> List<N> add(int count, Supplier<N> factory) throws Exception {
+    List<N> added = Stream.generate(factory).limit(count).toList();
+    nodes.addAll(added);
+    for (Node node : added) node.start();
+    awaitReports();
+    return added;
+  }
+
+  List<EmbeddedNode> addEmbedded(int count) throws Exception {
+    return add(count, () -> new EmbeddedNode(processes, conf));
+  }
+
+  void addProcesses(int count) throws Exception {
+    add(count, () -> new ProcessNode(processes));
+  }
+
+  List<Node> running() {
+    return nodes.stream().filter(Node::isRunning).toList();
+  }
+
+  void awaitReports() throws Exception {
+    for (Node node : running()) servers.awaitDatanode(node, "reported", true);
+  }
+
+  /** Lists the replicas on the disks of the running DataNodes. */
+  List<Node.Replica> replicas() {
+    return running().stream().flatMap(node -> node.replicas().stream()).toList();
+  }
+
+  /** Lists the replicas of a block, whatever their stamps are. */
+  List<Node.Replica> replicas(LocatedBlock block) {
+    String name = block.getBlock().getBlockName();
+    return replicas().stream().filter(replica -> replica.block().equals(name)).toList();
+  }
+
+  /** Waits until the disks have exactly the replicas that the files need, and no others. */
+  void awaitExactReplicas() throws Exception {
+    eventually(this::assertExactReplicas);
+  }
+
+  private void assertExactReplicas() throws IOException {
+    Map<String, List<Node.Replica>> stored =
+        replicas().stream().collect(Collectors.groupingBy(Node.Replica::block));
+    for (var files = client.fs.listFiles(new Path("/"), true); files.hasNext(); ) {
+      FileStatus file = files.next();
+      for (LocatedBlock block : client.blocks(file.getPath().toUri().getPath())) {
+        assertReplicas(file, block, stored.remove(block.getBlock().getBlockName()));
+      }
+    }
+    assertEquals("replicas that no file needs", Map.of(), stored);
+  }
+
+  private static void assertReplicas(FileStatus file, LocatedBlock block, List<Node.Replica> all) {
+    String message = file.getPath() + " has " + block + ", and the disks have " + all;
+    assertNotNull(message, all);
+    assertEquals(message, file.getReplication(), all.size());
+    for (Node.Replica replica : all) {
+      assertEquals(message, block.getBlock().getGenerationStamp(), replica.stamp());
+      assertEquals(message, block.getBlockSize(), replica.file().length());
+      assertTrue(message, Client.addresses(block).contains(replica.node().address()));
+    }
+  }
+
+  private void stop() throws Exception {
+    client.abandonFiles();
+    try {
+      for (Node node : running()) node.stop();
+    } finally {
+      processes.killAll();
+    }
+  }
+}

@@ -1,0 +1,161 @@
+package dev.metafs.blocks;
+
+import static dev.metafs.blocks.Conditions.eventually;
+import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertTrue;
+
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.TestDFSIO;
+
+/** Measures metafs and Hadoop's NameNode with three JournalNodes, each with equal DataNodes. */
+final class Comparison {
+  private static final String NAMENODE_SCRIPTS =
+      System.getProperty("blocks.e2e") + "/bench/namenode/";
+  private static final String NAMENODE_NETWORK = "127.83.0";
+  private static final int DATANODES = 3;
+
+  private record Target(String name, String host, Processes processes, Client client) {}
+
+  private interface Measurement {
+    /** Returns the figures of one run. */
+    String run(int number) throws Exception;
+  }
+
+  private interface Benchmark {
+    Measurement prepare(Target target) throws Exception;
+  }
+
+  private final Campaign campaign;
+
+  private Comparison(Campaign campaign) {
+    this.campaign = campaign;
+  }
+
+  public static void main(String[] arguments) {
+    switch (arguments[0]) {
+      case "bench-dfsio" -> {
+        var comparison = withOptions(arguments, Map.of("--runs", "10", "--mib", "256"));
+        comparison.alternate(comparison::dfsio);
+      }
+      case "bench-create" -> {
+        var comparison = withOptions(arguments, Map.of("--runs", "10", "--files", "20000"));
+        comparison.alternate(comparison::create);
+      }
+      default -> {
+        var comparison = withOptions(arguments, Map.of("--runs", "1", "--blocks", "1000000"));
+        comparison.alternate(target -> number -> comparison.blockReport(target));
+      }
+    }
+  }
+
+  private static Comparison withOptions(String[] arguments, Map<String, String> defaults) {
+    return new Comparison(new Campaign(arguments, defaults));
+  }
+
+  private void alternate(Benchmark benchmark) {
+    campaign.run(Map.of(), Duration.ofHours(12), cluster -> alternate(cluster, benchmark));
+  }
+
+  private String alternate(Cluster cluster, Benchmark benchmark) throws Exception {
+    Processes processes = new Processes(new File(cluster.processes.directory, "namenode"));
+    String host = NAMENODE_NETWORK + ".1";
+    Configuration conf = processes.configureHadoop(Cluster.site("namenode", List.of(host)));
+    Process script = startNameNode(processes);
+    try {
+      List<Target> targets =
+          Arrays.asList(
+              new Target("NameNode", host, processes, new Client(conf)),
+              new Target("metafs", cluster.servers.leader(), cluster.processes, cluster.client));
+      Map<Target, Measurement> measurements = new HashMap<>();
+      for (Target target : targets) measurements.put(target, benchmark.prepare(target));
+      for (int run = 1; run <= campaign.number("--runs"); run++) {
+        for (Target target : targets) {
+          String figures = measurements.get(target).run(run);
+          campaign.log("run %2d  %-8s  %s".formatted(run, target.name, figures));
+        }
+        Collections.reverse(targets);
+      }
+      return "both systems ran the benchmark";
+    } finally {
+      // The script stops its daemons when its input ends.
+      script.getOutputStream().close();
+      script.waitFor();
+      processes.killAll();
+    }
+  }
+
+  private static Process startNameNode(Processes processes) throws IOException {
+    String data = processes.directory.getPath();
+    var command =
+        new ProcessBuilder(NAMENODE_SCRIPTS + "run", "--data", data, "--network", NAMENODE_NETWORK);
+    Process script = processes.start("namenode", command);
+    assertTrue("the NameNode is not ready", script.inputReader().lines().anyMatch("ready"::equals));
+    return script;
+  }
+
+  private static <N extends Node> List<N> startNodes(Target target, Supplier<N> factory)
+      throws Exception {
+    List<N> nodes = Stream.generate(factory).limit(DATANODES).toList();
+    for (Node node : nodes) node.start();
+    eventually(
+        () -> {
+          var known = Stream.of(target.client.fs.getDataNodeStats());
+          assertEquals(DATANODES, known.filter(node -> node.getCapacity() > 0).count());
+        });
+    return nodes;
+  }
+
+  private Measurement dfsio(Target target) throws Exception {
+    startNodes(target, () -> new ProcessNode(target.processes));
+    return number -> dfsio(target, "write") + ", " + dfsio(target, "read");
+  }
+
+  private String dfsio(Target target, String mode) throws Exception {
+    String arguments = "-%s -nrFiles 4 -size %dMB".formatted(mode, campaign.number("--mib"));
+    target.processes.run(target.processes.java(TestDFSIO.class, arguments.split(" ")));
+    var results = new File(target.processes.directory, "TestDFSIO_results.log").toPath();
+    String rate = figure(Files.readString(results), "Throughput mb/sec");
+    Files.delete(results);
+    return mode + " " + rate + " MB/s";
+  }
+
+  private Measurement create(Target target) throws Exception {
+    Configuration conf = target.client.fs.getConf();
+    var nodes = startNodes(target, () -> new SimulatedNode(target.processes, conf));
+    SimulatedFiles writer = new SimulatedFiles(target.client, nodes);
+    long files = campaign.number("--files");
+    writer.write("/warm-up", files, 1);
+    return number -> {
+      long start = System.nanoTime();
+      writer.write("/run-" + number, files, 1);
+      return "%.0f files/s".formatted(files / Conditions.secondsSince(start));
+    };
+  }
+
+  private String blockReport(Target target) throws Exception {
+    var command = new ProcessBuilder(NAMENODE_SCRIPTS + "throughput", target.host + ":8020");
+    String arguments = "-op blockReport -datanodes 1 -reports 10 -blocksPerFile 100 -blockSize 16";
+    command.command().addAll(List.of(arguments.split(" ")));
+    command.command().addAll(List.of("-blocksPerReport", "" + campaign.number("--blocks")));
+    return figure(target.processes.run(command), "Average Time") + " ms for a full report";
+  }
+
+  private static String figure(String output, String label) {
+    Matcher line = Pattern.compile(label + ": (\\S+)").matcher(output);
+    assertTrue(output, line.find());
+    return line.group(1);
+  }
+}

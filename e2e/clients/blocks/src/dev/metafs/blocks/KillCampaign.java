@@ -1,0 +1,177 @@
+package dev.metafs.blocks;
+
+import static dev.metafs.blocks.Conditions.eventually;
+import static org.junit.Assert.assertTrue;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/** Kills servers, DataNodes and clients while files change. No byte may be lost, and no space. */
+final class KillCampaign {
+  private static final int DEAD_AFTER_SECONDS = 10;
+  private static final int WRITERS = 4;
+  private static final int CHANGES_BETWEEN_FAULTS = 10;
+
+  private enum Fault {
+    LEADER,
+    SERVERS,
+    DATANODE,
+    CLIENT
+  }
+
+  private final Campaign campaign;
+  private final Cluster cluster;
+  private final Random random;
+  private final List<Workload> workloads = new ArrayList<>();
+  /** Only one writer has a process, because each start of a JVM takes much CPU time. */
+  private final Writer victim;
+
+  private KillCampaign(Campaign campaign, Cluster cluster) {
+    this.campaign = campaign;
+    this.cluster = cluster;
+    random = new Random(campaign.number("--seed"));
+    victim = new ProcessWriter(cluster.processes, "writer");
+  }
+
+  public static void main(String[] arguments) {
+    String seed = Integer.toUnsignedString(new Random().nextInt());
+    Campaign campaign = new Campaign(arguments, Map.of("--minutes", "10", "--seed", seed));
+    campaign.run(
+        ClusterTest.QUICK,
+        Duration.ofMinutes(10),
+        cluster -> new KillCampaign(campaign, cluster).run());
+  }
+
+  private String run() throws Exception {
+    cluster.addProcesses(4);
+    cluster.servers.change("datanodes dead-after " + DEAD_AFTER_SECONDS);
+    for (int i = 0; i < WRITERS; i++) {
+      Writer writer = i == 0 ? victim : new EmbeddedWriter(cluster.conf);
+      Workload workload = new Workload(campaign, cluster, writer, "writer" + i, random.nextLong());
+      workload.step();
+      workloads.add(workload);
+    }
+    long start = System.nanoTime();
+    int rounds = 0;
+    do {
+      round();
+      campaign.log("round " + ++rounds + ": " + totals());
+    } while (Conditions.secondsSince(start) < campaign.seconds());
+    cluster.client.awaitHealthy();
+    cluster.client.shell("-rm -r -skipTrash /*");
+    cluster.awaitExactReplicas();
+    return rounds + " rounds, " + totals();
+  }
+
+  /** Injects each kind of fault once, in random order. Then repairs and checks everything. */
+  private void round() throws Exception {
+    AtomicBoolean isOver = new AtomicBoolean();
+    List<Future<?>> running = new ArrayList<>();
+    for (Workload workload : workloads) {
+      running.add(
+          Campaign.inBackground(
+              () -> {
+                while (!isOver.get()) workload.step();
+                return null;
+              }));
+    }
+    List<Fault> faults = Arrays.asList(Fault.values());
+    Collections.shuffle(faults, random);
+    for (Fault fault : faults) {
+      awaitProgress(running);
+      Thread.sleep(random.nextInt(3000));
+      inject(fault, running);
+    }
+    isOver.set(true);
+    for (Future<?> task : running) task.get();
+    reportUnfinishedReplicas();
+    cluster.awaitExactReplicas();
+    for (Workload workload : workloads) workload.verify();
+  }
+
+  /** Waits for more changes, so that faults hit busy clients even on a slow machine. */
+  private void awaitProgress(List<Future<?>> running) throws Exception {
+    int goal = changes() + CHANGES_BETWEEN_FAULTS;
+    eventually(
+        () -> {
+          for (Future<?> task : running) {
+            if (task.isDone()) task.get();
+          }
+          assertTrue("the clients make no progress", changes() >= goal);
+        });
+  }
+
+  /**
+   * Asks DataNodes with unfinished replicas for a full report. No other report has a replica that
+   * was copied to repair a pipeline and then abandoned, and the next regular one is hours away.
+   */
+  private void reportUnfinishedReplicas() throws Exception {
+    for (Node node : cluster.nodes) {
+      if (node.replicas().stream().anyMatch(one -> one.file().getParent().endsWith("/rbw"))) {
+        cluster.client.dfsadmin("-triggerBlockReport " + node.rpcAddress());
+      }
+    }
+  }
+
+  private void inject(Fault fault, List<Future<?>> running) throws Exception {
+    Servers servers = cluster.servers;
+    switch (fault) {
+      case LEADER -> {
+        campaign.log("killing the leader");
+        servers.failOver();
+      }
+      case SERVERS -> {
+        List<String> hosts = random.nextInt(3) == 0 ? servers.hosts : List.of(pick(servers.hosts));
+        campaign.log("killing the servers " + hosts);
+        for (String host : hosts) servers.kill(host);
+        for (String host : hosts) servers.start(host);
+      }
+      case DATANODE -> running.add(killDataNode());
+      case CLIENT -> {
+        campaign.log("killing a client");
+        victim.kill();
+      }
+    }
+  }
+
+  /** Kills a DataNode. It stays down during the next faults, in half of the cases until dead. */
+  private Future<?> killDataNode() throws Exception {
+    Node node = pick(cluster.nodes);
+    int seconds = random.nextInt(2 * DEAD_AFTER_SECONDS);
+    boolean losesVolume = random.nextInt(4) == 0;
+    campaign.log(
+        "killing %s for %d s%s".formatted(node, seconds, losesVolume ? ", with its volume" : ""));
+    node.stop();
+    if (losesVolume) node.emptyVolume();
+    return Campaign.inBackground(
+        () -> {
+          TimeUnit.SECONDS.sleep(seconds);
+          node.start();
+          // Until it answers, the leader may still report the state of the killed process.
+          eventually(() -> cluster.client.dfsadmin("-getVolumeReport " + node.rpcAddress()));
+          cluster.servers.awaitDatanode(node, "live", true);
+          return null;
+        });
+  }
+
+  private <T> T pick(List<T> choices) {
+    return choices.get(random.nextInt(choices.size()));
+  }
+
+  private int changes() {
+    return workloads.stream().mapToInt(workload -> workload.changes).sum();
+  }
+
+  private String totals() {
+    int interrupted = workloads.stream().mapToInt(workload -> workload.interruptedWrites).sum();
+    return changes() + " changes, " + interrupted + " interrupted writes";
+  }
+}

@@ -1,0 +1,125 @@
+package dev.metafs.blocks;
+
+import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertTrue;
+
+import java.io.File;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.lang.ProcessBuilder.Redirect;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.hdfs.HdfsConfiguration;
+
+/** The child processes of one cluster. Their errors go to NAME.log in its directory. */
+final class Processes {
+  static {
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> killChildren(ProcessHandle.current())));
+  }
+
+  final File directory;
+  private final Map<String, Process> running = new ConcurrentHashMap<>();
+
+  Processes(File directory) {
+    this.directory = directory;
+    directory.mkdirs();
+  }
+
+  /** Returns the command for a program of metafs. */
+  static ProcessBuilder program(String name, String... arguments) {
+    File program = new File(System.getProperty("blocks.programs"), name);
+    ProcessBuilder command = new ProcessBuilder(program.getAbsolutePath());
+    command.command().addAll(List.of(arguments));
+    return command;
+  }
+
+  /** Returns the command for a JVM that reads Hadoop's configuration from the directory. */
+  ProcessBuilder java(Class<?> main, String... arguments) {
+    ProcessBuilder command =
+        new ProcessBuilder(
+            "java",
+            "-Xmx1g",
+            "-Xms32m",
+            "-XX:+UseSerialGC",
+            "-XX:TieredStopAtLevel=1",
+            "-XX:-UsePerfData",
+            "-Djava.net.preferIPv4Stack=true",
+            "-Djava.io.tmpdir=" + System.getProperty("java.io.tmpdir"),
+            main.getName());
+    command.environment().put("CLASSPATH", directory + ":" + System.getProperty("java.class.path"));
+    command.command().addAll(List.of(arguments));
+    return command;
+  }
+
+  /** Starts a process whose output the caller reads. */
+  Process start(String name, ProcessBuilder command) throws IOException {
+    Process process = command.directory(directory).redirectError(log(name)).start();
+    running.put(name, process);
+    return process;
+  }
+
+  void startDaemon(String name, ProcessBuilder command) throws IOException {
+    start(name, command.redirectOutput(log(name)));
+  }
+
+  /** Runs a command that must succeed, and returns all that it prints. */
+  String run(ProcessBuilder command) throws Exception {
+    return finish(command.directory(directory).redirectErrorStream(true).start());
+  }
+
+  /** Waits for a process that must succeed, and returns its output. */
+  static String finish(Process process) throws Exception {
+    String output = new String(process.getInputStream().readAllBytes()).strip();
+    assertEquals(output + "\nexit status", 0, process.waitFor());
+    return output;
+  }
+
+  /** Sends SIGKILL, and waits until the process has ended. Fails if it has ended by itself. */
+  void kill(String name) throws InterruptedException {
+    Process process = running.remove(name);
+    assertTrue(name + " has ended by itself", process.isAlive());
+    process.destroyForcibly().waitFor();
+  }
+
+  void killAll() throws InterruptedException {
+    for (Process process : running.values()) {
+      killChildren(process.toHandle());
+      process.destroyForcibly().waitFor();
+    }
+  }
+
+  /** Writes a file in the directory. */
+  void write(String name, String content) throws IOException {
+    File file = new File(directory, name);
+    file.getParentFile().mkdirs();
+    Files.writeString(file.toPath(), content);
+  }
+
+  /** Writes a configuration file of Hadoop in the directory. */
+  void write(String name, Configuration conf) throws IOException {
+    try (OutputStream out = Files.newOutputStream(new File(directory, name).toPath())) {
+      conf.writeXml(out);
+    }
+  }
+
+  /** Gives these settings to all later processes. Returns the same configuration for this one. */
+  Configuration configureHadoop(Configuration site) throws IOException {
+    write("core-site.xml", site);
+    // Hadoop reads the defaults of HDFS after core-site.xml.
+    write("hdfs-site.xml", site);
+    Configuration conf = new HdfsConfiguration();
+    site.forEach(entry -> conf.set(entry.getKey(), entry.getValue()));
+    return conf;
+  }
+
+  private Redirect log(String name) {
+    return Redirect.appendTo(new File(directory, name + ".log"));
+  }
+
+  private static void killChildren(ProcessHandle process) {
+    process.descendants().toList().forEach(ProcessHandle::destroyForcibly);
+  }
+}

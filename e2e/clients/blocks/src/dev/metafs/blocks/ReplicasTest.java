@@ -1,0 +1,132 @@
+package dev.metafs.blocks;
+
+import static dev.metafs.blocks.Client.BLOCK;
+import static dev.metafs.blocks.Conditions.eventually;
+import static org.junit.Assert.assertArrayEquals;
+import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertThrows;
+
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.util.List;
+import org.apache.hadoop.fs.Options.Rename;
+import org.apache.hadoop.fs.Path;
+import org.junit.Test;
+
+/** The leader places, copies and deletes replicas. */
+public class ReplicasTest extends ClusterTest {
+  @Test
+  public void deletedAndOverwrittenFilesFreeTheirSpace() throws Exception {
+    addNodes(2);
+    for (String path : List.of("/deleted", "/tree/a/b", "/overwritten", "/replaced")) {
+      client.write(path, 2, 2 * BLOCK + 1);
+    }
+    client.shell("-rm -r -skipTrash /deleted /tree");
+    byte[] content = client.write("/overwritten", 2, BLOCK);
+    client.fs.rename(new Path("/overwritten"), new Path("/replaced"), Rename.OVERWRITE);
+    awaitIntact("/replaced", content);
+  }
+
+  @Test
+  public void newLeaderFreesTheSpaceOfADataNodeThatWasDown() throws Exception {
+    Node node = addNodes(2).get(0);
+    byte[] content = client.write("/kept", 2, BLOCK);
+    client.write("/deleted", 2, 3 * BLOCK);
+    node.stop();
+    client.shell("-rm -skipTrash /deleted");
+    servers.failOver();
+    node.start();
+    awaitIntact("/kept", content);
+  }
+
+  @Test
+  public void setrepAddsAndRemovesReplicasAlsoAfterAFailover() throws Exception {
+    addNodes(3);
+    byte[] content = client.write("/file", 1, 3 * BLOCK + 1);
+    client.shell("-setrep 3 /file");
+    awaitIntact("/file", content);
+    client.shell("-setrep 2 /file");
+    awaitIntact("/file", content);
+    servers.failOver();
+    client.shell("-setrep 1 /file");
+    awaitIntact("/file", content);
+  }
+
+  @Test
+  public void emptiedVolumeIsFilledAgain() throws Exception {
+    Node node = addNodes(2).get(0);
+    byte[] content = client.write("/file", 2, 4 * BLOCK);
+    node.stop();
+    node.emptyVolume();
+    node.start();
+    awaitIntact("/file", content);
+  }
+
+  @Test
+  public void deadDataNodeIsReplacedAndItsReturnLeavesNoExcess() throws Exception {
+    Node node = addNodes(2).get(0);
+    byte[] content = client.write("/file", 2, 4 * BLOCK);
+    addNodes(1);
+    servers.change("datanodes dead-after 5");
+    node.stop();
+    awaitIntact("/file", content);
+    eventually(() -> client.dfsadmin("-report -dead").mentions("Dead datanodes (1)"));
+    node.start();
+    awaitIntact("/file", content);
+  }
+
+  @Test
+  public void corruptReplicaIsReplaced() throws Exception {
+    List<EmbeddedNode> nodes = addNodes(2);
+    byte[] content = client.write("/file", 2, BLOCK);
+    cluster.awaitExactReplicas();
+    corrupt(nodes.get(0).replicas().get(0));
+    // Without the good replica, the reader must try the corrupt one. It then reports it.
+    nodes.get(1).stop();
+    assertThrows(IOException.class, () -> client.read("/file"));
+    servers.awaitBlocks("corrupt", 1);
+    nodes.get(1).start();
+    addNodes(1);
+    eventually(
+        () -> {
+          for (Node.Replica replica : cluster.replicas()) {
+            assertArrayEquals(content, Files.readAllBytes(replica.file().toPath()));
+          }
+        });
+    awaitIntact("/file", content);
+    servers.awaitBlocks("corrupt", 0);
+  }
+
+  @Test
+  public void lastReplicaIsKeptEvenIfItIsCorrupt() throws Exception {
+    addNodes(2);
+    client.write("/file", 1, BLOCK);
+    List<Node.Replica> replicas = cluster.replicas();
+    corrupt(replicas.get(0));
+    assertThrows(IOException.class, () -> client.read("/file"));
+    servers.awaitBlocks("corrupt", 1);
+    servers.awaitBlocks("paused", false);
+    assertKept(replicas);
+  }
+
+  @Test
+  public void favouredNodesGetAllBlocks() throws Exception {
+    List<EmbeddedNode> favoured = addNodes(4).subList(1, 3);
+    InetSocketAddress[] addresses =
+        favoured.stream()
+            .map(node -> new InetSocketAddress("localhost", node.port))
+            .toArray(InetSocketAddress[]::new);
+    var file = client.fs.createFile(new Path("/file")).replication((short) 2).blockSize(BLOCK);
+    byte[] content = Client.fill(file.favoredNodes(addresses).build(), 8 * BLOCK);
+    for (Node node : favoured) assertEquals(8, node.replicas().size());
+    awaitIntact("/file", content);
+  }
+
+  private static void corrupt(Node.Replica replica) throws IOException {
+    try (RandomAccessFile file = new RandomAccessFile(replica.file(), "rw")) {
+      file.write(new byte[100]);
+    }
+  }
+}

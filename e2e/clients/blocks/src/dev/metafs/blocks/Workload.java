@@ -1,0 +1,137 @@
+package dev.metafs.blocks;
+
+import static dev.metafs.blocks.Client.BLOCK;
+import static dev.metafs.blocks.Conditions.eventually;
+import static org.junit.Assert.assertArrayEquals;
+import static org.junit.Assert.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.hdfs.protocol.LocatedBlock;
+
+/** Changes the files of one directory at random, and knows what each of them must contain. */
+final class Workload {
+  private static final int MAX_FILES = 25;
+  /** Keeps the load light, and files open for long enough that faults hit them. */
+  private static final int PAUSE_MS = 150;
+
+  volatile int changes;
+  int interruptedWrites;
+
+  private final Campaign campaign;
+  private final Cluster cluster;
+  private final Client client;
+  private final Writer writer;
+  private final String name;
+  private final Random random;
+  private final Map<String, byte[]> files = new TreeMap<>();
+
+  Workload(Campaign campaign, Cluster cluster, Writer writer, String name, long seed) {
+    this.campaign = campaign;
+    this.cluster = cluster;
+    this.writer = writer;
+    this.name = name;
+    client = cluster.client;
+    random = new Random(seed);
+  }
+
+  /** Makes one change. All files are closed afterwards. */
+  void step() throws Exception {
+    Thread.sleep(PAUSE_MS);
+    changes++;
+    int slot = random.nextInt(MAX_FILES);
+    // With a single replica, an emptied volume would lose data.
+    short replication = (short) random.nextInt(2, 4);
+    if (files.isEmpty() || (slot >= files.size() && random.nextBoolean())) {
+      String path = "/" + name + "/" + changes;
+      write(path, "create " + path + " " + replication);
+      return;
+    }
+    String path = List.copyOf(files.keySet()).get(slot % files.size());
+    switch (random.nextInt(6)) {
+      case 0 -> {
+        assertTrue(path, client.fs.delete(new Path(path), false));
+        files.remove(path);
+      }
+      case 1 -> assertTrue(path, client.fs.setReplication(new Path(path), replication));
+      case 2 -> truncate(path, random.nextInt(files.get(path).length + 1));
+      default -> write(path, "append " + path);
+    }
+  }
+
+  /** Compares the files with what the client reads, and with every replica on the disks. */
+  void verify() throws Exception {
+    for (var file : files.entrySet()) client.assertContent(file.getKey(), file.getValue());
+    // A late copy may still be incomplete.
+    eventually(this::verifyReplicas);
+  }
+
+  private void verifyReplicas() throws IOException {
+    var replicas = cluster.replicas().stream().collect(Collectors.groupingBy(Node.Replica::block));
+    for (var file : files.entrySet()) {
+      for (LocatedBlock block : client.blocks(file.getKey())) {
+        int from = (int) block.getStartOffset();
+        byte[] part = Arrays.copyOfRange(file.getValue(), from, from + (int) block.getBlockSize());
+        for (Node.Replica replica : replicas.get(block.getBlock().getBlockName())) {
+          assertArrayEquals(replica.toString(), part, Files.readAllBytes(replica.file().toPath()));
+        }
+      }
+    }
+  }
+
+  private void truncate(String path, int length) throws Exception {
+    eventually(() -> client.fs.truncate(new Path(path), length));
+    client.awaitClosed(path);
+    files.put(path, Arrays.copyOf(files.get(path), length));
+  }
+
+  private void write(String path, String open) throws Exception {
+    byte[] content = files.getOrDefault(path, new byte[0]);
+    int flushed = content.length;
+    try {
+      writer.start();
+      writer.call(open);
+      for (int parts = random.nextInt(1, 5); parts > 0; parts--) {
+        long seed = random.nextLong();
+        int length = random.nextInt(1, BLOCK);
+        content = Client.concat(content, Client.randomBytes(seed, length));
+        writer.call("write " + seed + " " + length);
+        if (random.nextBoolean()) {
+          writer.call("hflush");
+          flushed = content.length;
+        }
+        Thread.sleep(PAUSE_MS);
+      }
+      // Some writers leave their file open.
+      if (random.nextInt(20) > 0) {
+        writer.call("close");
+        files.put(path, content);
+        return;
+      }
+    } catch (IOException error) {
+      campaign.log(open + " was interrupted: " + error.getMessage());
+    }
+    interruptedWrites++;
+    writer.kill();
+    recover(path, content, flushed);
+  }
+
+  /** Closes a file. It must have all that was flushed, and may have more of what was written. */
+  private void recover(String path, byte[] written, int flushed) throws Exception {
+    Path file = new Path(path);
+    if (flushed == 0 && !files.containsKey(path) && !client.fs.exists(file)) return;
+    eventually(() -> assertTrue(path + " is open", client.fs.recoverLease(file)));
+    int length = (int) client.fs.getFileStatus(file).getLen();
+    assertTrue(
+        "%s has %d bytes, not %d to %d".formatted(path, length, flushed, written.length),
+        flushed <= length && length <= written.length);
+    files.put(path, Arrays.copyOf(written, length));
+  }
+}
