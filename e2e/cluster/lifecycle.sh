@@ -38,7 +38,7 @@ stop_cluster() {
   rm -rf --one-file-system "$RUN"
 }
 
-# start_preparation tests|cluster...: runs e2e/cluster/prepare in the background, so that downloads
+# start_preparation PART...: runs e2e/cluster/prepare in the background, so that downloads
 # and Go builds use the time in which cargo compiles on one core.
 start_preparation() {
   # In a session of its own, so that stop_preparation reaches all its processes.

@@ -59,3 +59,6 @@ build_programs() {
 
 # build_all_programs: with the benchmarks and generators.
 build_all_programs() { (cd "$REPO" && cargo build --locked --workspace --bins); }
+
+run_clippy() { (cd "$REPO" && cargo clippy --locked --workspace --all-targets -- -D warnings); }
+build_tests() { (cd "$REPO" && cargo test --locked --workspace --no-run); }
