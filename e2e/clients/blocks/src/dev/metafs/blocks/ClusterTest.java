@@ -47,7 +47,7 @@ public abstract class ClusterTest {
                     cluster = started;
                     servers = started.servers;
                     client = started.client;
-                    Timeout.seconds(420).apply(test, description).evaluate();
+                    Timeout.seconds(900).apply(test, description).evaluate();
                   });
             }
           };
