@@ -34,11 +34,18 @@ versions() {
   in_namespace get metadatacluster,statefulset,service,configmap,secret,poddisruptionbudget -o \
     jsonpath='{range .items[*]}{.kind} {.metadata.name} {.metadata.resourceVersion}{"\n"}{end}'
 }
+disk_usage() { mdc_field '.status.members[*].diskUsedBytes'; }
+# Minutes after its last write, each of the three servers flushes once. That changes the status, so
+# the wait starts again.
 no_writes_for_20_seconds() {
-  local before
-  before=$(versions)
-  sleep 20
-  prints "$before" versions
+  local before after usage _
+  for _ in 1 2 3 4; do
+    usage=$(disk_usage) before=$(versions)
+    sleep 20
+    after=$(versions)
+    if [[ $(disk_usage) == "$usage" ]]; then break; fi
+  done
+  equal "$after" "$before"
 }
 
 install_second_operator() {
