@@ -54,26 +54,22 @@ const MAX_FIELDS: usize = 2 << 10;
 
 /// Decodes a message.
 pub fn decode<M: Message + Default>(message: impl Buf + AsRef<[u8]>) -> Result<M, WireError> {
-    if has_too_many_fields(message.as_ref()) {
-        return Err(WireError::TooManyFields);
-    }
+    check_fields(message.as_ref())?;
     Ok(M::decode(message)?)
 }
 
-/// Returns false for invalid fields, which the decoder then rejects.
-fn has_too_many_fields(mut rest: &[u8]) -> bool {
+/// Counts the fields. Groups are errors: the decoder would skip them, and Hadoop has none.
+fn check_fields(mut rest: &[u8]) -> Result<(), WireError> {
     let mut fields = 0;
     // A field has at least two bytes. So a short message has few enough, and most are short.
     while rest.len() > 2 * (MAX_FIELDS - fields) {
-        if take_field(&mut rest).is_err() {
-            return false;
-        }
+        take_field(&mut rest)?;
         fields += 1;
         if fields > MAX_FIELDS {
-            return true;
+            return Err(WireError::TooManyFields);
         }
     }
-    false
+    Ok(())
 }
 
 /// Splits an encoded message into its fields, as [`take_field`] returns them.
@@ -223,10 +219,15 @@ mod tests {
         // One long field is allowed.
         let long = RequestHeaderProto { method_name: "m".repeat(4 << 20), ..Default::default() };
         assert_eq!(decode(long.encode_to_vec().into()).unwrap(), long);
-        // The decoder rejects invalid messages.
+        // An empty group does not end the count.
+        let grouped = [&[0x7b, 0x7c][..], &empty(4 << 20)].concat();
+        assert!(matches!(decode(grouped.into()), Err(WireError::InvalidField)));
         for byte in [3, 7, 0xff] {
             let error = decode(vec![byte; 4 << 20].into()).unwrap_err();
-            assert!(matches!(error, WireError::Decode(_)), "{byte}: {error}");
+            assert!(
+                matches!(error, WireError::Decode(_) | WireError::InvalidField),
+                "{byte}: {error}"
+            );
         }
     }
 

@@ -84,18 +84,23 @@ async fn decode_storages(
     const MAX_FIELDS: usize = 16 << 10;
     /// The list in the form before Hadoop 2.7, which needs up to eight times its size in memory.
     const OLD_LIST: usize = 2;
+    /// The storage itself: a message, whose fields must be counted.
+    const STORAGE: usize = 1;
     let (mut reports, mut fields) = (Vec::new(), 0);
     for mut rest in storages {
         let mut report = StorageBlockReportProto::default();
         while !rest.is_empty() {
             let before = rest;
-            let (number, _) = wire::take_field(&mut rest).map_err(undecodable)?;
+            let (number, content) = wire::take_field(&mut rest).map_err(undecodable)?;
             fields += 1;
             if fields > MAX_FIELDS || is_large && number == OLD_LIST {
                 return Err(RpcError::io("A large block report must have buffers of 64 KiB"));
             }
             let field = &before[..before.len() - rest.len()];
-            report.merge(field).map_err(|error| undecodable(error.into()))?;
+            match number {
+                STORAGE => report.storage = decode_nested(content)?,
+                _ => report.merge(field).map_err(|error| undecodable(error.into()))?,
+            }
             tokio::task::coop::consume_budget().await;
         }
         reports.push(report);
