@@ -16,13 +16,17 @@ use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::command::{Adoption, CreateOptions, IfExists, content_digest};
 use metafs_namespace::reply::FileStatus;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, Mutation, Reply, path};
-use tokio::sync::Semaphore;
+use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
 use super::writer::write_replica;
 
 /// Limits the moves of this process, and so their memory and file descriptors.
-static MOVES: Semaphore = Semaphore::const_new(4);
+/// The inode id selects the lock, so two moves of one file never share their temporary file.
+static MOVES: [Mutex<()>; 4] = [const { Mutex::const_new(()) }; 4];
+
+/// Time for which a move waits for others.
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Maximum number of replicas that the leader writes. DataNodes copy further ones.
 const MAX_REPLICAS: u16 = 3;
@@ -123,7 +127,9 @@ async fn move_file<B: Backend>(backend: &Arc<B>, file: File) -> Result<(), FsErr
         holder: format!("metafs-move-{:016x}", rand::random::<u64>()),
         file,
     };
-    let permit = MOVES.acquire().await;
+    let lock = MOVES[task.file.status.inode as usize % MOVES.len()].lock();
+    let busy = |_| retriable(format!("{path} waits for other files that move to DataNodes; retry"));
+    let permit = timeout(QUEUE_TIMEOUT, lock).await.map_err(busy)?;
     // A task of its own removes the temporary file even if the client closes its connection.
     let result = tokio::spawn(async move {
         let _permit = permit;
@@ -226,9 +232,12 @@ impl<B: Backend> Move<B> {
         });
         let results: Vec<io::Result<()>> = join_all(writes).await;
         let written = results.iter().flatten().count();
-        if let (0, Some(Err(error))) = (written, results.first()) {
+        // The content has a copy on each server so far. It must not depend on one disk by accident.
+        if written < 2
+            && let Some(Err(error)) = results.iter().find(|result| result.is_err())
+        {
             return Err(retriable(format!(
-                "No DataNode has stored it ({error}). The servers must reach their data port"
+                "A DataNode has not stored it ({error}). The servers must reach its data port"
             )));
         }
         self.wait_for_reports(&block, written).await?;
