@@ -41,6 +41,11 @@ impl State {
             || (now < self.started + REPORT_TIME && self.datanodes.values().any(is_due))
     }
 
+    /// Whether a DataNode that has not registered yet may still come. Later it would count as dead.
+    pub fn expects_datanodes(&self, now: Instant) -> bool {
+        now < self.started + Duration::from_secs(self.settings.dead_after_seconds.into())
+    }
+
     /// Returns all replicas of a block, also those on dead DataNodes.
     pub fn holders(&self, id: u64, now: Instant) -> Vec<Holder> {
         let holder = |(number, replica)| {

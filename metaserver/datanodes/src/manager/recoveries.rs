@@ -137,10 +137,9 @@ fn participants(
     let reported = rules::recoverable(block, holders);
     // A DataNode that has restarted may have lost flushed data, which an absent one may still have.
     let is_intact = |holder: &&Holder| holder.replica.state != ReplicaState::WaitingForRecovery;
-    let dead_after = Duration::from_secs(state.settings.dead_after_seconds.into());
     let may_return = |target: &Target| match datanode(target) {
         Some(datanode) => datanode.is_live(now) && datanode.is_stale(now) && !holders.is_empty(),
-        None => now < state.started + dead_after,
+        None => state.expects_datanodes(now),
     };
     if !reported.iter().any(is_intact) && pipeline.iter().any(may_return) {
         return Vec::new();

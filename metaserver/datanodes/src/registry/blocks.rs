@@ -22,6 +22,14 @@ impl Datanodes {
         rules::health(block, replication, &state.holders(block.id, now), state.has_racks(now))
     }
 
+    /// Whether a block may have a replica on a DataNode that is expected back.
+    pub fn may_return(&self, block: &Block, replication: u16, now: Instant) -> bool {
+        let state = self.state.read();
+        let holders = state.holders(block.id, now);
+        (holders.len() < replication.into() && state.expects_datanodes(now))
+            || holders.iter().any(|holder| rules::is_in_maintenance(block, holder))
+    }
+
     /// Returns the counts of blocks; `None` unless this server leads and has checked all blocks.
     pub fn blocks_status(&self) -> Option<BlocksStatus> {
         self.state.read().leadership.as_ref()?.status

@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-use metafs_namespace::settings::HostSettings;
+use metafs_namespace::settings::{HostSettings, Service};
 use proptest::prelude::*;
 
 use super::*;
@@ -166,6 +166,21 @@ fn readers_get_the_nearest_replica_first() {
     let mut found = datanodes.pipeline(&["far", "rack", "local"].map(target), now);
     datanodes.sort_for(ip, &mut found);
     assert_eq!(Vec::from_iter(found.iter().map(|at| &at.storage)), ["local", "rack", "far"]);
+}
+
+#[test]
+fn replicas_may_return_after_a_start_and_from_maintenance() {
+    let now = Instant::now();
+    let datanodes = registered(&["a"], now);
+    report(&datanodes, "a", "a", 1, ReplicaEvent::Received);
+    let may_return = |time| [1, 2].map(|id| datanodes.may_return(&block(&replica(id)), 1, time));
+    assert_eq!(may_return(now), [false, true]);
+    let host = HostSettings { service: Service::Maintenance, rack: None };
+    datanodes.configure(DatanodeSettings {
+        hosts: [("host-a".into(), host)].into(),
+        ..Default::default()
+    });
+    assert_eq!(may_return(now + DEAD_AFTER), [true, false]);
 }
 
 #[test]

@@ -170,7 +170,7 @@ pub(crate) fn health(
 }
 
 /// Whether a good replica is in maintenance. It comes back, even if its DataNode is dead now.
-fn is_in_maintenance(block: &Block, holder: &Holder) -> bool {
+pub(crate) fn is_in_maintenance(block: &Block, holder: &Holder) -> bool {
     holder.is_good(block) && holder.standing.service == Service::Maintenance
 }
 

@@ -163,9 +163,13 @@ impl<B: Backend> Fsck<B> {
     /// Deletes a file that has lost a block.
     async fn delete(&self, file: &Entry, out: &mut Output) -> Result<(), FsError> {
         let (path, datanodes) = (&file.path, self.backend.datanodes());
-        if datanodes.blocks_status().is_none_or(|status| status.paused) {
+        let may_return =
+            |block| datanodes.may_return(&block, file.status.replication, Instant::now());
+        if datanodes.blocks_status().is_none_or(|status| status.paused)
+            || file.lost_blocks(datanodes).any(may_return)
+        {
             let message = format!(
-                "{path} was not deleted: the server may not know all replicas yet. Try again \
+                "{path} was not deleted: DataNodes with its blocks may still return. Try again \
                  later, or remove the file with hadoop fs -rm"
             );
             return Err(FsError::new(ErrorKind::Io, message));
