@@ -1288,7 +1288,7 @@ spec:
                 properties:
                   inlineLimitBytes:
                     default: 65536
-                    description: Largest size of a file's content in bytes, at most 1 MiB. The servers reject a larger file with an error that names this limit.
+                    description: Largest size of an inline file in bytes, at most 1 MiB. Without DataNodes, a larger one fails with an error that names this limit.
                     format: int64
                     maximum: 1048576
                     minimum: 0

@@ -53,7 +53,7 @@ pub struct User {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct Limits {
-    /// Largest size of a file's content in bytes, at most 1 MiB. The servers reject a larger file
+    /// Largest size of an inline file in bytes, at most 1 MiB. Without DataNodes, a larger one fails
     /// with an error that names this limit.
     #[serde(default = "default_inline_limit")]
     #[schemars(range(min = 0, max = 1048576))]
