@@ -96,8 +96,11 @@ fn compare_tree(view: &View<'_, MemoryRows>, path: &str, node: &Node) {
         Body::File { data, blocks, replication, open } => {
             compare_blocks(&view.file_blocks(&caller, path, 0, u64::MAX).unwrap(), blocks);
             match view.read(&caller, path, 0, None) {
-                Ok(content) => assert_eq!(&content.data[..], &data[..], "{path}"),
-                Err(error) => assert!(status.length > 0 && !blocks.is_empty(), "{path}: {error}"),
+                Ok(content) => {
+                    assert_eq!((&content.data[..], blocks.len()), (&data[..], 0), "{path}")
+                }
+                // Even with a length of 0, DataNodes may have flushed data of an open file.
+                Err(error) => assert!(!blocks.is_empty(), "{path}: {error}"),
             }
             assert_eq!(status.replication, *replication);
             assert_eq!(status.under_construction, open.is_some());

@@ -173,7 +173,7 @@ fn too_large_contents_fail() {
     let mut fs = Fs::with_settings(Settings { inline_limit: 4, ..Settings::default() });
     fs.must(put("/four", "four"));
     let message = "/five would have 5 bytes: files of this cluster have at most 4 bytes, larger \
-                   ones are not supported yet";
+                   ones need DataNodes";
     assert_error(fs.mutate(put("/five", "fives")), ErrorKind::Io, message);
     assert!(fs.status("/five").is_none());
 }
