@@ -37,7 +37,7 @@ pub async fn run(server: Arc<ServerState>, node: Arc<Node>) {
             }
         };
         match tokio::time::timeout(pause, role.changed()).await {
-            // A leader that was cut off has told the DataNodes that it is a standby. They follow it
+            // While it was cut off, this leader answered heartbeats as a standby. DataNodes obey it
             // again only with a higher state id, which any log entry gives it.
             Ok(Ok(())) if leader_term(&node).is_some() && has_datanodes() => {
                 propose(&server, Op::RestartLeases).await;
