@@ -28,9 +28,8 @@ const QUEUE_LENGTH: usize = 128;
 /// Maximum bytes of queued frames that are joined into one write.
 const WRITE_BUFFER: usize = 256 << 10;
 
-/// Backoff between attempts to connect.
+/// First backoff between attempts to connect. It doubles up to [`Context::max_backoff`].
 const MIN_BACKOFF: Duration = Duration::from_millis(20);
-const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Minimum time between two log lines about the same connection error.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
@@ -310,7 +309,8 @@ impl Link {
                 if logged_at.is_none() {
                     tracing::warn!(node = self.to, addr = self.addr, reason, "cannot connect");
                 }
-                let backoff = previous.map_or(MIN_BACKOFF, |f| (f.backoff * 2).min(MAX_BACKOFF));
+                let backoff = previous.map_or(MIN_BACKOFF, |f| f.backoff * 2);
+                let backoff = backoff.min(self.context.max_backoff);
                 let error = error(&reason);
                 state.failure = Some(Failure {
                     reason,
@@ -332,5 +332,24 @@ impl Link {
         };
         let answer = connection.start(kind, fill).await?;
         connection.finish(answer).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::net::testing::{KEY, member};
+
+    #[tokio::test]
+    async fn backoff_stays_within_its_limit() {
+        let member = member(KEY, Some("test"));
+        let link = Link::new(member.context.clone(), 1, "127.0.0.1:1".into());
+        for _ in 0..10 {
+            assert!(link.connection().await.is_err());
+            let mut state = link.state.lock().await;
+            let failure = state.failure.as_mut().unwrap();
+            assert!(failure.retry_at <= Instant::now() + member.context.max_backoff);
+            failure.retry_at = Instant::now();
+        }
     }
 }

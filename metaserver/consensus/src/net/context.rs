@@ -20,6 +20,9 @@ pub struct Context {
     pub key: Arc<KeyFile>,
     /// Time without progress after which a connection with unanswered requests is closed.
     pub request_timeout: Duration,
+    /// Longest time between attempts to connect. A member that is back must be reached well within
+    /// an election timeout, as a read may need its answer.
+    pub max_backoff: Duration,
     pub metrics: ConsensusMetrics,
     pub transfers: SnapshotTransfers,
     pub leader_contact: LeaderContact,

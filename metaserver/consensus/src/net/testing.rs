@@ -38,6 +38,7 @@ pub fn context(identity: Identity, key: Arc<KeyFile>) -> Context {
         identity: Arc::new(identity),
         key,
         request_timeout: Duration::from_secs(5),
+        max_backoff: Duration::from_millis(50),
         metrics: ConsensusMetrics::default(),
         transfers: SnapshotTransfers::default(),
         leader_contact: LeaderContact::default(),

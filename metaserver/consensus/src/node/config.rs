@@ -39,6 +39,11 @@ impl Timings {
         Self { heartbeat_ms: 50, election_min_ms: 200, election_max_ms: 400 }
     }
 
+    /// The interval of heartbeats.
+    pub fn heartbeat(&self) -> Duration {
+        Duration::from_millis(self.heartbeat_ms)
+    }
+
     /// The maximum election timeout.
     pub fn election_max(&self) -> Duration {
         Duration::from_millis(self.election_max_ms)

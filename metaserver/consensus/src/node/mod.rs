@@ -104,6 +104,7 @@ impl Node {
             identity: identity.clone(),
             key,
             request_timeout: timings.request_timeout(),
+            max_backoff: timings.heartbeat(),
             metrics: metrics.clone(),
             transfers: SnapshotTransfers::default(),
             leader_contact: LeaderContact::default(),
