@@ -410,13 +410,14 @@ pub struct Raft {
     #[schemars(range(min = 20, max = 10000))]
     pub heartbeat_ms: u32,
 
-    /// Shortest election timeout in milliseconds. A server that receives no heartbeat for this long
-    /// starts an election.
+    /// Shortest election timeout in milliseconds. A server that receives no heartbeat waits for
+    /// electionMaxMs and then for an election timeout, before it starts an election.
     #[serde(default = "default_election_min")]
     #[schemars(range(min = 100, max = 60000))]
     pub election_min_ms: u32,
 
-    /// Longest election timeout in milliseconds.
+    /// Longest election timeout in milliseconds. A failover takes about this long if the leader's
+    /// process has ended, and up to twice as long if its machine or the network has failed.
     #[serde(default = "default_election_max")]
     #[schemars(range(min = 200, max = 120000))]
     pub election_max_ms: u32,

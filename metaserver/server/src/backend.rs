@@ -79,6 +79,7 @@ impl RaftBackend {
                 .wait(seen, self.node.state_id_base(), Duration::from_millis(timeout_ms.into()))
                 .await;
         }
+        self.node.wait_for_failover().await;
         let read = self.node.read().await;
         read.map(drop).map_err(|error| unavailable(error, Category::Read, self.ha_state()))
     }
@@ -210,6 +211,7 @@ impl Backend for RaftBackend {
         call: Option<CallId>,
     ) -> Result<Reply, FsError> {
         mutation.check()?;
+        self.node.wait_for_failover().await;
         let removal = subtree_removal::removed_path(&caller, &mutation).map(|path| Removal {
             caller: caller.clone(),
             mutation: mutation.clone(),

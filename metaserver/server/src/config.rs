@@ -67,9 +67,9 @@ impl Default for ListenConfig {
 pub struct RaftTimings {
     /// Interval between the leader's heartbeats, in milliseconds.
     pub heartbeat_ms: u64,
-    /// Minimum time without a leader before a member campaigns, in milliseconds.
+    /// Shortest election timeout, in milliseconds.
     pub election_min_ms: u64,
-    /// Maximum of the same.
+    /// Longest election timeout, in milliseconds.
     pub election_max_ms: u64,
 }
 

@@ -21,8 +21,8 @@ pub mod server;
 pub(crate) mod testing;
 
 pub use context::{
-    AdvertisedCommit, Context, LeaderContact, PurgeTarget, ReplicationError, SnapshotTransfer,
-    SnapshotTransfers,
+    AdvertisedCommit, Context, LeaderContact, LostLeader, PurgeTarget, ReplicationError,
+    SnapshotTransfer, SnapshotTransfers,
 };
 
 /// Version of the protocol. Both sides of a connection must have the same one.

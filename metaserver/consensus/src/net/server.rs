@@ -135,6 +135,10 @@ impl Server {
         if tokio::time::timeout(self.context.request_timeout, writing).await.is_err() {
             tracing::debug!(peer, "could not write the last answers");
         }
+        // Not earlier: a heartbeat that was still being handled would undo it.
+        if let Some(vote) = self.log.vote().filter(|vote| vote.leader_id.node_id == peer) {
+            self.context.lost_leader.set(vote);
+        }
         result
     }
 
@@ -385,6 +389,7 @@ async fn handle_single(
             if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
                 context.leader_contact.record();
                 context.leader_contact.set_time(time_ms);
+                context.lost_leader.clear();
             }
             message::encode("answer", &AppendAnswer::from(response))
         }

@@ -7,7 +7,8 @@ use metafs_cluster_key::KeyFile;
 use tempfile::TempDir;
 
 use super::{
-    AdvertisedCommit, Context, LeaderContact, PurgeTarget, ReplicationError, SnapshotTransfers,
+    AdvertisedCommit, Context, LeaderContact, LostLeader, PurgeTarget, ReplicationError,
+    SnapshotTransfers,
 };
 use crate::identity::Identity;
 use crate::metrics::ConsensusMetrics;
@@ -42,6 +43,7 @@ pub fn context(identity: Identity, key: Arc<KeyFile>) -> Context {
         metrics: ConsensusMetrics::default(),
         transfers: SnapshotTransfers::default(),
         leader_contact: LeaderContact::default(),
+        lost_leader: LostLeader::default(),
         advertised_commit: AdvertisedCommit::default(),
         purge_target: PurgeTarget::default(),
         high_water: Arc::default(),

@@ -6,6 +6,7 @@
 mod batching;
 mod collector;
 mod config;
+mod failover;
 mod high_water;
 mod maintenance;
 mod membership;
@@ -22,6 +23,7 @@ pub(crate) mod common;
 mod tests;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use metafs_namespace::blocks::BlockChanges;
@@ -40,7 +42,8 @@ use crate::metrics::ConsensusMetrics;
 use crate::net::client::{NetworkFactory, Peers};
 use crate::net::server::Server;
 use crate::net::{
-    AdvertisedCommit, Context, LeaderContact, PurgeTarget, ReplicationError, SnapshotTransfers,
+    AdvertisedCommit, Context, LeaderContact, LostLeader, PurgeTarget, ReplicationError,
+    SnapshotTransfers,
 };
 use crate::space::Space;
 use crate::state::StateStore;
@@ -50,6 +53,7 @@ use crate::state::rows::{SnapshotRows, StateRows};
 use crate::supervise;
 use crate::types::{Peer, Raft};
 
+use failover::Failover;
 use maintenance::Maintenance;
 use read_index::LeadershipChecker;
 
@@ -75,6 +79,7 @@ pub struct Node {
     proposals: mpsc::UnboundedSender<write::Proposal>,
     /// Limits the size of the commands in flight.
     in_flight: Arc<Semaphore>,
+    campaigns: Arc<AtomicBool>,
     tasks: Mutex<Vec<AbortHandle>>,
 }
 
@@ -108,6 +113,7 @@ impl Node {
             metrics: metrics.clone(),
             transfers: SnapshotTransfers::default(),
             leader_contact: LeaderContact::default(),
+            lost_leader: LostLeader::default(),
             advertised_commit: AdvertisedCommit::default(),
             purge_target: PurgeTarget::default(),
             high_water: log.high_water().clone(),
@@ -148,6 +154,7 @@ impl Node {
             reads,
             proposals,
             in_flight: Arc::new(Semaphore::new(write::MAX_IN_FLIGHT)),
+            campaigns: Arc::new(AtomicBool::new(true)),
             tasks: Mutex::default(),
         });
         let server = Server::new(context.clone(), raft.clone(), log.clone());
@@ -167,6 +174,10 @@ impl Node {
         node.spawn("the role watcher", role_watcher);
         let high_water = high_water::run(raft.clone(), peers, context.clone(), timings);
         node.spawn("the sender of high-water marks", high_water);
+        let campaigns = node.campaigns.clone();
+        let failover =
+            Failover { raft: raft.clone(), context: context.clone(), timings, campaigns };
+        node.spawn("the failover", failover.run());
         node.spawn("maintenance", Maintenance { raft, log, store, context, limits, fatal }.run());
         Ok(node)
     }
@@ -279,6 +290,7 @@ impl Node {
     /// Sets whether this member campaigns after an election timeout. It votes in any case.
     pub fn set_campaigning(&self, campaigns: bool) {
         self.raft.runtime_config().elect(campaigns);
+        self.campaigns.store(campaigns, Ordering::Relaxed);
     }
 
     pub fn status(&self) -> Status {

@@ -25,6 +25,7 @@ pub struct Member {
     /// The address on which it accepts connections. Other members may use a proxy's address.
     pub listen: String,
     pub limits: LogLimits,
+    timings: Timings,
     pub node: Option<Arc<Node>>,
 }
 
@@ -35,7 +36,9 @@ impl Member {
 
     pub async fn start(&mut self, key: &Path) {
         assert!(self.node.is_none());
-        self.node = Some(start_with(&self.dir, &self.peer, key, &self.listen, self.limits).await);
+        self.node = Some(
+            start_with(&self.dir, &self.peer, key, &self.listen, self.limits, self.timings).await,
+        );
     }
 
     /// Stops the member. `transfer`: it first transfers the leadership.
@@ -48,7 +51,7 @@ impl Member {
 
 /// Starts a node. Waits if the previous user of the volume has not unlocked it yet.
 pub async fn start(dir: &Path, peer: &Peer, key: &Path) -> Arc<Node> {
-    start_with(dir, peer, key, &peer.raft, LogLimits::default()).await
+    start_with(dir, peer, key, &peer.raft, LogLimits::default(), Timings::loopback()).await
 }
 
 async fn start_with(
@@ -57,10 +60,11 @@ async fn start_with(
     key: &Path,
     listen: &str,
     limits: LogLimits,
+    timings: Timings,
 ) -> Arc<Node> {
     let deadline = Instant::now() + TIMEOUT;
     loop {
-        match try_start_with(dir, peer, key, listen, limits).await {
+        match try_start_with(dir, peer, key, listen, limits, timings).await {
             Ok(node) => return node,
             Err(e) if e.to_string().contains("in use by another process") => {
                 assert!(Instant::now() < deadline, "{e}");
@@ -73,7 +77,7 @@ async fn start_with(
 
 /// Starts a node, or returns the error.
 pub async fn try_start(dir: &Path, peer: &Peer, key: &Path) -> Result<Arc<Node>, StartError> {
-    try_start_with(dir, peer, key, &peer.raft, LogLimits::default()).await
+    try_start_with(dir, peer, key, &peer.raft, LogLimits::default(), Timings::loopback()).await
 }
 
 async fn try_start_with(
@@ -82,6 +86,7 @@ async fn try_start_with(
     key: &Path,
     listen: &str,
     limits: LogLimits,
+    timings: Timings,
 ) -> Result<Arc<Node>, StartError> {
     let deadline = Instant::now() + TIMEOUT;
     let listener = loop {
@@ -96,7 +101,7 @@ async fn try_start_with(
         own: peer.clone(),
         listener,
         key: KeyFile::new(key),
-        timings: Timings::loopback(),
+        timings,
         limits,
         caches: CacheSizes::default(),
     })
@@ -108,6 +113,7 @@ pub struct Cluster {
     pub key: PathBuf,
     pub members: Vec<Member>,
     limits: LogLimits,
+    timings: Timings,
 }
 
 impl Cluster {
@@ -118,10 +124,14 @@ impl Cluster {
 
     /// Like [`Cluster::pristine`], with other limits of the log.
     pub async fn pristine_with(count: usize, limits: LogLimits) -> Self {
+        Self::new(count, limits, Timings::loopback()).await
+    }
+
+    async fn new(count: usize, limits: LogLimits, timings: Timings) -> Self {
         let root = tempfile::tempdir().unwrap();
         let key = root.path().join("key");
         std::fs::write(&key, KEY).unwrap();
-        let mut cluster = Self { root, key, members: Vec::new(), limits };
+        let mut cluster = Self { root, key, members: Vec::new(), limits, timings };
         for _ in 0..count {
             cluster.add().await;
         }
@@ -130,7 +140,12 @@ impl Cluster {
 
     /// Starts members, forms a cluster and applies its first settings.
     pub async fn formed(count: usize) -> Self {
-        let cluster = Self::pristine(count).await;
+        Self::formed_with(count, Timings::loopback()).await
+    }
+
+    /// Like [`Cluster::formed`], with other timings.
+    pub async fn formed_with(count: usize, timings: Timings) -> Self {
+        let cluster = Self::new(count, LogLimits::default(), timings).await;
         let voters: BTreeMap<u64, Peer> =
             cluster.members.iter().map(|m| (m.node().id(), m.peer.clone())).collect();
         cluster.members[0].node().initialise("test", voters).await.unwrap();
@@ -152,7 +167,7 @@ impl Cluster {
         };
         let dir = self.root.path().join(format!("volume-{number}"));
         let (listen, limits) = (peer.raft.clone(), self.limits);
-        let mut member = Member { dir, peer, listen, limits, node: None };
+        let mut member = Member { dir, peer, listen, limits, timings: self.timings, node: None };
         member.start(&self.key.clone()).await;
         self.members.push(member);
         self.members.last_mut().unwrap()
