@@ -421,6 +421,11 @@ pub struct Raft {
     #[serde(default = "default_election_max")]
     #[schemars(range(min = 200, max = 120000))]
     pub election_max_ms: u32,
+
+    /// Whether the leader answers reads for 40 ms after a majority has confirmed it, without asking
+    /// again. Set it to false if the clock of a server can stop, as in a paused virtual machine.
+    #[serde(default = "default_true")]
+    pub read_leases: bool,
 }
 
 fn default_replicas() -> i32 {
@@ -490,6 +495,7 @@ impl Default for Raft {
             heartbeat_ms: default_heartbeat(),
             election_min_ms: default_election_min(),
             election_max_ms: default_election_max(),
+            read_leases: true,
         }
     }
 }

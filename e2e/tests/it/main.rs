@@ -14,6 +14,7 @@ mod full_disk;
 mod logs;
 mod observers;
 mod power;
+mod read_leases;
 mod tablestore;
 mod tablestore_faults;
 mod three_servers;

@@ -174,7 +174,12 @@ async fn main() -> Result<(), AnyError> {
             own: own.clone(),
             listener,
             key: KeyFile::new(&key),
-            timings: Timings { heartbeat_ms: 100, election_min_ms: 1000, election_max_ms: 2000 },
+            timings: Timings {
+                heartbeat_ms: 100,
+                election_min_ms: 1000,
+                election_max_ms: 2000,
+                ..Timings::default()
+            },
             limits: LogLimits::default(),
             caches: CacheSizes::default(),
         };

@@ -24,6 +24,8 @@ pub struct Space {
 pub enum Freshness {
     /// Includes every write that was acknowledged before the query. Only the active server answers.
     Linearizable,
+    /// Like [`Freshness::Linearizable`], but without a read lease. It holds even if a clock stops.
+    Confirmed,
     /// Includes everything up to the client's state id. An observer may answer. `None`: the client
     /// sends no state ids, so only the active server answers.
     AtLeast(Option<i64>),

@@ -80,7 +80,10 @@ impl RaftBackend {
                 .await;
         }
         self.node.wait_for_failover().await;
-        let read = self.node.read().await;
+        let read = match freshness {
+            Freshness::Confirmed => self.node.confirm_leadership().await,
+            _ => self.node.read().await,
+        };
         read.map(drop).map_err(|error| unavailable(error, Category::Read, self.ha_state()))
     }
 

@@ -71,11 +71,13 @@ pub struct RaftTimings {
     pub election_min_ms: u64,
     /// Longest election timeout, in milliseconds.
     pub election_max_ms: u64,
+    /// Whether the leader answers reads from a lease. If not, it asks the members before each read.
+    pub read_leases: bool,
 }
 
 impl Default for RaftTimings {
     fn default() -> Self {
-        Self { heartbeat_ms: 300, election_min_ms: 1500, election_max_ms: 3000 }
+        Self { heartbeat_ms: 300, election_min_ms: 1500, election_max_ms: 3000, read_leases: true }
     }
 }
 

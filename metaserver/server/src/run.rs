@@ -258,13 +258,14 @@ async fn start_node(
     caches: CacheSizes,
 ) -> Result<Arc<Node>, RunError> {
     let config = server.config();
-    let RaftTimings { heartbeat_ms, election_min_ms, election_max_ms } = config.timings;
+    let RaftTimings { heartbeat_ms, election_min_ms, election_max_ms, read_leases } =
+        config.timings;
     let node = Node::start(NodeConfig {
         data_dir: config.data_dir.clone(),
         own: config.own.clone(),
         listener,
         key,
-        timings: Timings { heartbeat_ms, election_min_ms, election_max_ms },
+        timings: Timings { heartbeat_ms, election_min_ms, election_max_ms, read_leases },
         limits: LogLimits::default(),
         caches,
     })

@@ -48,6 +48,7 @@ struct RaftTiming {
     heartbeat_ms: u32,
     election_min_ms: u32,
     election_max_ms: u32,
+    read_leases: bool,
 }
 
 #[derive(Serialize)]
@@ -85,7 +86,8 @@ pub fn build(cluster: &ValidatedCluster) -> Result<Config, Error> {
 }
 
 fn server_yaml(cluster: &ValidatedCluster, filter: &str) -> Result<String, Error> {
-    let metafs_crds::Raft { heartbeat_ms, election_min_ms, election_max_ms } = cluster.raft;
+    let metafs_crds::Raft { heartbeat_ms, election_min_ms, election_max_ms, read_leases } =
+        cluster.raft;
     let config = ServerConfig {
         data_dir: DATA_DIR,
         key_file: format!("{SECRET_DIR}/{}", super::secret::KEY),
@@ -98,7 +100,7 @@ fn server_yaml(cluster: &ValidatedCluster, filter: &str) -> Result<String, Error
             admin: names::ADMIN_PORT,
             health: names::HEALTH_PORT,
         },
-        raft: RaftTiming { heartbeat_ms, election_min_ms, election_max_ms },
+        raft: RaftTiming { heartbeat_ms, election_min_ms, election_max_ms, read_leases },
         log: Log { filter, format: "json" },
     };
     serde_yaml::to_string(&config)
@@ -133,6 +135,7 @@ raft:
   heartbeatMs: 300
   electionMinMs: 1500
   electionMaxMs: 3000
+  readLeases: true
 log:
   filter: info
   format: json

@@ -6,7 +6,8 @@
 
 pub mod rows;
 pub mod tail;
-pub mod writer;
+pub mod vote;
+mod writer;
 
 #[cfg(test)]
 mod tests;
@@ -32,7 +33,10 @@ use crate::metrics::ConsensusMetrics;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
 use rows::{COMMITTED, ENTRIES, HIGH_WATER, LogDb, META, PURGED, VOTE, entry_index, entry_key};
 use tail::Tail;
+use vote::SavedVote;
 use writer::{Request, Shared, Writer};
+
+pub use vote::VOTE_PROMISE;
 
 /// Maximum bytes of entries in an append request, and about the maximum in an applied batch.
 ///
@@ -56,7 +60,7 @@ struct Inner {
     ticket: Mutex<u64>,
     committed: Arc<Mutex<Option<LogId>>>,
     high_water: Arc<HighWaterMarks>,
-    vote: Mutex<Option<Vote>>,
+    vote: SavedVote,
     writer: Writer,
 }
 
@@ -100,7 +104,7 @@ impl LogStore {
                 ticket: Mutex::new(0),
                 committed,
                 high_water,
-                vote: Mutex::new(vote.map(Vote::from)),
+                vote: SavedVote::new(vote.map(Vote::from)),
                 writer,
             }),
         })
@@ -128,7 +132,12 @@ impl LogStore {
 
     /// The last saved vote.
     pub fn vote(&self) -> Option<Vote> {
-        *self.inner.vote.lock()
+        self.inner.vote.get()
+    }
+
+    /// Returns the last saved vote. No vote for another leader takes effect for [`VOTE_PROMISE`].
+    pub fn promise_vote(&self) -> Option<Vote> {
+        self.inner.vote.promise()
     }
 
     /// Whether nothing was ever written to the log.
@@ -306,7 +315,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let (done, wait) = oneshot::channel();
         self.inner.writer.send(Request::Vote(*vote, done));
         wait.await.map_err(io::Error::other)??;
-        *self.inner.vote.lock() = Some(*vote);
+        // Raft neither sends nor counts the vote before this returns.
+        self.inner.vote.replace(*vote).await;
         Ok(())
     }
 

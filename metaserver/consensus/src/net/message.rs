@@ -33,7 +33,7 @@ pub mod request {
     /// End of the snapshot. The answer comes when it is installed.
     pub const SNAPSHOT_FINISH: u8 = 24;
     /// Reads the receiver's current vote, for ReadIndex. The body is empty; the answer is an
-    /// optional vote.
+    /// optional vote. The receiver keeps it for [`crate::log::VOTE_PROMISE`].
     pub const GET_VOTE: u8 = 25;
     /// The body has encoded high-water marks. The answer is empty.
     pub const HIGH_WATER: u8 = 26;

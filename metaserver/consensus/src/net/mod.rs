@@ -26,4 +26,4 @@ pub use context::{
 };
 
 /// Version of the protocol. Both sides of a connection must have the same one.
-pub const PROTOCOL: u32 = 4;
+pub const PROTOCOL: u32 = 5;

@@ -207,7 +207,7 @@ impl Session<'_> {
             request::GET_VOTE => {
                 // Read from the log, where a vote is saved before it is granted. Raft's metrics may
                 // be older.
-                let vote = self.server.log.vote().map(VoteCode::from);
+                let vote = self.server.log.promise_vote().map(VoteCode::from);
                 let body = message::encode("current vote", &vote)?;
                 reply(&self.answers, frame.id, Ok(body)).await
             }

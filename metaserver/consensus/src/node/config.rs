@@ -26,18 +26,20 @@ pub struct Timings {
     /// Maximum election timeout. A follower also waits this long after the leader's last message
     /// before it grants votes, and before its own timeout starts.
     pub election_max_ms: u64,
+    /// Whether a confirmation of the leadership also serves the reads of the next moments.
+    pub read_leases: bool,
 }
 
 impl Default for Timings {
     fn default() -> Self {
-        Self { heartbeat_ms: 250, election_min_ms: 1500, election_max_ms: 3000 }
+        Self { heartbeat_ms: 250, election_min_ms: 1500, election_max_ms: 3000, read_leases: true }
     }
 }
 
 impl Timings {
     /// Returns short timings for members on one machine.
     pub fn loopback() -> Self {
-        Self { heartbeat_ms: 50, election_min_ms: 200, election_max_ms: 400 }
+        Self { heartbeat_ms: 50, election_min_ms: 200, election_max_ms: 400, ..Self::default() }
     }
 
     /// The interval of heartbeats.

@@ -55,7 +55,7 @@ use crate::types::{Peer, Raft};
 
 use failover::Failover;
 use maintenance::Maintenance;
-use read_index::LeadershipChecker;
+use read_index::{LeadershipChecker, ReadLease};
 
 pub use config::{NodeConfig, StartError, Timings};
 pub use maintenance::LogLimits;
@@ -76,6 +76,7 @@ pub struct Node {
     fatal: Fatal,
     role: watch::Receiver<RoleState>,
     reads: read_index::ReadQueue,
+    lease: Arc<ReadLease>,
     proposals: mpsc::UnboundedSender<write::Proposal>,
     /// Limits the size of the commands in flight.
     in_flight: Arc<Semaphore>,
@@ -152,6 +153,7 @@ impl Node {
             fatal: fatal.clone(),
             role,
             reads,
+            lease: Arc::new(ReadLease::new(&raft, log.clone())),
             proposals,
             in_flight: Arc::new(Semaphore::new(write::MAX_IN_FLIGHT)),
             campaigns: Arc::new(AtomicBool::new(true)),
@@ -165,9 +167,10 @@ impl Node {
             context.clone(),
             peers.clone(),
             timings,
+            node.lease.clone(),
         );
         node.spawn("the Raft server", server.run(listener));
-        node.spawn("the read queue", read_index::run(checker, metrics.clone(), read_queue));
+        node.spawn("the read queue", read_index::run(checker, read_queue));
         node.spawn("the write queue", write::run(raft.clone(), fatal.clone(), proposal_queue));
         let role_watcher =
             watch_role(raft.clone(), store.clone(), timings, metrics, fatal.clone(), role_sender);

@@ -3,13 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::common::{
     Cluster, TIMEOUT, checksum, exists, mkdirs, settings, try_start, wait_applied,
 };
 use metafs_consensus::identity::Identity;
-use metafs_consensus::{ClusterError, Node, ProposeError, Role};
+use metafs_consensus::{ClusterError, Node, ProposeError, Role, Timings};
 use prometheus_client::registry::Registry;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -206,8 +207,37 @@ async fn cluster_serves_without_one_member_which_catches_up_later() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn read_lease_of_a_former_leader_ends_before_the_next_one_writes() {
+    let cluster = Cluster::formed(3).await;
+    for round in 0..20 {
+        let former = cluster.members[cluster.leader().await].node();
+        let written = AtomicU64::new(0);
+        let read = async || {
+            let expected = written.load(Ordering::SeqCst);
+            let index = former.read().await;
+            assert!(index.clone().unwrap_or(expected) >= expected, "{index:?} after {expected}");
+        };
+        let hand_over = async {
+            // After a transfer that fails on a busy machine, reads must be current as well.
+            let _ = former.transfer_leader(None).await;
+            let applied = cluster.propose(mkdirs(&format!("/{round}"))).await;
+            written.store(applied.index, Ordering::SeqCst);
+            read().await;
+        };
+        let keep_reading = async {
+            while written.load(Ordering::SeqCst) == 0 {
+                read().await;
+                tokio::task::yield_now().await;
+            }
+        };
+        tokio::join!(hand_over, keep_reading);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn linearizable_read_needs_a_quorum() {
-    let mut cluster = Cluster::formed(3).await;
+    let timings = Timings { read_leases: false, ..Timings::loopback() };
+    let mut cluster = Cluster::formed_with(3, timings).await;
     let key = cluster.key.clone();
     let leader = cluster.leader().await;
     let node = cluster.members[leader].node().clone();

@@ -15,7 +15,7 @@ mod reports;
 use std::time::Instant;
 
 use metafs_datanodes::{Commands, Heartbeat, HeartbeatReply, NotRegistered};
-use metafs_frontend::Backend;
+use metafs_frontend::{Backend, Freshness};
 use metafs_namespace::blocks::{Block, BlockPool};
 
 use crate::call::{Call, CallResult, decode_nested, encode};
@@ -111,7 +111,7 @@ async fn heartbeat<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallRe
         Ok(HeartbeatReply { report_lease, commands }) => {
             if commands != Commands::default() {
                 // A leader that was frozen may not know yet that it was replaced.
-                call.read_active(|_, _| Ok(())).await?;
+                backend.query(Freshness::Confirmed, |_| Ok(())).await?;
             }
             (commands::to_protos(commands, &pool), report_lease)
         }

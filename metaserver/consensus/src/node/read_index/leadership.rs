@@ -7,8 +7,7 @@
 //! when the request arrived. All writes that were acknowledged until then are in this leader's log.
 //! The leader then waits until it has applied them.
 //!
-//! This does not depend on clocks. A lease would avoid the question, but a voter that restarts
-//! forgets the lease that it has granted. See `docs/adr/0016-read-index-by-votes.md`.
+//! This does not depend on clocks. See `docs/adr/0016-read-index-by-votes.md`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -20,6 +19,7 @@ use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
+use super::lease::{Confirmation, ReadLease, boot_time};
 use super::quorum::{is_quorum, order_voters, prefer_responders, smallest_quorum};
 use crate::log::LogStore;
 use crate::net::Context;
@@ -27,7 +27,7 @@ use crate::net::client::Peers;
 use crate::node::config::Timings;
 use crate::node::write::ProposeError;
 use crate::state::StateStore;
-use crate::types::{Raft, Vote};
+use crate::types::{LogId, Raft, Vote};
 
 /// Once in this many rounds the leader asks all members, to find out which ones answer fastest.
 ///
@@ -42,6 +42,7 @@ pub(in crate::node) struct LeadershipChecker {
     context: Arc<Context>,
     peers: Arc<Peers>,
     timings: Timings,
+    lease: Arc<ReadLease>,
     /// The other voters, fastest first.
     order: Vec<u64>,
     rounds: u64,
@@ -50,6 +51,8 @@ pub(in crate::node) struct LeadershipChecker {
 /// The leadership as this node sees it, before it is confirmed.
 struct Leadership {
     vote: Vote,
+    /// The log entry that has the voters.
+    membership: Option<LogId>,
     voters: Vec<BTreeSet<u64>>,
 }
 
@@ -61,18 +64,28 @@ impl LeadershipChecker {
         context: Arc<Context>,
         peers: Arc<Peers>,
         timings: Timings,
+        lease: Arc<ReadLease>,
     ) -> Self {
-        Self { raft, log, store, context, peers, timings, order: Vec::new(), rounds: 0 }
+        Self { raft, log, store, context, peers, timings, lease, order: Vec::new(), rounds: 0 }
     }
 
     /// Confirms that this node was the leader at some time after the call.
     ///
     /// Then waits until everything is applied that a client may have seen on any member by then.
     /// Returns the log index that is applied at least.
-    pub(super) async fn confirm(&mut self) -> Result<u64, ProposeError> {
+    pub(super) async fn confirm(&mut self, accepts_lease: bool) -> Result<u64, ProposeError> {
         let deadline = Instant::now() + self.timings.election_max();
+        if accepts_lease && let Some(vote) = self.lease.check() {
+            return self.wait_applied(&vote, deadline).await;
+        }
         let leadership = self.leadership()?;
+        let asked = boot_time();
         self.confirm_by_quorum(&leadership, deadline).await?;
+        self.context.metrics.read_barriers.inc();
+        if self.timings.read_leases {
+            let Leadership { vote, membership, .. } = leadership;
+            self.lease.renew(Confirmation { vote, membership, asked });
+        }
         self.wait_applied(&leadership.vote, deadline).await
     }
 
@@ -92,7 +105,11 @@ impl LeadershipChecker {
             // These voters may be one membership change behind, but not two, because a change
             // starts only after the previous one is visible here. Quorums of successive memberships
             // overlap, so this is safe.
-            return Ok(Leadership { vote, voters: membership.get_joint_config().clone() });
+            return Ok(Leadership {
+                vote,
+                membership: *metrics.membership_config.log_id(),
+                voters: membership.get_joint_config().clone(),
+            });
         }
         let leader = metrics.current_leader.filter(|id| *id != self.context.identity.node_id());
         let leader = leader.and_then(|id| Some((id, membership.get_node(&id)?.clone())));
@@ -105,7 +122,7 @@ impl LeadershipChecker {
         leadership: &Leadership,
         deadline: Instant,
     ) -> Result<(), ProposeError> {
-        let Leadership { vote, voters } = leadership;
+        let Leadership { vote, voters, .. } = leadership;
         let own = self.context.identity.node_id();
         // `leadership` has already checked this node's own vote.
         let mut confirmed = BTreeSet::from([own]);
@@ -164,16 +181,9 @@ impl LeadershipChecker {
     }
 
     /// Waits until this node has applied everything that clients may have seen.
-    ///
-    /// That is everything up to the advertised commit index, and an entry of this leader's own
-    /// term. The latter comes after all entries that earlier leaders have acknowledged.
     async fn wait_applied(&self, vote: &Vote, deadline: Instant) -> Result<u64, ProposeError> {
         let advertised = self.context.advertised_commit.index();
-        let reached = || {
-            let applied = self.store.last_applied()?;
-            let is_reached = applied.leader_id == vote.leader_id && applied.index >= advertised;
-            is_reached.then_some(applied.index)
-        };
+        let reached = || readable_index(&self.store, vote, advertised);
         if let Some(index) = reached() {
             return Ok(index);
         }
@@ -195,4 +205,13 @@ impl LeadershipChecker {
             ))),
         }
     }
+}
+
+/// Returns the last applied index, if the leader has applied everything that clients may have seen.
+///
+/// That is everything up to the `advertised` commit index, and an entry of its own term. The latter
+/// comes after all entries that earlier leaders have acknowledged.
+pub(super) fn readable_index(store: &StateStore, vote: &Vote, advertised: u64) -> Option<u64> {
+    let applied = store.last_applied()?;
+    (applied.leader_id == vote.leader_id && applied.index >= advertised).then_some(applied.index)
 }

@@ -1,9 +1,11 @@
 //! Linearizable reads with Raft's ReadIndex.
 //!
 //! Before a read, the leader confirms that it still leads ([`leadership`]). Only one confirmation
-//! runs at a time. All reads that arrive in the meantime share the next one.
+//! runs at a time. All reads that arrive in the meantime share the next one. While the [`lease`]
+//! of the last confirmation lasts, reads need none.
 
 mod leadership;
+mod lease;
 mod quorum;
 
 use tokio::sync::{mpsc, oneshot};
@@ -11,44 +13,59 @@ use tokio::sync::{mpsc, oneshot};
 use super::Node;
 use super::batching::next_batch;
 use super::write::ProposeError;
-use crate::metrics::ConsensusMetrics;
 
 pub(super) use leadership::LeadershipChecker;
+pub(super) use lease::ReadLease;
 
 /// The log index that is applied at least, or why this node cannot serve reads.
 type ReadIndex = Result<u64, ProposeError>;
 
+/// A read that waits.
+pub(super) struct Read {
+    accepts_lease: bool,
+    sender: oneshot::Sender<ReadIndex>,
+}
+
 /// The queue of reads that wait for a confirmation.
-pub(super) type ReadQueue = mpsc::UnboundedSender<oneshot::Sender<ReadIndex>>;
+pub(super) type ReadQueue = mpsc::UnboundedSender<Read>;
 
 /// Serves the queue until all its senders are dropped.
-pub(super) async fn run(
-    mut checker: LeadershipChecker,
-    metrics: ConsensusMetrics,
-    mut queue: mpsc::UnboundedReceiver<oneshot::Sender<ReadIndex>>,
-) {
+pub(super) async fn run(mut checker: LeadershipChecker, mut queue: mpsc::UnboundedReceiver<Read>) {
     let mut reads = Vec::new();
     while next_batch(&mut queue, &mut reads).await {
-        let read_index = checker.confirm().await;
-        if read_index.is_ok() {
-            metrics.read_barriers.inc();
-        }
+        let read_index = checker.confirm(reads.iter().all(|read| read.accepts_lease)).await;
         for read in reads.drain(..) {
             // The caller may no longer wait.
-            let _ = read.send(read_index.clone());
+            let _ = read.sender.send(read_index.clone());
         }
     }
 }
 
 impl Node {
+    /// Like [`Node::read`], but always asks the members. So it does not depend on clocks.
+    pub async fn confirm_leadership(&self) -> Result<u64, ProposeError> {
+        self.ensure_serving()?;
+        self.queue_read(false).await
+    }
+
     /// Makes the following reads of the local state linearizable. Only the leader can do this.
     ///
     /// Returns the log index that is applied at least.
     pub async fn read(&self) -> Result<u64, ProposeError> {
         self.ensure_serving()?;
+        let advertised = self.context.advertised_commit.index();
+        if let Some(vote) = self.lease.check()
+            && let Some(index) = leadership::readable_index(&self.store, &vote, advertised)
+        {
+            return Ok(index);
+        }
+        self.queue_read(true).await
+    }
+
+    async fn queue_read(&self, accepts_lease: bool) -> ReadIndex {
         let (sender, read_index) = oneshot::channel();
         let stopped = || ProposeError::Stopped("shutting down".into());
-        self.reads.send(sender).map_err(|_| stopped())?;
+        self.reads.send(Read { accepts_lease, sender }).map_err(|_| stopped())?;
         match read_index.await.map_err(|_| stopped())? {
             Err(ProposeError::Stopped(reason)) => {
                 Err(ProposeError::Stopped(self.fatal_reason().unwrap_or(reason)))

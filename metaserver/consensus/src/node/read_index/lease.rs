@@ -1,0 +1,81 @@
+//! The read lease: a confirmation of the leadership stays valid for a short time.
+//!
+//! The members that have confirmed it keep their votes for [`VOTE_PROMISE`], so no other member can
+//! become the leader until then. See `docs/adr/0029-read-leases.md`.
+
+use std::time::Duration;
+
+use openraft::RaftMetrics;
+use openraft::alias::WatchReceiverOf;
+use openraft::async_runtime::WatchReceiver;
+use parking_lot::RwLock;
+use rustix::time::{ClockId, clock_gettime};
+
+use crate::log::{LogStore, VOTE_PROMISE};
+use crate::types::{LogId, Raft, TypeConfig, Vote};
+
+/// The time since the machine has booted. Unlike `Instant`, it includes the time of a suspension.
+pub(super) fn boot_time() -> Duration {
+    clock_gettime(ClockId::Boottime).try_into().unwrap_or_default()
+}
+
+/// A leadership that a quorum has confirmed.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Confirmation {
+    pub vote: Vote,
+    /// The log entry of the membership whose voters have confirmed it.
+    pub membership: Option<LogId>,
+    /// The [`boot_time`] before the first of them was asked.
+    pub asked: Duration,
+}
+
+impl Confirmation {
+    /// Whether it still proves the leadership of a node with this vote and membership. Pure.
+    fn is_valid(&self, vote: Vote, membership: Option<LogId>, now: Duration) -> bool {
+        // The last fifth allows for clocks that run at different rates.
+        let valid = self.asked..self.asked + VOTE_PROMISE * 4 / 5;
+        vote.leader_id == self.vote.leader_id
+            && membership == self.membership
+            && valid.contains(&now)
+    }
+}
+
+/// Keeps the last confirmation.
+pub(in crate::node) struct ReadLease {
+    last: RwLock<Option<Confirmation>>,
+    log: LogStore,
+    metrics: WatchReceiverOf<TypeConfig, RaftMetrics<TypeConfig>>,
+}
+
+impl ReadLease {
+    pub(in crate::node) fn new(raft: &Raft, log: LogStore) -> Self {
+        Self { last: RwLock::default(), log, metrics: raft.metrics() }
+    }
+
+    pub(super) fn renew(&self, confirmation: Confirmation) {
+        *self.last.write() = Some(confirmation);
+    }
+
+    /// Returns this node's vote if it certainly was the only leader when it was called.
+    pub(super) fn check(&self) -> Option<Vote> {
+        let last = (*self.last.read())?;
+        let membership = *self.metrics.borrow_watched().membership_config.log_id();
+        last.is_valid(self.log.vote()?, membership, boot_time()).then_some(last.vote)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lease_ends_before_the_promises_and_with_a_new_vote_or_membership() {
+        let (vote, asked) = (Vote::new_committed(1, 1), Duration::from_secs(9));
+        let confirmation = Confirmation { vote, membership: None, asked };
+        assert!(confirmation.is_valid(vote, None, asked + VOTE_PROMISE / 2));
+        assert!(!confirmation.is_valid(vote, None, asked + VOTE_PROMISE * 9 / 10));
+        assert!(!confirmation.is_valid(vote, None, asked / 2));
+        assert!(!confirmation.is_valid(Vote::new(2, 2), None, asked));
+        assert!(!confirmation.is_valid(vote, Some(LogId::new(vote.leader_id, 5)), asked));
+    }
+}
