@@ -3,6 +3,7 @@
 //! The active server chooses the DataNodes of a new block. The namespace stores them as the block's
 //! pipeline, and assigns id and generation stamp.
 
+use std::net::IpAddr;
 use std::time::Instant;
 
 use metafs_datanodes::{Location, placement};
@@ -75,6 +76,21 @@ fn uuids(datanodes: &[DatanodeInfoProto]) -> Vec<String> {
     datanodes.iter().map(|datanode| datanode.id.datanode_uuid.clone()).collect()
 }
 
+/// Returns the DataNodes that a client excludes, except for those that have another address by now.
+///
+/// A writer excludes each DataNode that has ever failed it. If that included restarted pods, it
+/// would have no DataNode left after a rolling restart.
+fn excluded<B: Backend>(call: &Call<'_, B>, datanodes: &[DatanodeInfoProto]) -> Vec<String> {
+    let has_moved = |DatanodeInfoProto { id, .. }: &DatanodeInfoProto| {
+        let known = call.backend().datanodes().datanode(&id.datanode_uuid, Instant::now());
+        known.is_some_and(|known| {
+            id.ip_addr.parse::<IpAddr>().is_ok_and(|ip| ip != known.registration.ip)
+        })
+    };
+    let unmoved = datanodes.iter().filter(|datanode| !has_moved(datanode));
+    unmoved.map(|datanode| datanode.id.datanode_uuid.clone()).collect()
+}
+
 /// Commits the previous block of a file, and adds another one.
 pub(super) async fn add_block<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let request: AddBlockRequestProto = decode(request)?;
@@ -101,7 +117,7 @@ pub(super) async fn add_block<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
         writer: (!has_flag(AddBlockFlagProto::IgnoreClientLocality)).then_some(call.context.ip),
         avoid_writer: has_flag(AddBlockFlagProto::NoLocalWrite),
         existing: Vec::new(),
-        excluded: uuids(&request.exclude_nodes),
+        excluded: excluded(call, &request.exclude_nodes),
         favored: request.favored_nodes,
     };
     let pipeline = choose_pipeline(call, &path, &placement)?;
@@ -201,7 +217,7 @@ pub(super) async fn additional_datanode<B: Backend>(
         writer: Some(call.context.ip),
         avoid_writer: false,
         existing: uuids(&existings),
-        excluded: uuids(&excludes),
+        excluded: excluded(call, &excludes),
         favored: Vec::new(),
     };
     let mut block = LocatedBlockProto {

@@ -337,6 +337,19 @@ fn an_abandoned_block_is_replaced_by_one_on_another_datanode() {
 }
 
 #[test]
+fn a_datanode_that_failed_at_another_address_is_not_excluded() {
+    let server = start();
+    let _datanode = Datanode::start(&server, "a");
+    let mut failed = Writer::create(&server, "/f").add_block(None).locs;
+    failed[0].id.ip_addr = "127.9.9.9".into();
+    let mut writer = Writer::create(&server, "/g");
+    let mut request = writer.add_block_request(None);
+    request.exclude_nodes = failed;
+    let next: AddBlockResponseProto = writer.client.call("addBlock", &request).message();
+    assert_eq!(next.block.locs.len(), 1);
+}
+
+#[test]
 fn a_client_continues_with_another_datanode_after_a_failure() {
     let server = start();
     let mut datanodes = ["a", "b", "c"].map(|name| Datanode::start(&server, name));
