@@ -63,7 +63,10 @@ impl Manager {
         // A dead DataNode that returns makes the manager check all its blocks.
         let live: Vec<&Holder> = holders.iter().filter(|holder| holder.standing.is_live).collect();
         if live.is_empty() {
-            self.removals.forget(id);
+            // A restore may still need the replicas of a dead DataNode, so its volumes must stay.
+            if holders.is_empty() || self.removals.may_delete(id, round) {
+                self.removals.forget(id);
+            }
         } else if !round.may_command {
             self.findings.postponed.insert(id);
         } else if self.removals.may_delete(id, round) {

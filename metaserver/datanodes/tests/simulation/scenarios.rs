@@ -126,6 +126,20 @@ fn removed_blocks_are_kept_until_the_backup_has_their_removal() {
 }
 
 #[test]
+fn removed_blocks_on_a_dead_datanode_still_wait_for_the_backup() {
+    let mut cluster = Cluster::new(2);
+    let id = cluster.write(1, &[0], false);
+    cluster.back_up();
+    cluster.delete(id);
+    cluster.datanodes[0].kill();
+    cluster.run(2 * DEAD_AFTER);
+    assert_eq!(cluster.status().waiting_for_backup, 1);
+    cluster.back_up();
+    cluster.run(5);
+    assert_eq!(cluster.status().waiting_for_backup, 0);
+}
+
+#[test]
 fn full_disks_do_not_wait_for_a_stalled_backup() {
     let mut cluster = Cluster::new(1);
     let id = cluster.write(1, &[0], false);
