@@ -187,14 +187,23 @@ fn is_decommissioned(view: &DataNodesView, node: &DataNodeView) -> bool {
 }
 
 /// Whether no block needs a DataNode. The leader cannot decommission one that never registered with
-/// it. Such a DataNode can stop if all blocks have their replicas elsewhere.
+/// it. Such a DataNode can stop if all blocks have their replicas elsewhere. If its pod does
+/// not start, it cannot help with copies, so one replica is enough.
 fn can_stop(view: &DataNodesView, node: &DataNodeView) -> bool {
     let is_unknown = view.leader().is_some_and(|leader| node.registrations(leader).count() == 0);
+    let cannot_start = node
+        .pod
+        .as_ref()
+        .is_some_and(|pod| pod.start_error.is_some() && pod.unready_for >= STARTING);
+    // The leader counts no blocks before the first DataNode has connected.
+    let is_unused = view.authoritative
+        && view.blocks().is_none()
+        && view.leader().is_some_and(|leader| leader.datanodes.is_empty());
     let is_unneeded = trusted_blocks(view).is_some_and(|blocks| {
         is_decommissioned(view, node)
-            || (is_unknown && blocks.missing == 0 && blocks.under_replicated == 0)
+            || (is_unknown && blocks.missing == 0 && (cannot_start || blocks.under_replicated == 0))
     });
-    is_excluded(view, node) && (node.unbound || is_unneeded)
+    is_excluded(view, node) && (node.unbound || is_unneeded || (cannot_start && is_unused))
 }
 
 fn shrink(view: &DataNodesView) -> Option<Decision> {

@@ -75,6 +75,25 @@ fn a_pod_that_never_had_a_volume_leaves_whatever_the_blocks_need() {
 }
 
 #[test]
+fn an_unknown_pod_that_cannot_start_leaves_unless_blocks_are_missing() {
+    let mut view = decommissioned().view();
+    leader(&mut view).datanodes.truncate(2);
+    blocks(&mut view).under_replicated = 1;
+    let pod = view.nodes[2].pod.as_mut().unwrap();
+    (pod.ready, pod.unready_for) = (false, crate::view::STARTING);
+    pod.start_error = Some("no such image".into());
+    let starts = |view: &mut DataNodesView| view.nodes[2].pod.as_mut().unwrap().start_error = None;
+    assert_prevented(
+        &view,
+        &[starts, |view| blocks(view).missing = 1, |view| leader(view).blocks = None],
+    );
+
+    leader(&mut view).datanodes.clear();
+    leader(&mut view).blocks = None;
+    assert_prevented(&view, &[starts]);
+}
+
+#[test]
 fn a_name_is_not_recommissioned_while_its_removed_datanode_counts_as_live() {
     let mut simulator = decommissioned();
     simulator.settle();
