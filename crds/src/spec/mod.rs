@@ -164,11 +164,11 @@ pub use tablestore::{CredentialsSecret, Tablestore};
         )
         .field_path(".spec.nameservice"),
     validation = Rule::new(
-        "!self.metadata.name.matches('-(members|active|observers|read)$')"
+        "!self.metadata.name.matches('-(members|active|observers|read|datanode)$')"
     )
         .message(
-            "metadata.name must not end in -members, -active, -observers or -read: an object of \
-             another MetadataCluster may have this name"
+            "metadata.name must not end in -members, -active, -observers, -read or -datanode: an \
+             object of another MetadataCluster may have this name"
         ),
     validation = Rule::new(
         "self.spec.observers == 0 || self.spec.observers <= self.spec.replicas - 2"

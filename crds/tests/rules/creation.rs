@@ -255,7 +255,7 @@ async fn invalid_specs_are_rejected_on_creation() {
     for name in ["readers", "demo-reads", "read"] {
         create(&client, name, &empty).await.unwrap_or_else(|error| panic!("{name}: {error}"));
     }
-    for name in ["demo-read", "demo-members", "demo-active", "demo-observers"] {
+    for name in ["demo-read", "demo-members", "demo-active", "demo-observers", "demo-datanode"] {
         let error = create(&client, name, &empty).await.expect_err(name);
         assert!(error.contains("must not end in"), "{name}: {error}");
     }

@@ -27,7 +27,7 @@ use crate::datanodes::spec::ValidatedDataNodes;
 use crate::{config, names};
 
 /// Endings of the names of Services and StatefulSets.
-const NAME_SUFFIXES: [&str; 4] = ["-members", "-active", "-observers", "-read"];
+const NAME_SUFFIXES: [&str; 5] = ["-members", "-active", "-observers", "-read", "-datanode"];
 const MAX_READ_REPLICAS: u32 = 16;
 
 /// A resource that obeys all rules, with all defaults filled in.
@@ -221,8 +221,8 @@ fn check_name(name: &str) -> Result<(), Invalid> {
     if NAME_SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) {
         return Err(Invalid::field(
             "metadata.name",
-            "must not end in -members, -active, -observers or -read: an object of another \
-             MetadataCluster may have this name",
+            "must not end in -members, -active, -observers, -read or -datanode: an object of \
+             another MetadataCluster may have this name",
         ));
     }
     Ok(())
