@@ -54,6 +54,10 @@ final class Comparison {
         var comparison = withOptions(arguments, Map.of("--runs", "10", "--files", "20000"));
         comparison.alternate(comparison::create);
       }
+      case "bench-pause" -> {
+        var comparison = withOptions(arguments, Map.of("--runs", "10", "--blocks", "1000000"));
+        comparison.alternate(comparison::pause);
+      }
       default -> {
         var comparison = withOptions(arguments, Map.of("--runs", "1", "--blocks", "1000000"));
         comparison.alternate(target -> number -> comparison.blockReport(target));
@@ -106,20 +110,20 @@ final class Comparison {
     return script;
   }
 
-  private static <N extends Node> List<N> startNodes(Target target, Supplier<N> factory)
+  private static <N extends Node> List<N> startNodes(Target target, int count, Supplier<N> factory)
       throws Exception {
-    List<N> nodes = Stream.generate(factory).limit(DATANODES).toList();
+    List<N> nodes = Stream.generate(factory).limit(count).toList();
     for (Node node : nodes) node.start();
     eventually(
         () -> {
           var known = Stream.of(target.client.fs.getDataNodeStats());
-          assertEquals(DATANODES, known.filter(node -> node.getCapacity() > 0).count());
+          assertEquals(count, known.filter(node -> node.getCapacity() > 0).count());
         });
     return nodes;
   }
 
   private Measurement dfsio(Target target) throws Exception {
-    startNodes(target, () -> new ProcessNode(target.processes));
+    startNodes(target, DATANODES, () -> new ProcessNode(target.processes));
     return number -> dfsio(target, "write") + ", " + dfsio(target, "read");
   }
 
@@ -134,7 +138,7 @@ final class Comparison {
 
   private Measurement create(Target target) throws Exception {
     Configuration conf = target.client.fs.getConf();
-    var nodes = startNodes(target, () -> new SimulatedNode(target.processes, conf));
+    var nodes = startNodes(target, DATANODES, () -> new SimulatedNode(target.processes, conf));
     SimulatedFiles writer = new SimulatedFiles(target.client, nodes);
     long files = campaign.number("--files");
     writer.write("/warm-up", files, 1);
@@ -142,6 +146,35 @@ final class Comparison {
       long start = System.nanoTime();
       writer.write("/run-" + number, files, 1);
       return "%.0f files/s".formatted(files / Conditions.secondsSince(start));
+    };
+  }
+
+  /** Measures a full report, and how long the calls of another client take meanwhile. */
+  private Measurement pause(Target target) throws Exception {
+    Configuration conf = new Configuration(target.client.fs.getConf());
+    conf.setInt("dfs.blockreport.incremental.intervalMsec", 10);
+    var nodes = startNodes(target, 1, () -> new SimulatedNode(target.processes, conf));
+    long files = Math.max(1, campaign.number("--blocks") / 100);
+    campaign.log("writing " + files + " files of 100 blocks to " + target.name);
+    String pool =
+        new SimulatedFiles(target.client, nodes).write("/f", files, 100).get(0).getBlockPoolId();
+    var report = nodes.get(0).fullReport(target.host, pool);
+    var server = target.client.fs.getClient().getNamenode();
+    return number -> {
+      // A collection in this JVM would look like a pause of the server.
+      System.gc();
+      long start = System.nanoTime();
+      var reporting = Campaign.inBackground(report);
+      double longest = 0;
+      for (int call = 0; !reporting.isDone(); call++) {
+        long sent = System.nanoTime();
+        if (call % 2 == 0) server.getBlockLocations("/f/0", 0, 1);
+        else server.setTimes("/f/0", call, -1);
+        longest = Math.max(longest, Conditions.secondsSince(sent));
+      }
+      reporting.get();
+      return "%.0f ms for a full report, longest other call %.0f ms"
+          .formatted(1000 * Conditions.secondsSince(start), 1000 * longest);
     };
   }
 

@@ -34,7 +34,7 @@ final class SimulatedFiles {
     for (SimulatedNode node : nodes) nodesByPort.put(node.port, node);
   }
 
-  /** Writes files with three replicas, and returns all their blocks. */
+  /** Writes files with up to three replicas, and returns all their blocks. */
   List<ExtendedBlock> write(String directory, long files, int blocksPerFile) throws Exception {
     AtomicLong next = new AtomicLong();
     Callable<List<ExtendedBlock>> client =
@@ -56,8 +56,9 @@ final class SimulatedFiles {
     var flags = new EnumSetWritable<>(EnumSet.of(CreateFlag.CREATE));
     var mode = FsPermission.getFileDefault();
     var versions = CryptoProtocolVersion.supported();
+    short replicas = (short) Math.min(3, nodesByPort.size());
     var file =
-        server.create(path, mode, client, flags, true, (short) 3, BLOCK_SIZE, versions, null, null);
+        server.create(path, mode, client, flags, true, replicas, BLOCK_SIZE, versions, null, null);
     List<ExtendedBlock> blocks = new ArrayList<>();
     ExtendedBlock last = null;
     while (blocks.size() < count) {

@@ -1,11 +1,16 @@
 package dev.metafs.blocks;
 
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.util.List;
+import java.util.concurrent.Callable;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hdfs.protocol.ExtendedBlock;
+import org.apache.hadoop.hdfs.protocolPB.DatanodeProtocolClientSideTranslatorPB;
 import org.apache.hadoop.hdfs.server.datanode.DataNode;
 import org.apache.hadoop.hdfs.server.datanode.SimulatedFSDataset;
+import org.apache.hadoop.hdfs.server.protocol.BlockReportContext;
+import org.apache.hadoop.hdfs.server.protocol.StorageBlockReport;
 import org.apache.log4j.Level;
 import org.apache.log4j.Logger;
 
@@ -25,6 +30,20 @@ final class SimulatedNode extends EmbeddedNode {
   void receive(ExtendedBlock block, String storage) throws IOException {
     dataset().injectBlocks(block.getBlockPoolId(), List.of(block.getLocalBlock()));
     datanode.notifyNamenodeReceivedBlock(block, null, storage, false);
+  }
+
+  /** Lists all replicas. The result sends them to a server as a full report. */
+  Callable<?> fullReport(String host, String pool) throws IOException {
+    var server =
+        new DatanodeProtocolClientSideTranslatorPB(new InetSocketAddress(host, 8020), conf);
+    var registration = datanode.getDNRegistrationForBP(pool);
+    var storages =
+        dataset().getBlockReports(pool).entrySet().stream()
+            .map(storage -> new StorageBlockReport(storage.getKey(), storage.getValue()))
+            .toArray(StorageBlockReport[]::new);
+    return () ->
+        server.blockReport(
+            registration, pool, storages, new BlockReportContext(1, 0, System.nanoTime(), 0));
   }
 
   boolean has(ExtendedBlock block) {
