@@ -28,33 +28,6 @@ pub struct Command {
     pub op: Op,
 }
 
-impl Command {
-    /// Whether applying takes a short time, whatever the namespace contains.
-    ///
-    /// What removes something is not short: the checksum needs the removed rows, which may be large.
-    pub fn is_short(&self) -> bool {
-        match &self.op {
-            Op::Client(_, mutation) | Op::AtMostOnce(_, _, mutation) => match mutation {
-                Mutation::Mkdirs { .. }
-                | Mutation::AddBlock { .. }
-                | Mutation::SyncBlock { .. }
-                | Mutation::CompleteBlocks { .. }
-                | Mutation::RenewLease { .. }
-                | Mutation::SetPermission { .. }
-                | Mutation::SetOwner { .. }
-                | Mutation::SetTimes { .. } => true,
-                Mutation::Create { options, .. } => options.if_exists == IfExists::Fail,
-                Mutation::Complete { content, .. } => content.is_empty(),
-                Mutation::Rename { mode, .. } => {
-                    matches!(mode, RenameMode::Legacy | RenameMode::NoReplace)
-                }
-                _ => false,
-            },
-            _ => false,
-        }
-    }
-}
-
 /// An operation of a client, or of the cluster itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Op {

@@ -9,8 +9,8 @@ use std::io;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::JoinHandle;
+use std::time::Duration;
 
-use openraft::EntryPayload;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
@@ -20,7 +20,10 @@ use crate::supervise;
 use crate::types::{Entry, Outcome};
 
 /// Limit of commands that are applied on the runtime at once.
-const MAX_SHORT: usize = 8;
+const MAX_SHORT: usize = 64;
+
+/// After this time the thread gets the rest of them. Their rows may have to be read from disk.
+const MAX_SHORT_TIME: Duration = Duration::from_millis(1);
 
 /// Limit of their size, bytes. A longer path could create hundreds of directories.
 const MAX_SHORT_SIZE: usize = 512;
@@ -48,20 +51,25 @@ impl Applier {
         Ok(Arc::new(Self { store, queue, thread }))
     }
 
-    /// Applies `entries` as one batch and returns one outcome for each.
-    pub async fn apply(&self, entries: Vec<Entry>) -> io::Result<Vec<Outcome>> {
+    /// Applies `entries` and returns one outcome for each.
+    pub async fn apply(&self, mut entries: Vec<Entry>) -> io::Result<Vec<Outcome>> {
         let ended = || io::Error::other("the apply thread has ended");
-        if is_short(&entries) && !self.store.is_busy() && self.queue.lock().is_some() {
-            let mut outcomes = None;
+        let mut outcomes = Vec::new();
+        if is_small(&entries) && !self.store.is_busy() && self.queue.lock().is_some() {
+            let mut applied = None;
             supervise::run(&self.store.fatal, "the state machine", || {
-                outcomes = Some(self.store.apply(&entries));
+                applied = Some(self.store.apply_batch(&entries, Some(MAX_SHORT_TIME)));
             });
-            return outcomes.ok_or_else(ended)?;
+            outcomes = applied.ok_or_else(ended)??;
+            entries.drain(..outcomes.len());
         }
-        let (sender, outcomes) = oneshot::channel();
-        let sent = self.queue.lock().as_ref().map(|queue| queue.send((entries, sender)));
-        sent.ok_or_else(ended)?.map_err(|_| ended())?;
-        outcomes.await.map_err(|_| ended())?
+        if !entries.is_empty() {
+            let (sender, rest) = oneshot::channel();
+            let sent = self.queue.lock().as_ref().map(|queue| queue.send((entries, sender)));
+            sent.ok_or_else(ended)?.map_err(|_| ended())?;
+            outcomes.extend(rest.await.map_err(|_| ended())??);
+        }
+        Ok(outcomes)
     }
 
     /// Ends the thread after the current batch. Blocks until then.
@@ -74,16 +82,8 @@ impl Applier {
     }
 }
 
-/// Whether applying takes a short time, whatever the namespace contains.
-fn is_short(entries: &[Entry]) -> bool {
-    entries.len() <= MAX_SHORT
-        && entries.iter().all(|entry| match &entry.payload {
-            EntryPayload::Blank | EntryPayload::Membership(_) => true,
-            EntryPayload::Normal(command) => {
-                entry_size(entry) <= MAX_SHORT_SIZE
-                    && command.decode().is_ok_and(|command| command.is_short())
-            }
-        })
+fn is_small(entries: &[Entry]) -> bool {
+    entries.len() <= MAX_SHORT && entries.iter().all(|entry| entry_size(entry) <= MAX_SHORT_SIZE)
 }
 
 fn run(store: &StateStore, batches: &Receiver<Batch>) {

@@ -266,19 +266,29 @@ impl StateStore {
     pub fn apply(&self, entries: &[Entry]) -> io::Result<Vec<Outcome>> {
         let mut outcomes = Vec::with_capacity(entries.len());
         while outcomes.len() < entries.len() {
-            let applied = self
-                .try_apply(&entries[outcomes.len()..])
-                .inspect_err(|e| self.fatal.set(FatalReason::Apply(e.to_string())))?;
-            outcomes.extend(applied);
+            outcomes.extend(self.apply_batch(&entries[outcomes.len()..], None)?);
         }
         Ok(outcomes)
     }
 
-    /// Applies the first entry, and as many more as fit into one batch of the namespace.
-    fn try_apply(&self, entries: &[Entry]) -> io::Result<Vec<Outcome>> {
-        let Some(mut last) = entries.first().map(|e| e.log_id) else {
-            return Ok(Vec::new());
-        };
+    /// Applies as many entries as fit into one batch of the namespace: at least the first one.
+    ///
+    /// With a `time_limit`, it stops after that time, and before any command that may take long. The
+    /// caller must then have checked [`StateStore::is_busy`].
+    fn apply_batch(
+        &self,
+        entries: &[Entry],
+        time_limit: Option<Duration>,
+    ) -> io::Result<Vec<Outcome>> {
+        self.try_apply(entries, time_limit)
+            .inspect_err(|e| self.fatal.set(FatalReason::Apply(e.to_string())))
+    }
+
+    fn try_apply(
+        &self,
+        entries: &[Entry],
+        time_limit: Option<Duration>,
+    ) -> io::Result<Vec<Outcome>> {
         let started = Instant::now();
         #[cfg(test)]
         self.stall.wait();
@@ -296,13 +306,11 @@ impl StateStore {
         let rows = StateRows { db: database.db(), caches: &self.caches, settings, counters };
         let mut batch = Batch::new(&rows).map_err(io::Error::other)?;
         let mut outcomes = Vec::with_capacity(entries.len());
-        let (mut membership, mut bytes) = (None, 0);
+        let (mut last, mut membership, mut bytes) = (None, None, 0);
         for entry in entries {
-            if batch.is_full() {
+            if batch.is_full() || time_limit.is_some_and(|limit| started.elapsed() > limit) {
                 break;
             }
-            last = entry.log_id;
-            bytes += entry_size(entry);
             outcomes.push(match &entry.payload {
                 EntryPayload::Blank => Outcome::Internal,
                 EntryPayload::Membership(m) => {
@@ -315,10 +323,16 @@ impl StateStore {
                         io::Error::new(io::ErrorKind::InvalidData, message)
                     };
                     let command = command.decode().map_err(|e| at(&e))?;
+                    if time_limit.is_some() && !batch.is_short(&command) {
+                        break;
+                    }
                     Outcome::Command(batch.apply(&command).map_err(|e| at(&e))?)
                 }
             });
+            last = Some(entry.log_id);
+            bytes += entry_size(entry);
         }
+        let Some(last) = last else { return Ok(outcomes) };
         let mut changes = batch.finish().map_err(io::Error::other)?;
         let mut write = WriteBatch::default();
         for prefix in &changes.cleared {
@@ -337,7 +351,9 @@ impl StateStore {
             .map_err(io::Error::other)?;
         database::put_meta(&mut write, last, membership.as_ref())?;
 
-        wait_for_buffers(database.db());
+        if time_limit.is_none() {
+            wait_for_buffers(database.db());
+        }
         let mut current = self.current.write();
         database.db().write_opt(write, &options::write()).map_err(io::Error::other)?;
         if changes.cleared.iter().any(|prefix| keys::is_covered(prefix)) {

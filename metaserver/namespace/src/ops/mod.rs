@@ -11,6 +11,7 @@ mod attributes;
 mod block_pool;
 mod blocks;
 mod concat;
+mod cost;
 mod create;
 mod delete;
 mod import;

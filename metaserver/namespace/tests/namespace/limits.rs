@@ -362,3 +362,21 @@ fn batches_are_full_after_16_mib_of_changed_values() {
         fs.rows.apply(changes);
     }
 }
+
+#[test]
+fn a_removal_is_short_only_if_it_removes_little() {
+    let mut fs = Fs::new();
+    fs.must(put("/tree/small", "content"));
+    fs.must(put("/attributes", ""));
+    fs.must(set_xattr("/attributes", "user.a", 1));
+    let content = vec![0; 1 << 20].into();
+    fs.must(Mutation::PutFile { path: "/large".into(), options: options(), content });
+    let command = |mutation| Command { time_ms: 0, op: Op::Client(fs.hdfs(), mutation) };
+    let mut batch = Batch::new(&fs.rows).unwrap();
+    let paths = ["/tree/small", "/new", "/tree", "/attributes", "/large"];
+    let short = paths.map(|path| batch.is_short(&command(delete(path, true))));
+    assert_eq!(short, [true, true, false, false, false]);
+
+    batch.apply(&command(rename("/large", "/new", RenameMode::NoReplace))).unwrap().unwrap();
+    assert!(!batch.is_short(&command(delete("/new", true))));
+}

@@ -1,0 +1,49 @@
+//! Recognises the commands that take a short time to apply.
+
+use crate::batch::Batch;
+use crate::command::{Command, IfExists, Mutation, Op, RenameMode};
+use crate::inode::Inode;
+use crate::resolve::lookup_path;
+use crate::rows::Rows;
+
+impl<R: Rows + ?Sized> Batch<'_, R> {
+    /// Whether `command` reads and changes only a few small rows, if it is applied next.
+    pub fn is_short(&mut self, command: &Command) -> bool {
+        let (Op::Client(_, mutation) | Op::AtMostOnce(_, _, mutation)) = &command.op else {
+            return false;
+        };
+        match mutation {
+            Mutation::Mkdirs { .. }
+            | Mutation::AddBlock { .. }
+            | Mutation::SyncBlock { .. }
+            | Mutation::CompleteBlocks { .. }
+            | Mutation::RenewLease { .. }
+            | Mutation::SetPermission { .. }
+            | Mutation::SetOwner { .. }
+            | Mutation::SetTimes { .. }
+            | Mutation::Rename { mode: RenameMode::Legacy | RenameMode::NoReplace, .. } => true,
+            Mutation::Complete { content, .. } => content.is_empty(),
+            Mutation::Create { path, options, .. } | Mutation::PutFile { path, options, .. } => {
+                options.if_exists == IfExists::Fail || self.removes_little(path)
+            }
+            Mutation::Delete { path, .. } => self.removes_little(path),
+            _ => false,
+        }
+    }
+
+    /// The checksum needs all rows that a command removes, so it reads them.
+    fn removes_little(&mut self, path: &str) -> bool {
+        lookup_path(self, path)
+            .is_ok_and(|found| found.target().is_none_or(|inode| is_small(inode)))
+    }
+}
+
+fn is_small(inode: &Inode) -> bool {
+    const MAX_BLOCKS: u32 = 4;
+    const MAX_CONTENT: u64 = 1 << 10;
+    let has_little_data = match inode.block_count() {
+        0 => inode.file().is_none_or(|file| file.length <= MAX_CONTENT),
+        blocks => blocks <= MAX_BLOCKS,
+    };
+    has_little_data && inode.xattrs == 0 && inode.directory().is_none_or(|body| body.children == 0)
+}
