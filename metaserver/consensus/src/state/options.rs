@@ -11,6 +11,9 @@ use rocksdb::{
 /// Minimum size of a row that is stored in a blob file, so that compactions do not rewrite it.
 const MIN_BLOB_SIZE: u64 = 4 << 10;
 
+/// The first byte of a key is its table.
+const INSERT_HINTS: &str = "memtable_insert_with_hint_prefix_extractor=fixed:1";
+
 const WRITE_BUFFER_SIZE: usize = 16 << 20;
 const MAX_WRITE_BUFFERS: i32 = 5;
 
@@ -83,7 +86,9 @@ pub fn database(caches: CacheSizes) -> Options {
     options.set_max_log_file_size(1 << 20);
     options.set_stats_dump_period_sec(0);
     options.set_stats_persist_period_sec(0);
-    options
+    // New keys of a table are mostly close to the last one, so the search starts there. This
+    // option has no setter, and only saves time.
+    options.get_options_from_string(INSERT_HINTS).unwrap_or(options)
 }
 
 /// Options for writing a batch.
@@ -91,4 +96,14 @@ pub fn write() -> WriteOptions {
     let mut options = WriteOptions::default();
     options.disable_wal(true);
     options
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rocksdb_knows_the_option_for_insert_hints() {
+        Options::default().get_options_from_string(INSERT_HINTS).unwrap();
+    }
 }
