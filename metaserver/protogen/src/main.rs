@@ -14,6 +14,8 @@ struct ProtocolCrate {
     path: &'static str,
     /// The `bytes` fields that share the buffer from which they are decoded. Others are vectors.
     shared: &'static [&'static str],
+    /// Large fields that are mostly absent.
+    boxed: &'static [&'static str],
 }
 
 const CRATES: [ProtocolCrate; 2] = [
@@ -24,8 +26,13 @@ const CRATES: [ProtocolCrate; 2] = [
             ".hadoop.common.RpcResponseHeaderProto.clientId",
             ".hadoop.hdfs.datanode.StorageBlockReportProto.blocksBuffers",
         ],
+        boxed: &[
+            ".hadoop.hdfs.HdfsFileStatusProto.locations",
+            ".hadoop.hdfs.HdfsFileStatusProto.fileEncryptionInfo",
+            ".hadoop.hdfs.HdfsFileStatusProto.ecPolicy",
+        ],
     },
-    ProtocolCrate { path: "metaserver/tablestore", shared: &["."] },
+    ProtocolCrate { path: "metaserver/tablestore", shared: &["."], boxed: &[] },
 ];
 
 fn main() -> Result<ExitCode> {
@@ -69,7 +76,11 @@ fn generate(protocols: &ProtocolCrate) -> Result<BTreeMap<PathBuf, String>> {
         .into_iter()
         .map(|file| (Module::from_protobuf_package_name(file.package()), file))
         .collect();
-    let modules = Config::new().bytes(protocols.shared).generate(packages)?;
+    let mut config = Config::new();
+    for field in protocols.boxed {
+        config.boxed(field);
+    }
+    let modules = config.bytes(protocols.shared).generate(packages)?;
     let output = Path::new(protocols.path).join("src/proto");
     let path = |module: Module| output.join(module.to_file_name_or("root"));
     Ok(modules.into_iter().map(|(module, code)| (path(module), code)).collect())

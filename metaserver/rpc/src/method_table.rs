@@ -17,8 +17,8 @@
 /// request, and the argument in the table if there is one.
 ///
 /// The table expands to a function that runs the handler of a method. The function sets
-/// `call.method` first, and returns `None` if the protocol has no such method. It is one `match` on
-/// the name, so it neither allocates nor boxes.
+/// `call.method` first, and returns `None` if the protocol has no such method. It boxes the handler's
+/// future. Otherwise each call would have the size of the largest one, and copying it takes time.
 macro_rules! method_table {
     (
         $(#[$attribute:meta])*
@@ -38,7 +38,7 @@ macro_rules! method_table {
                 $(
                     $name => {
                         call.method = $crate::call::Method::new($name) $(.audited_as($audit))?;
-                        Some($($handler)::+(call, request $(, $argument)?).await)
+                        Some(Box::pin($($handler)::+(call, request $(, $argument)?)).await)
                     }
                 )*
                 _ => None,

@@ -57,11 +57,18 @@ pub(super) async fn located_file_info<B: Backend>(
                 true => Some(locator.for_reader(view, caller, &src, 0, u64::MAX)?),
                 false => locator.for_status(view, &status)?,
             };
-            Ok(Some(HdfsFileStatusProto { locations, ..convert::status(status) }))
+            Ok(Some(located_status(status, locations)))
         })
         .await?;
-    check_locations(call, &src, found.iter().filter_map(|status| status.locations.as_ref()))?;
+    check_locations(call, &src, found.iter().filter_map(|status| status.locations.as_deref()))?;
     encode(&GetFileInfoResponseProto { fs: found })
+}
+
+fn located_status(
+    status: FileStatus,
+    locations: Option<LocatedBlocksProto>,
+) -> HdfsFileStatusProto {
+    HdfsFileStatusProto { locations: locations.map(Box::new), ..convert::status(status) }
 }
 
 /// Locates the blocks of files, whether they are inline or on DataNodes.
@@ -132,7 +139,7 @@ fn entries(
         let locations = locator.for_status(view, &status)?;
         let count = locations.as_ref().map_or(0, |file| file.blocks.len());
         replicas = replicas.saturating_add(count.saturating_mul(status.replication.into()));
-        converted.push(HdfsFileStatusProto { locations, ..convert::status(status) });
+        converted.push(located_status(status, locations));
     }
     let left = u32::try_from(page.len()).unwrap_or(u32::MAX);
     Ok(DirectoryListingProto {
@@ -163,7 +170,7 @@ pub(super) async fn listing<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) 
 
 /// Returns the blocks of all files in a page.
 fn located(page: &[HdfsFileStatusProto]) -> impl Iterator<Item = &LocatedBlocksProto> {
-    page.iter().filter_map(|status| status.locations.as_ref())
+    page.iter().filter_map(|status| status.locations.as_deref())
 }
 
 /// Maximum number of directories in a batched listing (dfs.batched.ls.limit).

@@ -596,18 +596,24 @@ pub struct HdfsFileStatusProto {
     pub block_replication: ::core::option::Option<u32>,
     #[prost(uint64, optional, tag = "11", default = "0")]
     pub blocksize: ::core::option::Option<u64>,
-    #[prost(message, optional, tag = "12")]
-    pub locations: ::core::option::Option<LocatedBlocksProto>,
+    #[prost(message, optional, boxed, tag = "12")]
+    pub locations: ::core::option::Option<
+        ::prost::alloc::boxed::Box<LocatedBlocksProto>,
+    >,
     #[prost(uint64, optional, tag = "13", default = "0")]
     pub file_id: ::core::option::Option<u64>,
     #[prost(int32, optional, tag = "14", default = "-1")]
     pub children_num: ::core::option::Option<i32>,
-    #[prost(message, optional, tag = "15")]
-    pub file_encryption_info: ::core::option::Option<FileEncryptionInfoProto>,
+    #[prost(message, optional, boxed, tag = "15")]
+    pub file_encryption_info: ::core::option::Option<
+        ::prost::alloc::boxed::Box<FileEncryptionInfoProto>,
+    >,
     #[prost(uint32, optional, tag = "16", default = "0")]
     pub storage_policy: ::core::option::Option<u32>,
-    #[prost(message, optional, tag = "17")]
-    pub ec_policy: ::core::option::Option<ErasureCodingPolicyProto>,
+    #[prost(message, optional, boxed, tag = "17")]
+    pub ec_policy: ::core::option::Option<
+        ::prost::alloc::boxed::Box<ErasureCodingPolicyProto>,
+    >,
     #[prost(uint32, optional, tag = "18", default = "0")]
     pub flags: ::core::option::Option<u32>,
     #[prost(string, optional, tag = "19")]
