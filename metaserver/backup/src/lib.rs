@@ -44,6 +44,5 @@ pub use store::{
 pub use tablestore::TablestoreStore;
 pub use traits::{
     ChangeLogCoverage, Chunk, Cursor, Plan, ReplicaError, RestoreProgress, Sink, Snapshot, Source,
-    UploadProgress,
 };
 pub use upload::{SnapshotError, UploadConfig, UploadOutcome, release, run_upload};

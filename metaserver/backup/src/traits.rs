@@ -8,6 +8,7 @@ use std::future::Future;
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
+use metafs_namespace::backup::UploadProgress;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
@@ -18,16 +19,6 @@ use crate::pack::Change;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct ReplicaError(pub String);
-
-/// Progress of a cluster's uploads, which Raft replicates to its next leaders.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UploadProgress {
-    /// The last epoch that a leader of this cluster held; 0: none.
-    pub epoch: u64,
-    /// Everything up to this applied index is backed up, so the change log may be truncated up to
-    /// here; 0: nothing yet.
-    pub index: u64,
-}
 
 /// The leader's replica, which is backed up.
 pub trait Source: Send + Sync + 'static {

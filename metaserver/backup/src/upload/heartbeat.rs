@@ -4,10 +4,11 @@ use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::time::Duration;
 
+use metafs_namespace::backup::UploadProgress;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::store::Store;
-use crate::traits::{ReplicaError, Source, UploadProgress};
+use crate::traits::{ReplicaError, Source};
 
 use super::SessionEnd;
 use super::session::Session;

@@ -3,6 +3,7 @@
 
 use std::ops::ControlFlow;
 
+use metafs_namespace::backup::UploadProgress;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -13,7 +14,7 @@ use crate::retry::Retrier;
 use crate::rights::Rights;
 use crate::status::{UploadPhase, UploadStatus};
 use crate::store::{Key, Store};
-use crate::traits::{ChangeLogCoverage, ReplicaError, Source, UploadProgress};
+use crate::traits::{ChangeLogCoverage, ReplicaError, Source};
 
 use super::session::{JournalEnd, SessionStart};
 use super::{SessionEnd, UploadConfig, existing_backup};

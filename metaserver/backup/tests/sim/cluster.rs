@@ -7,8 +7,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use metafs_backup::{
     Change, ChangeLogCoverage, Chunk, Cluster, Cursor, Plan, ReplicaError, RestoreProgress, Sink,
-    Snapshot, Source, Totals, UploadProgress,
+    Snapshot, Source, Totals,
 };
+use metafs_namespace::backup::UploadProgress;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use xxhash_rust::xxh3::xxh3_128;

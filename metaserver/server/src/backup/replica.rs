@@ -4,9 +4,10 @@ use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use metafs_backup::{ChangeLogCoverage, ReplicaError, Snapshot, Source, Totals, UploadProgress};
+use metafs_backup::{ChangeLogCoverage, ReplicaError, Snapshot, Source, Totals};
 use metafs_consensus::{Node, SnapshotRows};
-use metafs_namespace::{Op, Rows, RowsError, View, backup, keys};
+use metafs_namespace::backup::{self, UploadProgress};
+use metafs_namespace::{Op, Rows, RowsError, View, keys};
 use tokio::sync::watch;
 
 use super::totals;
@@ -52,7 +53,7 @@ impl Source for Replica {
     fn upload_progress(&self) -> UploadProgress {
         let read = self.node.view(|view| backup::read_upload_progress(view.rows()));
         match read.and_then(|row| row) {
-            Ok(backup::UploadProgress { epoch, index }) => UploadProgress { epoch, index },
+            Ok(progress) => progress,
             Err(error) => {
                 // The node stops because of the same error.
                 tracing::error!(%error, "cannot read the progress of the upload");
@@ -62,8 +63,7 @@ impl Source for Replica {
     }
 
     async fn save_upload_progress(&self, progress: UploadProgress) -> Result<(), ReplicaError> {
-        let UploadProgress { epoch, index } = progress;
-        self.propose(Op::RecordUpload(backup::UploadProgress { epoch, index })).await
+        self.propose(Op::RecordUpload(progress)).await
     }
 }
 
