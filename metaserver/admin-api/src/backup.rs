@@ -68,10 +68,11 @@ pub struct ProblemReport {
 }
 
 /// Phase of an upload.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum UploadPhase {
     /// The leader reads the state of the backup.
+    #[default]
     Starting,
     /// Another cluster owns the backup and is alive.
     WaitingForOwner,
@@ -165,9 +166,10 @@ pub struct UploadStatus {
 }
 
 /// State of a restore.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RecoveryState {
     /// Not started: there is no leader, there are no credentials, or the backup's owner is alive.
+    #[default]
     Waiting,
     /// The leader reads rows. No client is served.
     Loading,

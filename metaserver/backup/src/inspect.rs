@@ -1,7 +1,5 @@
 //! Lists the backups in a table, without writing anything.
 
-use serde::{Deserialize, Serialize};
-
 use crate::frame::{DamagedRow, Position, TAG_SEAL, read_commit};
 use crate::meta::{Activity, BaseBackup, Chain, Cluster, Meta};
 use crate::owner::read_meta;
@@ -11,17 +9,10 @@ use crate::store::{Key, OperationError, Store, StoreErrorKind};
 /// Rows listed in one request.
 const PAGE: usize = 500;
 
-/// Summary of a complete backup.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A complete backup and its size in Tablestore.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Backup {
-    /// The cluster whose namespace it holds.
-    pub cluster: Cluster,
-    pub directories: u64,
-    pub files: u64,
-    /// Bytes of all files.
-    pub bytes: u64,
-    /// The replicated time of the last change in the backup, in ms since the epoch.
-    pub time_ms: i64,
+    pub summary: metafs_admin_api::Backup,
     /// About how many bytes the backup occupies.
     pub stored: u64,
 }
@@ -104,11 +95,14 @@ async fn describe<S: Store>(
     let row = row.ok_or_else(|| DamagedRow::new(key, "is missing"))?;
     let (last, _) = read_commit(key, &row)?;
     Ok(Backup {
-        cluster: chain.cluster.clone(),
-        directories: last.totals.directories,
-        files: last.totals.files,
-        bytes: last.totals.bytes,
-        time_ms: last.time_ms,
+        summary: metafs_admin_api::Backup {
+            cluster_id: chain.cluster.id.clone(),
+            cluster_name: chain.cluster.name.clone(),
+            directories: last.totals.directories,
+            files: last.totals.files,
+            bytes: last.totals.bytes,
+            last_write_ms: last.time_ms,
+        },
         stored: base.bytes + last.chain_bytes.saturating_sub(base.start_bytes),
     })
 }

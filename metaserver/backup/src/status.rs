@@ -2,10 +2,9 @@
 //!
 //! Times are in ms since the epoch unless stated otherwise.
 
-use metafs_admin_api::{BackupOwner, Progress};
+use metafs_admin_api::{Backup, BackupOwner, Progress, RecoveryState, UploadPhase};
 use serde::{Deserialize, Serialize};
 
-use crate::inspect::Backup;
 use crate::retry::Outage;
 
 /// A backup with a smaller lag, in ms, counts as synced; see [`UploadStatus::synced`].
@@ -16,27 +15,6 @@ impl From<&crate::meta::Owner> for BackupOwner {
         let crate::meta::Cluster { id, name } = &owner.cluster;
         Self { cluster_id: id.clone(), name: name.clone(), epoch: owner.epoch }
     }
-}
-
-/// The phase of an upload.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum UploadPhase {
-    /// It has not yet read the metadata row.
-    #[default]
-    Starting,
-    /// It waits for this owner, which is alive.
-    Waiting(BackupOwner),
-    /// It is taking over the backup.
-    TakingOver,
-    /// It writes the first base backup. Until it is complete, only an older backup, if there is
-    /// one, can be restored.
-    Backfill,
-    /// It writes all changes to the journal. The backup can be restored.
-    Tailing,
-    /// This cluster took over the backup. The upload has ended.
-    Fenced(BackupOwner),
-    /// There is a backup that must not be replaced. The upload waits until that changes.
-    BackupExists(Backup),
 }
 
 /// The share of `done` in `total`, in percent. It is at most 99: only a finished operation has 100.
@@ -76,7 +54,12 @@ pub struct UploadCounters {
 /// Status of an upload.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct UploadStatus {
+    /// Changed only by [`Self::set_phase`].
     pub phase: UploadPhase,
+    /// The other cluster, in [`UploadPhase::WaitingForOwner`] and [`UploadPhase::Fenced`].
+    pub owner: Option<BackupOwner>,
+    /// The backup that must not be replaced, in [`UploadPhase::BackupExists`].
+    pub existing_backup: Option<Backup>,
     /// The error that prevents progress, if there is one.
     pub outage: Option<Outage>,
     /// The epoch that the upload holds; 0: none.
@@ -100,34 +83,32 @@ pub struct UploadStatus {
 }
 
 impl UploadStatus {
+    /// Replaces the phase together with its details. Returns whether anything changed.
+    pub fn set_phase(
+        &mut self,
+        phase: UploadPhase,
+        owner: Option<BackupOwner>,
+        existing_backup: Option<Backup>,
+    ) -> bool {
+        let changed =
+            self.phase != phase || self.owner != owner || self.existing_backup != existing_backup;
+        (self.phase, self.owner, self.existing_backup) = (phase, owner, existing_backup);
+        changed
+    }
+
     /// Whether everything that was acknowledged until 5 s ago can be restored.
     pub fn synced(&self) -> bool {
         self.phase == UploadPhase::Tailing && self.lag_ms < SYNCED_MS
     }
 }
 
-/// The phase of a restore.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum RestorePhase {
-    /// It has not yet read the metadata row.
-    #[default]
-    Starting,
-    /// It waits for this owner, which is alive.
-    Waiting(BackupOwner),
-    /// It loads the base backup and replays the journal.
-    Loading,
-    /// It compares counts and checksum with those of the backup.
-    Verifying,
-    /// The namespace is restored.
-    Finished,
-    /// The backup cannot be restored, for this reason.
-    Failed(String),
-}
-
 /// Status of a restore.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct RestoreStatus {
-    pub phase: RestorePhase,
+    /// Changed only by [`Self::set_state`].
+    pub state: RecoveryState,
+    /// The living owner that the restore waits for, in [`RecoveryState::Waiting`].
+    pub owner: Option<BackupOwner>,
     /// The error that prevents progress, if there is one.
     pub outage: Option<Outage>,
     /// Name and id of the cluster that wrote the backup.
@@ -148,8 +129,15 @@ pub struct RestoreStatus {
 }
 
 impl RestoreStatus {
+    /// Replaces the state together with the awaited owner. Returns whether anything changed.
+    pub fn set_state(&mut self, state: RecoveryState, owner: Option<BackupOwner>) -> bool {
+        let changed = self.state != state || self.owner != owner;
+        (self.state, self.owner) = (state, owner);
+        changed
+    }
+
     /// The progress in percent; 100 only if the restore has finished.
     pub fn percent(&self) -> u8 {
-        if self.phase == RestorePhase::Finished { 100 } else { percent(self.rows, self.total) }
+        if self.state == RecoveryState::Finished { 100 } else { percent(self.rows, self.total) }
     }
 }

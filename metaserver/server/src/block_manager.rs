@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
-use metafs_backup::status::UploadPhase;
+use metafs_admin_api::UploadPhase;
 use metafs_consensus::{Node, Role};
 use metafs_datanodes::{Manager, Outcome, Progress};
 use metafs_namespace::blocks::BlockChanges;

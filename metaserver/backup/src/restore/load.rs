@@ -1,6 +1,7 @@
 //! Loads the base backup, replays the journal, and compares the result with the backup.
 
 use futures::StreamExt;
+use metafs_admin_api::RecoveryState;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -9,7 +10,7 @@ use crate::meta::{BaseBackup, Chain, Meta};
 use crate::owner::Ownership;
 use crate::pack::Change;
 use crate::retry::Retrier;
-use crate::status::{RestorePhase, RestoreStatus};
+use crate::status::RestoreStatus;
 use crate::store::{Key, Store};
 use crate::traits::{Chunk, Cursor, Plan, RestoreProgress, Sink};
 
@@ -69,7 +70,7 @@ pub async fn run<K: Sink, S: Store>(
     let same = before.filter(|before| before.plan.base_id == plan.base_id);
     let (cursor, done) = same.map_or((Cursor::Start, 0), |b| (b.cursor, b.changes));
     publish_plan(status, &plan, done);
-    status.send_modify(|status| status.phase = RestorePhase::Loading);
+    status.send_if_modified(|s| s.set_state(RecoveryState::Loading, None));
     let crate::meta::Cluster { name, .. } = &chain.cluster;
     tracing::info!(cluster = name, index = plan.index, rows = plan.rows, "restoring the backup");
     sink.begin(plan.clone(), cursor == Cursor::Start).await?;
@@ -90,7 +91,7 @@ pub async fn run<K: Sink, S: Store>(
     replay(store, retrier, config, chain, (from, parts), &mut loader).await?;
     sink.flush().await?;
 
-    status.send_modify(|status| status.phase = RestorePhase::Verifying);
+    status.send_if_modified(|s| s.set_state(RecoveryState::Verifying, None));
     let loaded = sink.totals(&plan.totals).await?;
     let differences = differences(&loaded, &plan.totals);
     if !differences.is_empty() {

@@ -12,6 +12,7 @@ mod read;
 use std::sync::Arc;
 use std::time::Duration;
 
+use metafs_admin_api::RecoveryState;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -20,7 +21,7 @@ use crate::meta::{Activity, Cluster, Owner};
 use crate::owner::{Availability, Claim, Ownership, OwnershipError, wait_until_free};
 use crate::retry::{Random, Retrier};
 use crate::rights::Rights;
-use crate::status::{Moment, RestorePhase, RestoreStatus};
+use crate::status::{Moment, RestoreStatus};
 use crate::store::{OperationError, Store, StoreErrorKind};
 use crate::traits::{Plan, ReplicaError, RestoreProgress, Sink};
 
@@ -134,11 +135,11 @@ pub async fn run_restore<K: Sink, S: Store>(
             };
             let pause = match end {
                 AttemptEnd::Finished => {
-                    status.send_modify(|status| status.phase = RestorePhase::Finished);
+                    status.send_if_modified(|s| s.set_state(RecoveryState::Finished, None));
                     return RestoreOutcome::Finished;
                 }
                 AttemptEnd::Failed(reason) => {
-                    status.send_modify(|s| s.phase = RestorePhase::Failed(reason.clone()));
+                    status.send_if_modified(|s| s.set_state(RecoveryState::Failed, None));
                     return RestoreOutcome::Failed(reason);
                 }
                 AttemptEnd::Damaged(damage) => {
@@ -207,8 +208,7 @@ async fn try_restore<K: Sink, S: Store>(
         rights: Rights::default(),
     };
     let available = wait_until_free(store, retrier, &claim, |owner| {
-        let phase = RestorePhase::Waiting(owner.into());
-        status.send_if_modified(|s| std::mem::replace(&mut s.phase, phase.clone()) != phase);
+        status.send_if_modified(|s| s.set_state(RecoveryState::Waiting, Some(owner.into())));
     });
     let available = match available.await {
         Ok(available) => available,

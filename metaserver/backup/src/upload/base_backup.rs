@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesOrdered;
-use metafs_admin_api::Progress;
+use metafs_admin_api::{Progress, UploadPhase};
 use tokio::time::Instant;
 
 use crate::frame::{Segment, TAG_DATA, encode};
 use crate::meta::{Backfill, BaseBackup, Meta, Span};
-use crate::status::{UploadPhase, percent};
+use crate::status::percent;
 use crate::store::{Key, Store};
 use crate::traits::{ReplicaError, Source};
 
@@ -41,7 +41,7 @@ pub async fn run<R: Source, S: Store>(
     loop {
         let replaces = meta.base.as_ref().is_some_and(|base| base.chain == session.chain);
         let phase = if replaces { UploadPhase::Tailing } else { UploadPhase::Backfill };
-        session.status.send_modify(|status| status.phase = phase);
+        session.status.send_if_modified(|status| status.set_phase(phase, None, None));
         if meta.backfill.is_none() && replaces {
             let deleted = |n| session.status.send_modify(|s| s.counters.deleted += n);
             collect_garbage(session.store, session.retrier, &meta, next, deleted).await;

@@ -19,6 +19,7 @@ mod takeover;
 use std::sync::Arc;
 use std::time::Duration;
 
+use metafs_admin_api::UploadPhase;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -28,7 +29,7 @@ use crate::owner::{Claim, Ownership, OwnershipError, foreign_table, read_meta};
 use crate::pack::{MAX_BLOB, RowTooLarge};
 use crate::retry::{Random, Retrier};
 use crate::rights::{RestoredBackup, Rights};
-use crate::status::{UploadPhase, UploadStatus};
+use crate::status::UploadStatus;
 use crate::store::{Store, StoreError, StoreErrorKind};
 use crate::traits::{ReplicaError, Source};
 
@@ -163,21 +164,23 @@ pub async fn run_upload<R: Source, S: Store>(
                 () = retrier.table_gone() => SessionEnd::Retry,
             };
             // The backup is not up to date until the next session.
-            let phase = match &end {
-                SessionEnd::BackupExists(backup) => UploadPhase::BackupExists(backup.clone()),
-                _ => UploadPhase::Starting,
+            let (phase, existing_backup) = match &end {
+                SessionEnd::BackupExists(backup) => {
+                    (UploadPhase::BackupExists, Some(backup.summary.clone()))
+                }
+                _ => (UploadPhase::Starting, None),
             };
             status.send_modify(|status| {
-                (status.epoch, status.phase) = (0, phase);
+                status.set_phase(phase, None, existing_backup);
+                status.epoch = 0;
                 status.backfill = None;
             });
             let pause = match end {
-                SessionEnd::BackupExists(Backup { cluster, files, .. }) => {
-                    let Cluster { id, name } = cluster;
+                SessionEnd::BackupExists(Backup { summary, .. }) => {
                     tracing::warn!(
-                        id,
-                        name,
-                        files,
+                        id = summary.cluster_id,
+                        name = summary.cluster_name,
+                        files = summary.files,
                         "another backup exists and must not be replaced"
                     );
                     Duration::from_secs(5)
@@ -188,7 +191,9 @@ pub async fn run_upload<R: Source, S: Store>(
                         epoch = owner.epoch,
                         "another cluster took over the backup"
                     );
-                    status.send_modify(|s| s.phase = UploadPhase::Fenced((&owner).into()));
+                    status.send_if_modified(|s| {
+                        s.set_phase(UploadPhase::Fenced, Some((&owner).into()), None)
+                    });
                     return UploadOutcome::Fenced(owner);
                 }
                 // Another leader of this cluster: an earlier one, or the next one. The one that

@@ -3,6 +3,7 @@
 
 use std::ops::ControlFlow;
 
+use metafs_admin_api::UploadPhase;
 use metafs_namespace::backup::UploadProgress;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -12,7 +13,7 @@ use crate::meta::{Activity, Meta};
 use crate::owner::{Availability, Claim, Ownership, foreign_table, wait_until_free};
 use crate::retry::Retrier;
 use crate::rights::Rights;
-use crate::status::{UploadPhase, UploadStatus};
+use crate::status::UploadStatus;
 use crate::store::{Key, Store};
 use crate::traits::{ChangeLogCoverage, ReplicaError, Source};
 
@@ -40,15 +41,9 @@ pub async fn take_over<'a, R: Source, S: Store>(
             replace_backup_of: config.replace_backup_of.clone(),
         },
     };
-    let set_phase = |phase: UploadPhase| {
-        status.send_if_modified(|status| {
-            let new = status.phase != phase;
-            status.phase = phase.clone();
-            new
-        })
-    };
+    let set_phase = |phase, owner| status.send_if_modified(|s| s.set_phase(phase, owner, None));
     let available = wait_until_free(store, retrier, &claim, |owner| {
-        if set_phase(UploadPhase::Waiting(owner.into())) {
+        if set_phase(UploadPhase::WaitingForOwner, Some(owner.into())) {
             tracing::info!(owner = owner.cluster.name, "waiting for the owner of the backup");
         }
     });
@@ -60,7 +55,7 @@ pub async fn take_over<'a, R: Source, S: Store>(
             return Err(existing_backup(store, retrier, &meta).await);
         }
     };
-    set_phase(UploadPhase::TakingOver);
+    set_phase(UploadPhase::TakingOver, None);
     let taken =
         Ownership::take(store, retrier, &claim, before.as_deref(), retrier.random.nonce()).await;
     let ownership = taken.map_err(foreign)?.ok_or(SessionEnd::Retry)?;

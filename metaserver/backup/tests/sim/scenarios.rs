@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use metafs_backup::status::{UploadPhase, UploadStatus};
+use metafs_admin_api::UploadPhase;
+use metafs_backup::status::UploadStatus;
 use metafs_backup::{
     Key, Retrier, Row, UploadConfig, UploadOutcome, delete_replaced, inspect, reinstate, release,
     run_upload,
@@ -190,8 +191,10 @@ async fn a_cluster_waits_for_a_live_owner_and_a_takeover_fences_the_owner() {
 
     // The second cluster waits as long as the owner is alive, and names it.
     let mut second = start_upload_replacing(&b, &server, &rng, false, Some("a"));
-    let waiting = |s: &UploadStatus| match &s.phase {
-        UploadPhase::Waiting(owner) => owner.name == "name-a" && owner.cluster_id == "a",
+    let waiting = |s: &UploadStatus| match (s.phase, &s.owner) {
+        (UploadPhase::WaitingForOwner, Some(owner)) => {
+            owner.name == "name-a" && owner.cluster_id == "a"
+        }
         _ => false,
     };
     second.status.wait_for(waiting).await.unwrap();
@@ -205,7 +208,8 @@ async fn a_cluster_waits_for_a_live_owner_and_a_takeover_fences_the_owner() {
     wait_until_synced(&mut second, index).await;
     let UploadOutcome::Fenced(owner) = first.task.await.unwrap() else { panic!("not fenced") };
     assert_eq!(owner.cluster.id, "b");
-    assert!(matches!(first.status.borrow().phase, UploadPhase::Fenced(_)));
+    assert_eq!(first.status.borrow().phase, UploadPhase::Fenced);
+    assert_eq!(first.status.borrow().owner.as_ref().unwrap().cluster_id, "b");
 
     // The next leader of the first cluster stays away, even if the second owner is dead.
     second.cancel.cancel();
@@ -276,10 +280,9 @@ async fn the_backup_of_another_cluster_is_not_changed_until_it_is_given_up() {
     let new = Arc::new(Mutex::new(History::new("b", State::new())));
     for (takeover, of) in [(false, None), (true, None), (true, Some("c"))] {
         let mut second = start_upload_replacing(&new, &server, &rng, takeover, of);
-        let found = second.status.wait_for(|s| matches!(s.phase, UploadPhase::BackupExists(_)));
-        let found = found.await.unwrap().phase.clone();
-        let UploadPhase::BackupExists(backup) = found else { unreachable!() };
-        assert_eq!((&backup.cluster.id[..], backup.files), ("a", files(&lost)));
+        let found = second.status.wait_for(|s| s.phase == UploadPhase::BackupExists);
+        let backup = found.await.unwrap().existing_backup.clone().unwrap();
+        assert_eq!((&backup.cluster_id[..], backup.files), ("a", files(&lost)));
         tokio::time::sleep(Duration::from_secs(3600)).await;
         second.task.abort();
         assert!(server.lock().rows == rows, "something was written");
@@ -292,8 +295,8 @@ async fn the_backup_of_another_cluster_is_not_changed_until_it_is_given_up() {
     let client = client(&server, &rng);
     let retrier = Retrier::new(rng.random(), |_| ());
     let contents = inspect(&client, &retrier).await.unwrap().unwrap();
-    assert_eq!(contents.backup.unwrap().cluster.id, "b");
-    assert_eq!(contents.replaced[0].0.files, files(&lost));
+    assert_eq!(contents.backup.unwrap().summary.cluster_id, "b");
+    assert_eq!(contents.replaced[0].0.summary.files, files(&lost));
     reinstate(&client, &retrier, "a").await.unwrap();
     let rows = server.lock().rows.clone();
     let restored = restore_rows(rows, &rng).await.unwrap();
@@ -323,10 +326,9 @@ async fn a_namespace_that_was_reset_does_not_replace_its_own_newer_backup() {
     let files = files(&history);
     history.lock().entries.truncate(5);
     let mut upload = start_upload(&history, &server, &rng, false);
-    let found = upload.status.wait_for(|s| matches!(s.phase, UploadPhase::BackupExists(_)));
-    let found = found.await.unwrap().phase.clone();
-    let UploadPhase::BackupExists(backup) = found else { unreachable!() };
-    assert_eq!((&backup.cluster.id[..], backup.files), ("a", files));
+    let found = upload.status.wait_for(|s| s.phase == UploadPhase::BackupExists);
+    let backup = found.await.unwrap().existing_backup.clone().unwrap();
+    assert_eq!((&backup.cluster_id[..], backup.files), ("a", files));
     upload.cancel.cancel();
 }
 

@@ -5,8 +5,9 @@
 
 use std::time::Duration;
 
-use metafs_backup::status::{UploadPhase, UploadStatus};
-use metafs_backup::{Backup, Outage, Random, Retrier, Store, StoreErrorKind, inspect};
+use metafs_admin_api::{Backup, UploadPhase};
+use metafs_backup::status::UploadStatus;
+use metafs_backup::{Outage, Random, Retrier, Store, StoreErrorKind, inspect};
 use metafs_namespace::Op;
 use metafs_namespace::admission::Admission;
 use metafs_namespace::settings::{ExistingBackup, Tablestore};
@@ -22,7 +23,7 @@ const SEARCH_INTERVAL: Duration = Duration::from_secs(2);
 /// [`Admission::Closed`] means that the user has to decide.
 fn decide(found: Option<&Backup>, tablestore: &Tablestore) -> Admission {
     let may_replace =
-        |backup: &Backup| tablestore.replace_backup_of.as_ref() == Some(&backup.cluster.id);
+        |backup: &Backup| tablestore.replace_backup_of.as_ref() == Some(&backup.cluster_id);
     match (found, tablestore.existing_backup) {
         (None, _) if tablestore.stands_in_for.is_some() => Admission::Closed,
         (None, _) => Admission::Open,
@@ -48,24 +49,28 @@ pub(super) async fn run<S: Store>(
             found = inspect(store, &retrier) => found,
             () = retrier.table_gone() => continue,
         };
-        let (phase, error) = match found {
+        let (phase, backup, error) = match found {
             Ok(contents) => {
-                let backup = contents.and_then(|contents| contents.backup);
+                let backup = contents.and_then(|contents| contents.backup).map(|b| b.summary);
                 let decision = decide(backup.as_ref(), tablestore);
                 replicate(replica, decision, backup.as_ref()).await;
                 match (backup, &tablestore.stands_in_for, decision) {
                     (Some(backup), _, Admission::Closed) => {
-                        (UploadPhase::BackupExists(backup), None)
+                        (UploadPhase::BackupExists, Some(backup), None)
                     }
-                    (None, Some(lost), Admission::Closed) => {
-                        (UploadPhase::Starting, Some((StoreErrorKind::NoTable, no_backup_of(lost))))
-                    }
-                    _ => (UploadPhase::Starting, None),
+                    (None, Some(lost), Admission::Closed) => (
+                        UploadPhase::Starting,
+                        None,
+                        Some((StoreErrorKind::NoTable, no_backup_of(lost))),
+                    ),
+                    _ => (UploadPhase::Starting, None, None),
                 }
             }
-            Err(damage) => {
-                (UploadPhase::Starting, Some((StoreErrorKind::ForeignTable, damage.to_string())))
-            }
+            Err(damage) => (
+                UploadPhase::Starting,
+                None,
+                Some((StoreErrorKind::ForeignTable, damage.to_string())),
+            ),
         };
         status.send_if_modified(|status| {
             let outage = error.map(|(kind, message)| Outage {
@@ -73,9 +78,8 @@ pub(super) async fn run<S: Store>(
                 message,
                 since_ms: status.outage.as_ref().map_or_else(now_ms, |before| before.since_ms),
             });
-            let new = (phase, outage);
-            let changed = (&status.phase, &status.outage) != (&new.0, &new.1);
-            (status.phase, status.outage) = new;
+            let changed = status.set_phase(phase, None, backup) || status.outage != outage;
+            status.outage = outage;
             changed
         });
         tokio::time::sleep(SEARCH_INTERVAL).await;
@@ -95,7 +99,7 @@ async fn replicate(replica: &Replica, decision: Admission, backup: Option<&Backu
         return;
     }
     let files = backup.map_or(0, |backup| backup.files);
-    let cluster = backup.map_or("", |backup| &backup.cluster.id);
+    let cluster = backup.map_or("", |backup| &backup.cluster_id);
     match replica.propose(Op::Admit(decision)).await {
         Ok(()) => {
             tracing::info!(?decision, cluster, files, "decided what to do with an existing backup");
@@ -109,7 +113,6 @@ async fn replicate(replica: &Replica, decision: Admission, backup: Option<&Backu
 
 #[cfg(test)]
 mod tests {
-    use metafs_backup::Cluster;
     use metafs_namespace::settings::{OnRecovered, TablestoreMode};
 
     use super::*;
@@ -133,8 +136,14 @@ mod tests {
 
     #[test]
     fn an_existing_backup_is_restored_or_replaced_only_as_the_settings_say() {
-        let cluster = Cluster { id: "a".into(), name: "lost".into() };
-        let backup = Backup { cluster, directories: 1, files: 2, bytes: 3, time_ms: 4, stored: 5 };
+        let backup = Backup {
+            cluster_id: "a".into(),
+            cluster_name: "lost".into(),
+            directories: 1,
+            files: 2,
+            bytes: 3,
+            last_write_ms: 4,
+        };
         for (existing, replace, expected) in [
             (ExistingBackup::Refuse, None, Admission::Closed),
             (ExistingBackup::Refuse, Some("b"), Admission::Closed),

@@ -1,8 +1,8 @@
 //! Reports the status of the backup in the types of the admin API.
 
 use metafs_admin_api::{
-    Backup, BackupOwner, BackupStatus, Problem, ProblemReport, Progress, RecoveryState,
-    RecoveryStatus, UploadPhase, UploadStatus,
+    BackupOwner, BackupStatus, Problem, ProblemReport, Progress, RecoveryState, RecoveryStatus,
+    UploadStatus,
 };
 use metafs_backup::status;
 use metafs_backup::{FailureKind, Outage, StoreErrorKind};
@@ -41,38 +41,13 @@ fn problem_report(outage: &Outage) -> ProblemReport {
     }
 }
 
-fn existing_backup(backup: &metafs_backup::Backup) -> Backup {
-    let metafs_backup::Backup { cluster, directories, files, bytes, time_ms, stored: _ } = backup;
-    Backup {
-        cluster_id: cluster.id.clone(),
-        cluster_name: cluster.name.clone(),
-        directories: *directories,
-        files: *files,
-        bytes: *bytes,
-        last_write_ms: *time_ms,
-    }
-}
-
 fn upload_status(upload: &status::UploadStatus) -> UploadStatus {
-    let (phase, other_owner) = match &upload.phase {
-        status::UploadPhase::Starting => (UploadPhase::Starting, None),
-        status::UploadPhase::Waiting(owner) => (UploadPhase::WaitingForOwner, Some(owner)),
-        status::UploadPhase::TakingOver => (UploadPhase::TakingOver, None),
-        status::UploadPhase::Backfill => (UploadPhase::Backfill, None),
-        status::UploadPhase::Tailing => (UploadPhase::Tailing, None),
-        status::UploadPhase::Fenced(owner) => (UploadPhase::Fenced, Some(owner)),
-        status::UploadPhase::BackupExists(_) => (UploadPhase::BackupExists, None),
-    };
-    let existing_backup = match &upload.phase {
-        status::UploadPhase::BackupExists(backup) => Some(existing_backup(backup)),
-        _ => None,
-    };
     UploadStatus {
-        phase,
+        phase: upload.phase,
         synced: upload.synced(),
         problem: upload.outage.as_ref().map(problem_report),
-        existing_backup,
-        owner: other_owner.cloned(),
+        existing_backup: upload.existing_backup.clone(),
+        owner: upload.owner.clone(),
         checkpoint_index: upload.uploaded.index,
         checkpoint_time_ms: upload.uploaded.time_ms,
         lag_entries: upload.lag_entries,
@@ -87,7 +62,7 @@ fn recovery_status(
     live: Option<&status::RestoreStatus>,
 ) -> RecoveryStatus {
     let checkpoint = replicated.and_then(|restore| Checkpoint::decode(restore).ok().flatten());
-    let is_verifying = live.is_some_and(|live| live.phase == status::RestorePhase::Verifying);
+    let is_verifying = live.is_some_and(|live| live.state == RecoveryState::Verifying);
     let state = match replicated.map(|restore| &restore.phase) {
         None => RecoveryState::Waiting,
         Some(RestorePhase::Loading) if is_verifying => RecoveryState::Verifying,
@@ -95,10 +70,7 @@ fn recovery_status(
         Some(RestorePhase::Finished) => RecoveryState::Finished,
         Some(RestorePhase::Failed { .. }) => RecoveryState::Failed,
     };
-    let living_owner = match live.map(|live| &live.phase) {
-        Some(status::RestorePhase::Waiting(owner)) => Some(owner.clone()),
-        _ => None,
-    };
+    let living_owner = live.and_then(|live| live.owner.clone());
     let problem = match replicated.map(|restore| &restore.phase) {
         Some(RestorePhase::Failed { reason }) => {
             Some(ProblemReport { kind: failure(reason), message: reason.clone(), seconds: 0 })

@@ -219,9 +219,12 @@ enum Deletion {
 
 fn deletion(contents: &Contents, id: &str) -> anyhow::Result<Deletion> {
     let Contents { owner, activity: _, heartbeat: _, backup, replaced } = contents;
-    let current = backup.as_ref().map_or(&owner.id, |backup| &backup.cluster.id);
-    let others: Vec<&str> =
-        replaced.iter().map(|(b, _)| b.cluster.id.as_str()).filter(|other| *other != id).collect();
+    let current = backup.as_ref().map_or(&owner.id, |backup| &backup.summary.cluster_id);
+    let others: Vec<&str> = replaced
+        .iter()
+        .map(|(b, _)| b.summary.cluster_id.as_str())
+        .filter(|other| *other != id)
+        .collect();
     if current != id {
         if others.len() < replaced.len() {
             return Ok(Deletion::ReplacedBackup);
@@ -270,16 +273,19 @@ async fn list(
 
 fn table_rows(prefix: &str, contents: &Contents, owner_is_alive: bool) -> Vec<Vec<String>> {
     let row = |backup: &Backup, state: String| {
-        let Backup { cluster, directories: _, files, bytes: _, time_ms, stored } = backup;
+        let Backup { summary, stored } = backup;
         let size = format!("{:.1} MiB", *stored as f64 / f64::from(1 << 20));
-        let (id, name) = (cluster.id.clone(), cluster.name.clone());
-        vec![prefix.to_owned(), id, name, files.to_string(), format_time(*time_ms), size, state]
+        let (id, name) = (summary.cluster_id.clone(), summary.cluster_name.clone());
+        let time = format_time(summary.last_write_ms);
+        vec![prefix.to_owned(), id, name, summary.files.to_string(), time, size, state]
     };
     let owner = &contents.owner;
     let mut rows = Vec::new();
     match &contents.backup {
         Some(backup) => {
-            let state = match (owner_is_alive, backup.cluster == *owner) {
+            let is_own =
+                backup.summary.cluster_id == owner.id && backup.summary.cluster_name == owner.name;
+            let state = match (owner_is_alive, is_own) {
                 (true, true) => "owner is alive".to_owned(),
                 (true, false) => format!("owned by {} ({}), which is alive", owner.name, owner.id),
                 (false, _) => "owner is not alive".to_owned(),
@@ -306,13 +312,20 @@ mod tests {
     use super::*;
 
     fn backup(id: &str) -> Backup {
-        let cluster = Cluster { id: id.into(), name: format!("name-{id}") };
-        Backup { cluster, directories: 1, files: 2, bytes: 3, time_ms: 0, stored: 1 << 20 }
+        let summary = metafs_admin_api::Backup {
+            cluster_id: id.into(),
+            cluster_name: format!("name-{id}"),
+            directories: 1,
+            files: 2,
+            bytes: 3,
+            last_write_ms: 0,
+        };
+        Backup { summary, stored: 1 << 20 }
     }
 
     fn contents(of: Option<&str>, replaced: &[&str]) -> Contents {
         Contents {
-            owner: backup("owner").cluster,
+            owner: Cluster { id: "owner".into(), name: "name-owner".into() },
             activity: Activity::Uploading,
             heartbeat: (1, 1),
             backup: of.map(backup),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_backup::status::UploadPhase;
+use metafs_admin_api::UploadPhase;
 use metafs_backup::{Retrier, inspect, reinstate};
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -33,7 +33,7 @@ impl<R: Backend> Simulator<R> {
         let store = Client { server: Arc::new(Mutex::new(server)), network };
         let retrier = Retrier::new(self.rng.random(), |_| ());
         let Some(contents) = inspect(&store, &retrier).await.unwrap() else { return };
-        let current = contents.backup.map(|backup| backup.cluster.id);
+        let current = contents.backup.map(|backup| backup.summary.cluster_id);
         if let Some(before) = self.current.clone()
             && current.as_ref() != Some(&before)
         {
@@ -45,7 +45,8 @@ impl<R: Backend> Simulator<R> {
         self.current = current;
         // Backups may expire early: a heartbeat that took effect without a response counts twice.
         self.replaced.retain(|(_, since)| when - *since < RETENTION / 2);
-        let kept: Vec<String> = contents.replaced.into_iter().map(|(b, _)| b.cluster.id).collect();
+        let kept: Vec<String> =
+            contents.replaced.into_iter().map(|(b, _)| b.summary.cluster_id).collect();
         for (id, _) in &self.replaced {
             assert!(kept.contains(id), "the backup of {id} was not kept: {kept:?}");
         }
@@ -115,15 +116,16 @@ impl<R: Backend> Simulator<R> {
             upload.replica.apply_up_to(index);
             let mut status = upload.status.clone();
             let ended = status.wait_for(|s| {
-                let exists = matches!(s.phase, UploadPhase::BackupExists(_));
+                let exists = s.phase == UploadPhase::BackupExists;
                 exists || (s.synced() && s.uploaded.index >= index)
             });
             let ended = tokio::time::timeout(Duration::from_secs(600), ended).await;
             let last = upload.status.borrow().clone();
             assert!(ended.is_ok(), "not synced up to {index}: {last:?}");
+            assert_eq!(last.existing_backup.is_some(), last.phase == UploadPhase::BackupExists);
             // If there is another backup, the next leader may replace it.
-            let UploadPhase::BackupExists(backup) = last.phase else { break index };
-            replace_backup_of = Some(backup.cluster.id);
+            let Some(backup) = last.existing_backup else { break index };
+            replace_backup_of = Some(backup.cluster_id);
             upload.cancel.cancel();
         };
         self.check_changes().await;

@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_backup::status::{RestoreStatus, UploadPhase, UploadStatus};
+use metafs_admin_api::UploadPhase;
+use metafs_backup::status::{RestoreStatus, UploadStatus};
 use metafs_backup::{
     Cursor, Plan, RestoreConfig, RestoreOutcome, RestoreProgress, RestoredBackup, Totals,
     UploadConfig, UploadOutcome, run_restore, run_upload,
