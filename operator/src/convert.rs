@@ -57,10 +57,10 @@ pub fn hdfs_role(role: crds::MemberRole) -> Option<&'static str> {
     }
 }
 
-pub fn forced_role(role: settings::MemberRole) -> crds::ForcedRole {
+pub fn forced_role(role: settings::DeclaredRole) -> crds::ForcedRole {
     match role {
-        settings::MemberRole::Standby => crds::ForcedRole::Standby,
-        settings::MemberRole::Observer => crds::ForcedRole::Observer,
+        settings::DeclaredRole::Standby => crds::ForcedRole::Standby,
+        settings::DeclaredRole::Observer => crds::ForcedRole::Observer,
     }
 }
 

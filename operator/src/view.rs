@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use metafs_admin_api::{MemberProgress, NodeId, Role, Status};
-use metafs_namespace::settings::MemberRole;
+use metafs_namespace::settings::DeclaredRole;
 
 use crate::datanodes::view::DataNodesView;
 use crate::names::Group;
@@ -191,7 +191,7 @@ impl View {
     }
 
     /// Forced roles by member name. `None`: no server answers.
-    pub fn forced_roles(&self) -> Option<&BTreeMap<String, MemberRole>> {
+    pub fn forced_roles(&self) -> Option<&BTreeMap<String, DeclaredRole>> {
         self.latest_status().map(|status| &status.forced_roles)
     }
 

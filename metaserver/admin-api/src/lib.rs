@@ -126,7 +126,7 @@ pub struct CompactRequest {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RoleRequest {
     /// The role; `None`: the one that the settings declare.
-    pub role: Option<metafs_namespace::settings::MemberRole>,
+    pub role: Option<metafs_namespace::settings::DeclaredRole>,
 }
 
 /// The log filter, in the syntax of tracing's `EnvFilter`.

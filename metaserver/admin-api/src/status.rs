@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
-use metafs_namespace::settings::MemberRole;
+use metafs_namespace::settings::DeclaredRole;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::BackupStatus;
@@ -226,7 +226,7 @@ pub struct Status {
     pub settings_generation: Option<u64>,
     /// Roles that override those of the settings, by member name; see [`crate::RoleRequest`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub forced_roles: BTreeMap<String, MemberRole>,
+    pub forced_roles: BTreeMap<String, DeclaredRole>,
     /// Size and checksum of the namespace.
     pub namespace: NamespaceStats,
     /// The backup in Tablestore; `None` if the settings have none.

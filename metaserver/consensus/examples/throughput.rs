@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use metafs_consensus::{CacheSizes, KeyFile, LogLimits, Node, NodeConfig, Peer, Role, Timings};
+use metafs_consensus::{CacheSizes, KeyFile, LogLimits, Node, NodeConfig, Peer, RaftRole, Timings};
 use metafs_namespace::{Caller, Command, Mutation, Op, Settings};
 use tokio::net::TcpListener;
 
@@ -38,7 +38,7 @@ fn mkdir(number: u64) -> Result<Command, AnyError> {
 async fn leader(nodes: &[Arc<Node>]) -> Arc<Node> {
     loop {
         for node in nodes {
-            if node.role().borrow().role == (Role::Leader { confirmed: true }) {
+            if node.role().borrow().role == (RaftRole::Leader { confirmed: true }) {
                 return node.clone();
             }
         }

@@ -36,8 +36,8 @@ pub use fatal::FatalReason;
 pub use metafs_cluster_key::{KeyError, KeyFile};
 pub use net::PROTOCOL as PROTOCOL_VERSION;
 pub use node::{
-    Applied, ClusterError, LogLimits, Member, Node, NodeConfig, PeerProgress, ProposeError, Role,
-    RoleState, StartError, Status, Timings, TransferProgress, purge_stopped,
+    Applied, ClusterError, LogLimits, Member, Node, NodeConfig, PeerProgress, ProposeError,
+    RaftRole, RoleState, StartError, Status, Timings, TransferProgress, purge_stopped,
 };
 pub use space::Space;
 pub use state::options::CacheSizes;

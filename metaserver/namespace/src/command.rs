@@ -16,7 +16,7 @@ use crate::blocks::{Block, BlockPool, RECOVERY_HOLDER, Target};
 use crate::caller::{CallId, Caller};
 use crate::error::{ErrorKind, FsError};
 use crate::principal::check_name;
-use crate::settings::{DatanodeSettings, MAX_XATTR_SIZE, MemberRole, Settings};
+use crate::settings::{DatanodeSettings, DeclaredRole, MAX_XATTR_SIZE, Settings};
 use crate::xattr::{self, XAttrName};
 
 /// An operation with the leader's time.
@@ -53,7 +53,7 @@ pub enum Op {
     ForceRole {
         /// The member's name.
         name: String,
-        role: Option<MemberRole>,
+        role: Option<DeclaredRole>,
     },
     /// Gives back the declared roles of all members.
     ClearForcedRoles,

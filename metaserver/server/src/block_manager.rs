@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use metafs_admin_api::UploadPhase;
-use metafs_consensus::{Node, Role};
+use metafs_consensus::{Node, RaftRole};
 use metafs_datanodes::{Manager, Outcome, Progress};
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::settings::TablestoreMode;
@@ -52,7 +52,7 @@ pub async fn run(server: Arc<ServerState>, node: Arc<Node>) {
 pub fn leader_term(node: &Node) -> Option<u64> {
     let role = node.role();
     let state = role.borrow();
-    (state.role == Role::Leader { confirmed: true }).then_some(state.term)
+    (state.role == RaftRole::Leader { confirmed: true }).then_some(state.term)
 }
 
 /// Starts or ends the manager, and runs a step. Returns whether the next one should follow at once.

@@ -4,9 +4,9 @@
 //! *observer* and *standby* change the replicated settings, through the leader.
 
 use metafs_admin_api::{Client, ClientError, NodeId, Role, RoleRequest, SafeMode, TransferRequest};
-use metafs_consensus::{ClusterError, Role as RaftRole};
+use metafs_consensus::{ClusterError, RaftRole};
 use metafs_frontend::{Backend as _, HaError, HaService};
-use metafs_namespace::settings::MemberRole;
+use metafs_namespace::settings::DeclaredRole;
 use metafs_namespace::{ErrorKind, FsError, Op, Settings};
 
 use crate::backend::RaftBackend;
@@ -21,7 +21,7 @@ enum Transition {
     /// Transfer the leadership to another server.
     Resign,
     /// Change the declared role.
-    SetRole(MemberRole),
+    SetRole(DeclaredRole),
 }
 
 /// Decides what to do for a transition.
@@ -58,16 +58,16 @@ fn decide(
         )),
         (_, Role::Active) => Ok(Transition::BecomeLeader),
         (Role::Active, _) => Ok(Transition::Resign),
-        (_, Role::Standby) => Ok(Transition::SetRole(MemberRole::Standby)),
-        (_, Role::Observer) => Ok(Transition::SetRole(MemberRole::Observer)),
+        (_, Role::Standby) => Ok(Transition::SetRole(DeclaredRole::Standby)),
+        (_, Role::Observer) => Ok(Transition::SetRole(DeclaredRole::Observer)),
     }
 }
 
 /// Returns the role to force; `None` if the settings declare it already.
-fn forced_role(settings: &Settings, name: &str, role: MemberRole) -> Option<MemberRole> {
+fn forced_role(settings: &Settings, name: &str, role: DeclaredRole) -> Option<DeclaredRole> {
     let declared = match settings.observers.contains(name) {
-        true => MemberRole::Observer,
-        false => MemberRole::Standby,
+        true => DeclaredRole::Observer,
+        false => DeclaredRole::Standby,
     };
     (declared != role).then_some(role)
 }
@@ -182,8 +182,8 @@ mod tests {
         use Role::{Active, Observer, Standby};
         assert_eq!(unmanaged(Standby, Active), Ok(Transition::BecomeLeader));
         assert_eq!(unmanaged(Active, Standby), Ok(Transition::Resign));
-        assert_eq!(unmanaged(Standby, Observer), Ok(Transition::SetRole(MemberRole::Observer)));
-        assert_eq!(unmanaged(Observer, Standby), Ok(Transition::SetRole(MemberRole::Standby)));
+        assert_eq!(unmanaged(Standby, Observer), Ok(Transition::SetRole(DeclaredRole::Observer)));
+        assert_eq!(unmanaged(Observer, Standby), Ok(Transition::SetRole(DeclaredRole::Standby)));
         for state in [Active, Observer, Standby] {
             assert_eq!(unmanaged(state, state), Ok(Transition::NoChange));
         }
@@ -202,14 +202,14 @@ mod tests {
         assert_eq!(error.kind, ErrorKind::AccessControl);
         assert!(error.message.contains("spec.observers"), "{}", error.message);
         let forced = decide(Role::Standby, Role::Observer, true, true, managed);
-        assert_eq!(forced, Ok(Transition::SetRole(MemberRole::Observer)));
+        assert_eq!(forced, Ok(Transition::SetRole(DeclaredRole::Observer)));
     }
 
     #[test]
     fn the_declared_role_is_not_forced() {
         let settings = Settings { observers: ["o".to_owned()].into(), ..Settings::default() };
-        assert_eq!(forced_role(&settings, "o", MemberRole::Observer), None);
-        assert_eq!(forced_role(&settings, "o", MemberRole::Standby), Some(MemberRole::Standby));
-        assert_eq!(forced_role(&settings, "a", MemberRole::Standby), None);
+        assert_eq!(forced_role(&settings, "o", DeclaredRole::Observer), None);
+        assert_eq!(forced_role(&settings, "o", DeclaredRole::Standby), Some(DeclaredRole::Standby));
+        assert_eq!(forced_role(&settings, "a", DeclaredRole::Standby), None);
     }
 }

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_consensus::{Node, Role};
+use metafs_consensus::{Node, RaftRole};
 use metafs_namespace::{Op, Reply, RowsError};
 
 use crate::clock::Leadership;
@@ -54,9 +54,9 @@ async fn synchronise_clock(server: &ServerState, node: &Node) -> Result<(), Rows
     let replicated_ms = node.view(|view| view.time_ms())?;
     let role = node.role().borrow().role;
     let leadership = match role {
-        Role::Leader { confirmed: true } => Leadership::Leading,
-        Role::Leader { confirmed: false } => Leadership::Isolated,
-        Role::Pristine | Role::Learner | Role::Follower | Role::Candidate => {
+        RaftRole::Leader { confirmed: true } => Leadership::Leading,
+        RaftRole::Leader { confirmed: false } => Leadership::Isolated,
+        RaftRole::Pristine | RaftRole::Learner | RaftRole::Follower | RaftRole::Candidate => {
             Leadership::Following { leader_ms: node.leader_time() }
         }
     };
@@ -74,7 +74,7 @@ async fn synchronise_clock(server: &ServerState, node: &Node) -> Result<(), Rows
 }
 
 fn observe(server: &ServerState, node: &Node) -> Result<Observed, RowsError> {
-    let is_leader = matches!(node.role().borrow().role, Role::Leader { confirmed: true });
+    let is_leader = matches!(node.role().borrow().role, RaftRole::Leader { confirmed: true });
     if !is_leader {
         return Ok(Observed {
             is_leader,

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use metafs_admin_api::Role;
-use metafs_consensus::{Node, Role as RaftRole, Status};
+use metafs_consensus::{Node, RaftRole, Status};
 use metafs_namespace::Settings;
-use metafs_namespace::settings::MemberRole;
+use metafs_namespace::settings::DeclaredRole;
 
 use crate::read_wait_queue::ObserverMetrics;
 
@@ -24,18 +24,18 @@ const CAMPAIGN_AFTER: u32 = 2;
 const TRANSFER_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Returns the role of a server for clients, from its Raft role and its declared role.
-pub fn ha_state(role: RaftRole, declared: Option<MemberRole>) -> Role {
+pub fn ha_state(role: RaftRole, declared: Option<DeclaredRole>) -> Role {
     match (role, declared) {
         (RaftRole::Pristine, _) | (_, None) => Role::None,
         (RaftRole::Leader { confirmed: true }, _) => Role::Active,
         (RaftRole::Leader { confirmed: false }, _) => Role::Standby,
         (
             RaftRole::Learner | RaftRole::Follower | RaftRole::Candidate,
-            Some(MemberRole::Observer),
+            Some(DeclaredRole::Observer),
         ) => Role::Observer,
         (
             RaftRole::Learner | RaftRole::Follower | RaftRole::Candidate,
-            Some(MemberRole::Standby),
+            Some(DeclaredRole::Standby),
         ) => Role::Standby,
     }
 }
@@ -43,7 +43,7 @@ pub fn ha_state(role: RaftRole, declared: Option<MemberRole>) -> Role {
 /// The input of [`decide`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Observed {
-    declared: MemberRole,
+    declared: DeclaredRole,
     is_leader: bool,
     /// Time since the last message from a leader.
     since_leader_contact: Duration,
@@ -64,8 +64,8 @@ struct Decision {
 fn decide(observed: Observed) -> Decision {
     let Observed { declared, is_leader, since_leader_contact, election_max, standby } = observed;
     match declared {
-        MemberRole::Standby => Decision { may_campaign: true, transfer_to: None },
-        MemberRole::Observer => Decision {
+        DeclaredRole::Standby => Decision { may_campaign: true, transfer_to: None },
+        DeclaredRole::Observer => Decision {
             may_campaign: is_leader || since_leader_contact >= election_max * CAMPAIGN_AFTER,
             transfer_to: standby.filter(|_| is_leader),
         },
@@ -79,7 +79,7 @@ fn transfer_candidate(status: &Status, settings: &Settings, timeout: Duration) -
         .members
         .iter()
         .filter(|(_, member)| {
-            member.voter && settings.role_of(&member.peer.name) == MemberRole::Standby
+            member.voter && settings.role_of(&member.peer.name) == DeclaredRole::Standby
         })
         .filter_map(|(id, _)| Some((*id, status.peers.get(id)?)))
         .filter(|(_, peer)| peer.last_contact_ms.is_some_and(|ms| ms <= timeout_ms))
@@ -89,14 +89,14 @@ fn transfer_candidate(status: &Status, settings: &Settings, timeout: Duration) -
 }
 
 /// Returns the role that the settings declare for this server; `None` before the cluster is formed.
-pub fn declared(node: &Node) -> Option<MemberRole> {
+pub fn declared(node: &Node) -> Option<DeclaredRole> {
     node.settings().map(|settings| settings.role_of(&node.own().name))
 }
 
 /// Decides at startup whether the server may campaign, before [`run`] does so regularly.
 pub fn initialise(node: &Node, election_max: Duration) {
     let observed = Observed {
-        declared: declared(node).unwrap_or(MemberRole::Standby),
+        declared: declared(node).unwrap_or(DeclaredRole::Standby),
         is_leader: false,
         since_leader_contact: node.since_leader_contact(),
         election_max,
@@ -133,7 +133,7 @@ pub async fn run(node: Arc<Node>, metrics: ObserverMetrics, election_max: Durati
         };
         let Decision { may_campaign, transfer_to } = decide(observed);
         if campaigning != Some(may_campaign) {
-            if may_campaign && observed.declared == MemberRole::Observer && !is_leader {
+            if may_campaign && observed.declared == DeclaredRole::Observer && !is_leader {
                 tracing::warn!("no leader: this observer campaigns");
             }
             node.set_campaigning(may_campaign);
@@ -156,7 +156,7 @@ mod tests {
 
     fn observer() -> Observed {
         Observed {
-            declared: MemberRole::Observer,
+            declared: DeclaredRole::Observer,
             is_leader: false,
             since_leader_contact: Duration::from_millis(100),
             election_max: Duration::from_millis(300),
@@ -170,7 +170,7 @@ mod tests {
         let since_leader_contact = Duration::from_millis(600);
         let alone = Observed { since_leader_contact, ..observer() };
         assert_eq!(decide(alone), Decision { may_campaign: true, transfer_to: None });
-        let standby = Observed { declared: MemberRole::Standby, ..observer() };
+        let standby = Observed { declared: DeclaredRole::Standby, ..observer() };
         assert_eq!(decide(standby), Decision { may_campaign: true, transfer_to: None });
     }
 
@@ -179,18 +179,18 @@ mod tests {
         let leader = Observed { is_leader: true, ..observer() };
         assert_eq!(decide(leader), Decision { may_campaign: true, transfer_to: Some(3) });
         assert_eq!(decide(Observed { standby: None, ..leader }).transfer_to, None);
-        let standby = Observed { declared: MemberRole::Standby, ..leader };
+        let standby = Observed { declared: DeclaredRole::Standby, ..leader };
         assert_eq!(decide(standby).transfer_to, None);
     }
 
     #[test]
     fn the_role_follows_from_the_raft_role_and_the_declared_role() {
-        let declared = Some(MemberRole::Observer);
+        let declared = Some(DeclaredRole::Observer);
         assert_eq!(ha_state(RaftRole::Leader { confirmed: true }, declared), Role::Active);
         assert_eq!(ha_state(RaftRole::Leader { confirmed: false }, declared), Role::Standby);
         assert_eq!(ha_state(RaftRole::Follower, declared), Role::Observer);
         assert_eq!(ha_state(RaftRole::Learner, declared), Role::Observer);
-        assert_eq!(ha_state(RaftRole::Follower, Some(MemberRole::Standby)), Role::Standby);
+        assert_eq!(ha_state(RaftRole::Follower, Some(DeclaredRole::Standby)), Role::Standby);
         assert_eq!(ha_state(RaftRole::Follower, None), Role::None);
         assert_eq!(ha_state(RaftRole::Pristine, declared), Role::None);
     }

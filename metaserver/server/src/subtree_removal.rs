@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::io;
 use std::sync::Arc;
 
-use metafs_consensus::{Node, ProposeError, Role};
+use metafs_consensus::{Node, ProposeError, RaftRole};
 use metafs_namespace::subtree::{SubtreeVerdict, check_subtree};
 use metafs_namespace::{
     CallId, Caller, ErrorKind, Failure, FsError, Mutation, Op, Reply, command::RenameMode,
@@ -180,7 +180,7 @@ async fn check_on_thread(
             entries = entries.wrapping_add(1);
             !entries.is_multiple_of(CANCEL_CHECK_INTERVAL)
                 || !cancelled.is_cancelled()
-                    && matches!(node.role().borrow().role, Role::Leader { .. })
+                    && matches!(node.role().borrow().role, RaftRole::Leader { .. })
         };
         node.with_snapshot(|rows| check_subtree(rows, check, &path, &mut should_continue))
     };

@@ -141,7 +141,7 @@ fn a_leader_that_is_declared_an_observer_does_not_count_as_promoted() {
 fn the_status_shows_forced_roles_until_they_are_reset() {
     let mut simulator = ready_cluster_with_observers(1);
     let before = status_of(&simulator, one_observer(), None, 100);
-    simulator.forced.insert("demo-2".into(), settings::MemberRole::Standby);
+    simulator.forced.insert("demo-2".into(), settings::DeclaredRole::Standby);
     let forced = status_of(&simulator, one_observer(), Some(&before), 200);
     assert_eq!(forced.members[2].forced_role, Some(ForcedRole::Standby));
     assert_eq!(forced.observers_ready.as_deref(), Some("0/1"));

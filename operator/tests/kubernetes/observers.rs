@@ -166,7 +166,7 @@ async fn forced_roles_are_reported_and_cleared() {
         async move { harness.until_status("demo", &what, |c| forced_role(c, name) == want).await }
     };
 
-    force("demo-2", settings::MemberRole::Standby);
+    force("demo-2", settings::DeclaredRole::Standby);
     let cluster = shown("demo-2", Some(ForcedRole::Standby)).await;
     assert_eq!(condition(&cluster, "ObserversReady"), ("False".into(), "Forced".into()));
     assert_eq!(cluster.status.unwrap().observers_ready.as_deref(), Some("0/1"));
@@ -180,7 +180,7 @@ async fn forced_roles_are_reported_and_cleared() {
     assert_eq!(harness.servers().roles_cleared("demo"), 0);
 
     // The annotation clears it too.
-    force("demo-1", settings::MemberRole::Observer);
+    force("demo-1", settings::DeclaredRole::Observer);
     let cluster = shown("demo-1", Some(ForcedRole::Observer)).await;
     assert_eq!(condition(&cluster, "ObserversReady").1, "Forced");
     let patch = json!({ "metadata": { "annotations": { RESTORE_ROLES_ANNOTATION: "please" } } });

@@ -14,7 +14,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt};
-use metafs_namespace::settings::MemberRole;
+use metafs_namespace::settings::DeclaredRole;
 use openraft::RaftNetworkFactory;
 use openraft::error::{ReplicationClosed, StreamingError};
 use openraft::network::{Backoff, RPCOption, RaftNetworkV2};
@@ -148,7 +148,7 @@ pub struct PeerClient {
 ///
 /// This is so for observers, because clients read there, and until the settings are known.
 fn notify_immediately(store: &StateStore, name: &str) -> bool {
-    store.settings().is_none_or(|settings| settings.role_of(name) == MemberRole::Observer)
+    store.settings().is_none_or(|settings| settings.role_of(name) == DeclaredRole::Observer)
 }
 
 impl PeerClient {

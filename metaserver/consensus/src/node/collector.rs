@@ -8,7 +8,7 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::gauge::ConstGauge;
 
 use super::Node;
-use super::status::Role;
+use super::status::RaftRole;
 
 /// The exported RocksDB properties of the state machine, with their metric names and descriptions.
 const PROPERTIES: [(&str, &str, &str); 8] = [
@@ -47,7 +47,7 @@ impl Collector for Gauges {
         };
         let status = self.0.status();
         gauge("metafs_raft_term", "Raft's term", status.term)?;
-        let leads = u64::from(matches!(status.role, Role::Leader { confirmed: true }));
+        let leads = u64::from(matches!(status.role, RaftRole::Leader { confirmed: true }));
         gauge("metafs_raft_is_leader", "Whether this member is the leader", leads)?;
         let known = u64::from(status.leader.is_some());
         gauge("metafs_raft_has_leader", "Whether this member knows a leader", known)?;

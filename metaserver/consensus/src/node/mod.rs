@@ -61,7 +61,7 @@ pub use config::{NodeConfig, StartError, Timings};
 pub use maintenance::LogLimits;
 pub use membership::ClusterError;
 pub use reclaim::purge_stopped;
-pub use status::{Member, PeerProgress, Role, RoleState, Status, TransferProgress};
+pub use status::{Member, PeerProgress, RaftRole, RoleState, Status, TransferProgress};
 pub use write::{Applied, ProposeError};
 
 /// A running node.
@@ -139,7 +139,7 @@ impl Node {
             .map_err(|e| StartError::Raft(e.to_string()))?;
 
         let (role_sender, role) =
-            watch::channel(RoleState { role: Role::Pristine, term: 0, leader: None });
+            watch::channel(RoleState { role: RaftRole::Pristine, term: 0, leader: None });
         let (reads, read_queue) = mpsc::unbounded_channel();
         let (proposals, proposal_queue) = mpsc::unbounded_channel();
         let node = Arc::new(Self {
@@ -334,7 +334,7 @@ impl Node {
     pub async fn shutdown(&self, transfer: bool) {
         let status = self.status();
         if transfer
-            && matches!(status.role, Role::Leader { .. })
+            && matches!(status.role, RaftRole::Leader { .. })
             && status.members.values().filter(|m| m.voter).count() > 1
             && status.fatal.is_none()
             && let Err(error) = self.transfer_leader(None).await
@@ -424,9 +424,9 @@ async fn watch_role(
         }
         let last_applied = store.last_applied();
         let now = status::role_state(&raft_metrics, last_applied, timings.election_max());
-        let unconfirmed = now.role == Role::Leader { confirmed: false };
+        let unconfirmed = now.role == RaftRole::Leader { confirmed: false };
         let leader = (now.leader.as_ref().map(|(id, _)| *id), now.term);
-        if now.role == Role::Candidate && role.borrow().role != Role::Candidate {
+        if now.role == RaftRole::Candidate && role.borrow().role != RaftRole::Candidate {
             metrics.elections.inc();
         }
         if previous.is_some_and(|previous| previous != leader) && leader.0.is_some() {

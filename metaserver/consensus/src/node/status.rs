@@ -14,7 +14,7 @@ pub(super) type Metrics = RaftMetrics<TypeConfig>;
 
 /// The role of this member, as it sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
+pub enum RaftRole {
     /// The volume was never part of a cluster.
     Pristine,
     /// Receives the log but has no vote, or was removed from the cluster.
@@ -31,7 +31,7 @@ pub enum Role {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoleState {
-    pub role: Role,
+    pub role: RaftRole,
     pub term: u64,
     /// The node id and addresses of the leader, if it is known.
     pub leader: Option<(u64, Peer)>,
@@ -74,7 +74,7 @@ pub struct PeerProgress {
 pub struct Status {
     pub node_id: u64,
     pub cluster_id: Option<String>,
-    pub role: Role,
+    pub role: RaftRole,
     pub term: u64,
     /// The node id and addresses of the leader, if it is known.
     pub leader: Option<(u64, Peer)>,
@@ -134,13 +134,13 @@ pub(super) fn role_state(
     let role = match metrics.state {
         ServerState::Leader => {
             let own_term = applied.is_some_and(|a| a.leader_id == vote.leader_id);
-            Role::Leader { confirmed: own_term && has_quorum(metrics, election_max) }
+            RaftRole::Leader { confirmed: own_term && has_quorum(metrics, election_max) }
         }
-        ServerState::Candidate => Role::Candidate,
-        ServerState::Follower => Role::Follower,
+        ServerState::Candidate => RaftRole::Candidate,
+        ServerState::Follower => RaftRole::Follower,
         ServerState::Learner | ServerState::Shutdown => {
             let untouched = membership.log_id().is_none() && vote.leader_id.term == 0;
-            if untouched { Role::Pristine } else { Role::Learner }
+            if untouched { RaftRole::Pristine } else { RaftRole::Learner }
         }
     };
     let leader = metrics

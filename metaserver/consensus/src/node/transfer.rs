@@ -8,11 +8,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metafs_namespace::settings::MemberRole;
+use metafs_namespace::settings::DeclaredRole;
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::VoteRequest;
 
-use super::status::{PeerProgress, Role};
+use super::status::{PeerProgress, RaftRole};
 use super::{ClusterError, Node, Status};
 use crate::types::Vote;
 
@@ -67,7 +67,7 @@ impl Node {
     /// Fails and undoes the transfer if no member takes over within an election timeout.
     pub async fn transfer_leader(&self, to: Option<u64>) -> Result<u64, ClusterError> {
         let status = self.status();
-        if !matches!(status.role, Role::Leader { .. }) {
+        if !matches!(status.role, RaftRole::Leader { .. }) {
             return match status.leader {
                 Some((id, _)) if Some(id) == to => Ok(id),
                 leader => Err(ClusterError::NotLeader { leader }),
@@ -75,7 +75,9 @@ impl Node {
         }
         let settings = self.settings();
         let is_observer = |name: &str| {
-            settings.as_ref().is_some_and(|settings| settings.role_of(name) == MemberRole::Observer)
+            settings
+                .as_ref()
+                .is_some_and(|settings| settings.role_of(name) == DeclaredRole::Observer)
         };
         let to = choose_target(&status, self.timings.election_min_ms, to, is_observer)
             .map_err(ClusterError::Rejected)?;
@@ -141,7 +143,7 @@ mod tests {
         Status {
             node_id: 1,
             cluster_id: None,
-            role: Role::Leader { confirmed: true },
+            role: RaftRole::Leader { confirmed: true },
             term: 1,
             leader: None,
             last_log: 20_000,

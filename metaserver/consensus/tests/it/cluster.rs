@@ -10,7 +10,7 @@ use crate::common::{
     Cluster, TIMEOUT, checksum, exists, mkdirs, settings, try_start, wait_applied,
 };
 use metafs_consensus::identity::Identity;
-use metafs_consensus::{ClusterError, Node, ProposeError, Role, Timings};
+use metafs_consensus::{ClusterError, Node, ProposeError, RaftRole, Timings};
 use prometheus_client::registry::Registry;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -18,7 +18,7 @@ async fn single_member_forms_a_cluster_and_keeps_its_state_after_a_restart() {
     let mut cluster = Cluster::pristine(1).await;
     let node = cluster.members[0].node().clone();
     assert!(node.is_pristine());
-    assert_eq!(node.role().borrow().role, Role::Pristine);
+    assert_eq!(node.role().borrow().role, RaftRole::Pristine);
     let error = node.propose(settings(1)).await.unwrap_err();
     assert_eq!(error, ProposeError::NotLeader { leader: None });
 
@@ -335,7 +335,7 @@ async fn members_can_be_added_and_removed() {
         wait_applied(&node, first.applied_index()).await;
         assert!(exists(&node, "/a"));
         let mut role = node.role();
-        let learner = role.wait_for(|r| r.role == Role::Learner);
+        let learner = role.wait_for(|r| r.role == RaftRole::Learner);
         tokio::time::timeout(TIMEOUT, learner).await.unwrap().unwrap();
     }
     let all: BTreeSet<u64> = cluster.members.iter().map(|m| m.node().id()).collect();

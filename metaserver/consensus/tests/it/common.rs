@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use metafs_consensus::{
-    Applied, CacheSizes, KeyFile, LogLimits, Node, NodeConfig, Peer, ProposeError, Role,
+    Applied, CacheSizes, KeyFile, LogLimits, Node, NodeConfig, Peer, ProposeError, RaftRole,
     StartError, Timings,
 };
 use metafs_namespace::{Caller, Command, Mutation, Op, Settings};
@@ -178,7 +178,7 @@ impl Cluster {
         self.members.iter().position(|m| {
             m.node
                 .as_ref()
-                .is_some_and(|n| n.role().borrow().role == Role::Leader { confirmed: true })
+                .is_some_and(|n| n.role().borrow().role == RaftRole::Leader { confirmed: true })
         })
     }
 

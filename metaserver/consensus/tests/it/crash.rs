@@ -18,7 +18,7 @@ use metafs_consensus::identity::Identity;
 use metafs_consensus::log::LogStore;
 use metafs_consensus::metrics::ConsensusMetrics;
 use metafs_consensus::state::StateStore;
-use metafs_consensus::{Node, Peer, Role};
+use metafs_consensus::{Node, Peer, RaftRole};
 use metafs_namespace::command::RenameMode;
 use metafs_namespace::{Batch, Command, MemoryRows, Mutation, Rows};
 use openraft::EntryPayload;
@@ -35,7 +35,7 @@ fn peer(addr: &str) -> Peer {
 
 async fn wait_leading(node: &Node) {
     let mut role = node.role();
-    let leading = role.wait_for(|r| r.role == Role::Leader { confirmed: true });
+    let leading = role.wait_for(|r| r.role == RaftRole::Leader { confirmed: true });
     tokio::time::timeout(TIMEOUT, leading).await.unwrap().unwrap();
 }
 

@@ -9,13 +9,13 @@ use crate::error::Failure;
 use crate::reply::Reply;
 use crate::resolve::not_formed;
 use crate::rows::Rows;
-use crate::settings::{MemberRole, Settings};
+use crate::settings::{DeclaredRole, Settings};
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(crate) fn force_role(
         &mut self,
         name: &str,
-        role: Option<MemberRole>,
+        role: Option<DeclaredRole>,
     ) -> Result<Reply, Failure> {
         self.change_settings(|settings| match role {
             Some(role) => {
@@ -61,19 +61,19 @@ mod tests {
             result.map(|_| settings)
         };
         let force = |name: &str, role| Op::ForceRole { name: name.into(), role };
-        assert!(apply(force("a", Some(MemberRole::Observer))).is_err());
+        assert!(apply(force("a", Some(DeclaredRole::Observer))).is_err());
         let declared = Settings { observers: ["b".to_owned()].into(), ..Settings::default() };
         apply(Op::SetSettings(Box::new(declared.clone()))).unwrap();
-        apply(force("a", Some(MemberRole::Observer))).unwrap();
-        let settings = apply(force("b", Some(MemberRole::Standby))).unwrap().unwrap();
-        assert_eq!(settings.role_of("a"), MemberRole::Observer);
-        assert_eq!(settings.role_of("b"), MemberRole::Standby);
+        apply(force("a", Some(DeclaredRole::Observer))).unwrap();
+        let settings = apply(force("b", Some(DeclaredRole::Standby))).unwrap().unwrap();
+        assert_eq!(settings.role_of("a"), DeclaredRole::Observer);
+        assert_eq!(settings.role_of("b"), DeclaredRole::Standby);
         let settings = apply(force("a", None)).unwrap().unwrap();
-        assert_eq!(settings.role_of("a"), MemberRole::Standby);
+        assert_eq!(settings.role_of("a"), DeclaredRole::Standby);
         let newer = Settings { generation: 1, ..declared.clone() };
         let settings = apply(Op::SetSettings(Box::new(newer))).unwrap().unwrap();
-        assert_eq!(settings.role_of("b"), MemberRole::Observer);
-        apply(force("b", Some(MemberRole::Standby))).unwrap();
+        assert_eq!(settings.role_of("b"), DeclaredRole::Observer);
+        apply(force("b", Some(DeclaredRole::Standby))).unwrap();
         let settings = apply(Op::ClearForcedRoles).unwrap().unwrap();
         assert!(settings.forced_roles.is_empty());
     }

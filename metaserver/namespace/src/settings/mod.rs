@@ -26,7 +26,7 @@ pub const MAX_XATTR_SIZE: u32 = 32 << 10;
 /// The role of a member for clients while it does not lead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum MemberRole {
+pub enum DeclaredRole {
     /// Sends clients to another server.
     Standby,
     /// Answers reads. Becomes the leader only if no standby can.
@@ -85,7 +85,7 @@ pub struct Settings {
     /// If there is one, `haadmin` changes roles only with `-forcemanual`.
     pub roles_managed_by: Option<String>,
     /// Forced roles by member. Settings of a newer generation replace them.
-    pub forced_roles: BTreeMap<String, MemberRole>,
+    pub forced_roles: BTreeMap<String, DeclaredRole>,
     /// The backup in Tablestore; `None`: there is none, and no change log for one.
     pub tablestore: Option<Tablestore>,
 }
@@ -148,11 +148,11 @@ impl Settings {
     }
 
     /// The role of the member `name` while it does not lead.
-    pub fn role_of(&self, name: &str) -> MemberRole {
+    pub fn role_of(&self, name: &str) -> DeclaredRole {
         match self.forced_roles.get(name) {
             Some(forced) => *forced,
-            None if self.observers.contains(name) => MemberRole::Observer,
-            None => MemberRole::Standby,
+            None if self.observers.contains(name) => DeclaredRole::Observer,
+            None => DeclaredRole::Standby,
         }
     }
 

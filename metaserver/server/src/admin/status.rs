@@ -6,7 +6,7 @@ use metafs_admin_api::{
     Health, Leader, Member, MemberProgress, NamespaceStats, NodeId, Phase, Role, Status,
 };
 use metafs_consensus::{self as consensus, Peer};
-use metafs_namespace::settings::MemberRole;
+use metafs_namespace::settings::DeclaredRole;
 
 use super::{AdminError, AdminState};
 use crate::state::ServerState;
@@ -55,13 +55,13 @@ pub fn readiness(status: &consensus::Status, stopped_reason: Option<String>) -> 
     Health { ready: reason.is_none(), reason }
 }
 
-fn phase_and_role(status: &consensus::Status, declared: Option<MemberRole>) -> (Phase, Role) {
-    let is_observer = declared == Some(MemberRole::Observer);
+fn phase_and_role(status: &consensus::Status, declared: Option<DeclaredRole>) -> (Phase, Role) {
+    let is_observer = declared == Some(DeclaredRole::Observer);
     match (status.role, status.members.get(&status.node_id)) {
-        (consensus::Role::Pristine, _) => (Phase::Pristine, Role::None),
+        (consensus::RaftRole::Pristine, _) => (Phase::Pristine, Role::None),
         (_, None) => (Phase::Outside, Role::None),
-        (consensus::Role::Leader { confirmed: true }, _) => (Phase::Member, Role::Active),
-        (consensus::Role::Leader { confirmed: false }, _) => (Phase::Member, Role::Standby),
+        (consensus::RaftRole::Leader { confirmed: true }, _) => (Phase::Member, Role::Active),
+        (consensus::RaftRole::Leader { confirmed: false }, _) => (Phase::Member, Role::Standby),
         (_, Some(_)) if is_observer => (Phase::Member, Role::Observer),
         (_, Some(member)) if !member.voter => (Phase::Member, Role::Learner),
         (_, Some(_)) => (Phase::Member, Role::Standby),

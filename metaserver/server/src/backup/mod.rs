@@ -23,7 +23,7 @@ use metafs_backup::{
     Cluster, RestoreConfig, TablestoreStore, UploadConfig, UploadOutcome, release, run_restore,
     run_upload,
 };
-use metafs_consensus::{Node, Role};
+use metafs_consensus::{Node, RaftRole};
 use metafs_namespace::backup;
 use metafs_namespace::settings::Tablestore;
 use metafs_tablestore::{Client, Config, ConfigError, RetryPolicy, SignatureVersion};
@@ -156,7 +156,7 @@ pub async fn run(
 }
 
 fn current_task(node: &Node) -> Task {
-    let is_leader = node.role().borrow().role == Role::Leader { confirmed: true };
+    let is_leader = node.role().borrow().role == RaftRole::Leader { confirmed: true };
     if !is_leader {
         return Task::None;
     }

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use metafs_admin_api::{BackupStatus, NodeId};
-use metafs_namespace::settings::MemberRole;
+use metafs_namespace::settings::DeclaredRole;
 
 use crate::names::{self, Group};
 use crate::view::FormationRecord;
@@ -136,7 +136,7 @@ pub(crate) struct Simulator {
     /// How many voters are observers: those with the highest ordinals.
     pub observers: u32,
     /// Roles that `haadmin` forced.
-    pub forced: BTreeMap<String, MemberRole>,
+    pub forced: BTreeMap<String, DeclaredRole>,
     /// Role labels by the uid of the pod.
     pub labels: BTreeMap<u64, String>,
     /// What all servers report about the backup.
@@ -230,7 +230,7 @@ impl Simulator {
     /// Whether the server is an observer while it does not lead.
     pub fn is_observer(&self, ordinal: u32) -> bool {
         match self.forced.get(&name(ordinal)) {
-            Some(role) => *role == MemberRole::Observer,
+            Some(role) => *role == DeclaredRole::Observer,
             None if ordinal >= READ => ordinal - READ < self.read_replicas_wanted,
             None => ordinal < self.voters_wanted && ordinal >= self.voters_wanted - self.observers,
         }

@@ -15,7 +15,7 @@ use metafs_admin_api::{
     Status,
 };
 use metafs_namespace::Settings;
-use metafs_namespace::settings::MemberRole;
+use metafs_namespace::settings::DeclaredRole;
 use tokio::task::JoinHandle;
 
 /// The identity that a server stores on its volume.
@@ -52,7 +52,7 @@ impl Cluster {
     /// Whether the member is an observer while it does not lead.
     fn is_observer(&self, member: &Member) -> bool {
         let role = self.settings.as_ref().map(|settings| settings.role_of(&member.name));
-        role == Some(MemberRole::Observer)
+        role == Some(DeclaredRole::Observer)
     }
 }
 
@@ -213,7 +213,7 @@ impl Servers {
     }
 
     /// Forces the role of a member, as `hdfs haadmin -forcemanual` does.
-    pub fn force_role(&self, cluster: &str, name: &str, role: MemberRole) {
+    pub fn force_role(&self, cluster: &str, name: &str, role: DeclaredRole) {
         let mut shared = self.lock();
         if let Some(settings) = shared.clusters.get_mut(cluster).and_then(|c| c.settings.as_mut()) {
             settings.forced_roles.insert(name.to_owned(), role);
