@@ -1,6 +1,6 @@
 //! `status.tablestore` and `status.recovery`: the backup in Tablestore and the restore from it.
 //!
-//! Numbers that change all the time are written at most every 15 seconds, all other changes at
+//! Numbers that change all the time are written at most every 4 seconds, all other changes at
 //! once.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -15,16 +15,11 @@ use crate::spec::TablestoreMode;
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct TablestoreStatus {
-    /// Mode in force. After a restore with onRecovered AsyncUpload it is AsyncUpload, although the
-    /// spec says Recovery.
+    /// Mode in force.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mode: Option<TablestoreMode>,
 
-    /// What the upload is doing. Starting: it examines what is in Tablestore. WaitingForOwner:
-    /// another cluster owns the backup and is alive. TakingOver: it takes the backup over from its
-    /// previous owner. Backfill: it writes the base backup. Tailing: it writes the journal of
-    /// changes. Fenced: another cluster has taken the backup over. BackupExists: there is a backup
-    /// that must not be replaced.
+    /// What the upload is doing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub phase: Option<UploadPhase>,
 

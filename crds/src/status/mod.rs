@@ -168,8 +168,7 @@ pub struct MemberStatus {
     /// Unknown: does not answer.
     pub role: MemberRole,
 
-    /// Role that haadmin -forcemanual gave the server, against spec.observers. The next change of
-    /// the spec or the annotation metafs.dev/restore-roles resets it.
+    /// Role that was forced on the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forced_role: Option<ForcedRole>,
 
@@ -214,7 +213,8 @@ pub enum MemberRole {
     Unknown,
 }
 
-/// A role that was forced on a server.
+/// Role that haadmin -forcemanual gave the server, against spec.observers. The next change of
+/// the spec or the annotation metafs.dev/restore-roles resets it.
 #[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq, JsonSchema)]
 pub enum ForcedRole {
     /// Sends its clients to the active server.

@@ -67,7 +67,11 @@ pub struct ProblemReport {
     pub seconds: u64,
 }
 
-/// Phase of an upload.
+/// What the upload is doing. Starting: it examines what is in Tablestore. WaitingForOwner:
+/// another cluster owns the backup and is alive. TakingOver: it takes the backup over from its
+/// previous owner. Backfill: it writes the base backup. Tailing: it writes the journal of
+/// changes. Fenced: another cluster has taken the backup over. BackupExists: there is a backup
+/// that must not be replaced.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum UploadPhase {

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{ErrorKind, FsError};
 
-/// What the cluster does with the backup in Tablestore.
+/// What the cluster does with the backup in Tablestore. After a restore with onRecovered
+/// AsyncUpload, the mode in force is AsyncUpload, although the spec says Recovery.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum TablestoreMode {
