@@ -3,7 +3,7 @@
 #   docker build -t metafs:dev .
 #
 # Binaries built outside (RocksDB takes long to compile) are taken with
-# --build-arg BINARIES=prebuilt from a folder prebuilt/ of the context.
+# --build-arg BINARIES=prebuilt from a directory prebuilt/ of the context.
 ARG BINARIES=compiled
 
 FROM rust:1.95-bookworm AS compiled

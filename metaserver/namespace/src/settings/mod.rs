@@ -49,7 +49,7 @@ pub struct Settings {
     pub groups: BTreeMap<String, Vec<String>>,
     /// Whether permissions are checked (dfs.permissions.enabled).
     pub permissions_enabled: bool,
-    /// Limit of a file's content, bytes; at most [`MAX_INLINE_LIMIT`].
+    /// Limit of a file's inline contents, bytes; at most [`MAX_INLINE_LIMIT`].
     pub inline_limit: u32,
     /// Replication of files whose creator specifies none (dfs.replication).
     pub default_replication: u16,
