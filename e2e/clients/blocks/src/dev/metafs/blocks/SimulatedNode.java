@@ -47,7 +47,8 @@ final class SimulatedNode extends EmbeddedNode {
   }
 
   boolean has(ExtendedBlock block) {
-    return dataset().isValidBlock(block);
+    // For a missing block, isValidBlock takes long: it catches an exception.
+    return dataset().contains(block) && dataset().isValidBlock(block);
   }
 
   private SimulatedFSDataset dataset() {
