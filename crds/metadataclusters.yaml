@@ -1431,18 +1431,19 @@ spec:
                   electionMaxMs: 3000
                   electionMinMs: 1500
                   heartbeatMs: 300
+                  readLeases: true
                 description: Timing of Raft. The defaults suit a network latency of up to about 50 ms between servers. A change restarts the pods one by one.
                 properties:
                   electionMaxMs:
                     default: 3000
-                    description: Longest election timeout in milliseconds.
+                    description: Longest election timeout in milliseconds. A failover takes about this long if the leader's process has ended, and up to twice as long if its machine or the network has failed.
                     format: int64
                     maximum: 120000
                     minimum: 200
                     type: integer
                   electionMinMs:
                     default: 1500
-                    description: Shortest election timeout in milliseconds. A server that receives no heartbeat for this long starts an election.
+                    description: Shortest election timeout in milliseconds. A server that receives no heartbeat waits for electionMaxMs and then for an election timeout, before it starts an election.
                     format: int64
                     maximum: 60000
                     minimum: 100
@@ -1454,6 +1455,10 @@ spec:
                     maximum: 10000
                     minimum: 20
                     type: integer
+                  readLeases:
+                    default: true
+                    description: Whether the leader answers reads for 40 ms after a majority has confirmed it, without asking again. Set it to false if the clock of a server can stop, as in a paused virtual machine.
+                    type: boolean
                 type: object
                 x-kubernetes-validations:
                 - fieldPath: .electionMinMs
@@ -2661,7 +2666,7 @@ spec:
                       format: int64
                       type: integer
                     forcedRole:
-                      description: A role that was forced on a server.
+                      description: Role that haadmin -forcemanual gave the server, against spec.observers. The next change of the spec or the annotation metafs.dev/restore-roles resets it.
                       enum:
                       - Standby
                       - Observer
@@ -2924,7 +2929,7 @@ spec:
                     format: int64
                     type: integer
                   mode:
-                    description: What the cluster does with the backup in Tablestore.
+                    description: What the cluster does with the backup in Tablestore. After a restore with onRecovered AsyncUpload, the mode in force is AsyncUpload, although the spec says Recovery.
                     enum:
                     - Disabled
                     - AsyncUpload
@@ -2951,7 +2956,7 @@ spec:
                     - name
                     type: object
                   phase:
-                    description: Phase of an upload.
+                    description: 'What the upload is doing. Starting: it examines what is in Tablestore. WaitingForOwner: another cluster owns the backup and is alive. TakingOver: it takes the backup over from its previous owner. Backfill: it writes the base backup. Tailing: it writes the journal of changes. Fenced: another cluster has taken the backup over. BackupExists: there is a backup that must not be replaced.'
                     enum:
                     - Starting
                     - WaitingForOwner
@@ -2991,8 +2996,8 @@ spec:
         - fieldPath: .spec.nameservice
           message: 'spec.nameservice is part of clients'' URIs and cannot change: create another MetadataCluster and copy the files'
           rule: '(has(self.spec.nameservice) ? self.spec.nameservice : self.metadata.name) == (has(oldSelf.spec.nameservice) ? oldSelf.spec.nameservice : oldSelf.metadata.name)'
-        - message: 'metadata.name must not end in -members, -active, -observers or -read: an object of another MetadataCluster may have this name'
-          rule: '!self.metadata.name.matches(''-(members|active|observers|read)$'')'
+        - message: 'metadata.name must not end in -members, -active, -observers, -read or -datanode: an object of another MetadataCluster may have this name'
+          rule: '!self.metadata.name.matches(''-(members|active|observers|read|datanode)$'')'
         - fieldPath: .spec.observers
           message: 'spec.observers must be at most spec.replicas - 2, because one server leads and one is its standby: lower spec.observers, raise spec.replicas, or use spec.readReplicas, which have no vote'
           rule: self.spec.observers == 0 || self.spec.observers <= self.spec.replicas - 2
