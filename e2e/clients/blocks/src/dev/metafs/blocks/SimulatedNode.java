@@ -17,8 +17,8 @@ import org.apache.log4j.Logger;
 /** A DataNode with Hadoop's simulated storage, which keeps only the lengths of its replicas. */
 final class SimulatedNode extends EmbeddedNode {
   static {
-    // A DataNode logs several lines for each block.
-    Logger.getLogger(DataNode.class.getPackageName()).setLevel(Level.WARN);
+    // A DataNode logs several lines for each block, and with this storage an error after each copy.
+    Logger.getLogger(DataNode.class.getPackageName()).setLevel(Level.FATAL);
   }
 
   SimulatedNode(Processes processes, Configuration common) {
