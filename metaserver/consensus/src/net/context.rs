@@ -163,9 +163,7 @@ impl LostLeader {
     }
 
     pub async fn wait_cleared(&self) {
-        if self.is_lost() {
-            let _ = self.0.subscribe().wait_for(Option::is_none).await;
-        }
+        let _ = self.0.subscribe().wait_for(Option::is_none).await;
     }
 }
 

@@ -50,9 +50,11 @@ impl Failover {
         let Context { identity, leader_contact, lost_leader, .. } = &*self.context;
         let mut has_campaigned = false;
         while lost_leader.is_lost() && leader_contact.elapsed() < self.timings.election_max() * 2 {
-            let metrics = self.raft.server_metrics().borrow_watched().clone();
+            let metrics = self.raft.metrics().borrow_watched().clone();
             let is_unchanged = metrics.vote.leader_id == lost.leader_id;
-            if !is_unchanged && metrics.current_leader.is_some() {
+            // A new leader accepts commands only after a quorum has answered it.
+            let is_ready = |leader| leader != metrics.id || metrics.last_quorum_acked.is_some();
+            if !is_unchanged && metrics.current_leader.is_some_and(is_ready) {
                 return;
             }
             let voters = metrics.membership_config.voter_ids();
@@ -78,14 +80,21 @@ impl Node {
     ///
     /// Returns two election timeouts after the leader's last message at the latest.
     pub async fn wait_for_failover(&self) {
-        self.context.lost_leader.wait_cleared().await;
+        let lost_leader = &self.context.lost_leader;
+        if lost_leader.is_lost() {
+            // The timeout is for a node that has stopped.
+            let _ =
+                tokio::time::timeout(self.timings.election_max() * 2, lost_leader.wait_cleared())
+                    .await;
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::common::{Cluster, TIMEOUT};
+    use crate::ProposeError;
+    use crate::node::common::{Cluster, TIMEOUT, mkdirs};
 
     #[test]
     fn voters_take_turns_after_the_maximum_election_timeout() {
@@ -97,23 +106,31 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn stopped_leader_is_replaced_without_an_election_timeout_while_requests_wait() {
         let timings = Timings {
-            heartbeat_ms: 500,
-            election_min_ms: 1500,
-            election_max_ms: 2000,
+            heartbeat_ms: 900,
+            election_min_ms: 2500,
+            election_max_ms: 3000,
             ..Timings::default()
         };
         let mut cluster = Cluster::formed_with(3, timings).await;
         let leader = cluster.leader().await;
         let former = cluster.members[leader].node().id();
+        cluster.wait_applied(cluster.members[leader].node().applied_index()).await;
         for member in &cluster.members {
             member.node().raft.runtime_config().elect(false);
         }
         cluster.members[leader].stop(false).await;
-        let node = cluster.members[(leader + 1) % 3].node();
-        tokio::time::timeout(TIMEOUT, node.context.lost_leader.wait_lost()).await.unwrap();
-        node.wait_for_failover().await;
-        let vote = node.log.vote().unwrap();
-        assert_ne!(vote.leader_id.node_id, former);
-        assert_ne!(cluster.leader().await, leader);
+        let write_at = async |member: usize| {
+            let node = cluster.members[member % 3].node();
+            tokio::time::timeout(TIMEOUT, node.context.lost_leader.wait_lost()).await.unwrap();
+            node.wait_for_failover().await;
+            node.propose(mkdirs("/a")).await
+        };
+        match tokio::join!(write_at(leader + 1), write_at(leader + 2)) {
+            (Ok(_), Err(ProposeError::NotLeader { leader: Some((id, _)) }))
+            | (Err(ProposeError::NotLeader { leader: Some((id, _)) }), Ok(_)) => {
+                assert_ne!(id, former)
+            }
+            answers => panic!("{answers:?}"),
+        }
     }
 }

@@ -349,6 +349,7 @@ impl Node {
         if self.raft.shutdown().await.is_err() {
             tracing::error!("Raft did not stop cleanly");
         }
+        self.context.lost_leader.clear();
         let (store, applier) = (self.store.clone(), self.applier.clone());
         let failed = self.fatal_reason().is_some();
         let closed = tokio::task::spawn_blocking(move || {
