@@ -54,6 +54,7 @@ impl Applier {
     /// Applies `entries` and returns one outcome for each.
     pub async fn apply(&self, mut entries: Vec<Entry>) -> io::Result<Vec<Outcome>> {
         let ended = || io::Error::other("the apply thread has ended");
+        self.store.metrics.apply_entries.observe(entries.len() as f64);
         let mut outcomes = Vec::new();
         if is_small(&entries) && !self.store.is_busy() && self.queue.lock().is_some() {
             let mut applied = None;

@@ -379,7 +379,6 @@ impl StateStore {
         let total = self.applied_total.get();
         self.applied_total.raise((total.0 + outcomes.len() as u64, total.1 + bytes as u64));
         self.metrics.apply_seconds.observe(started.elapsed().as_secs_f64());
-        self.metrics.apply_entries.observe(outcomes.len() as f64);
         Ok(outcomes)
     }
 
