@@ -4,14 +4,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use openraft::raft::VoteRequest;
 use tokio::net::TcpListener;
 
 use super::common::{self, Cluster, TIMEOUT, exists, mkdirs};
 use super::{Node, ProposeError};
 use crate::fatal::FatalReason;
+use crate::log::VOTE_PROMISE;
 use crate::net::connection::dial;
 use crate::net::server::Server;
 use crate::net::testing::{KEY, member};
+use crate::types::Vote;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn panic_in_rafts_core_task_stops_the_node() {
@@ -184,4 +187,21 @@ async fn volume_restored_from_an_older_copy_is_rejected_by_all_members() {
     cluster.propose(mkdirs("/later")).await.reply.unwrap();
     assert!(exists(cluster.members[other].node(), "/acknowledged"));
     assert!(!exists(&node, "/acknowledged"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn member_that_has_confirmed_the_leader_grants_no_vote_until_its_promise_ends() {
+    let cluster = Cluster::formed(2).await;
+    let leader = cluster.leader().await;
+    let follower = cluster.members[1 - leader].node();
+    let leader = cluster.members[leader].node();
+    // The first confirmation may wait for the connection.
+    leader.confirm_leadership().await.unwrap();
+    let asked = Instant::now();
+    leader.confirm_leadership().await.unwrap();
+    let vote = Vote::new(leader.status().term + 1, leader.id());
+    let mut request = VoteRequest::new(vote, leader.log.last());
+    request.leadership_transfer = true;
+    assert!(follower.raft.vote(request).await.unwrap().vote_granted);
+    assert!(asked.elapsed() >= VOTE_PROMISE);
 }

@@ -280,12 +280,14 @@ async fn linearizable_reads_succeed_during_a_membership_change() {
     let node = cluster.members[leader].node().clone();
     let added = cluster.members[3].node().id();
     let peer = cluster.members[3].peer.clone();
+    let (changed, mut has_changed) = tokio::sync::oneshot::channel();
     let reading = tokio::spawn({
         let node = node.clone();
         async move {
             let mut reads = 0;
-            while reads < 3000 {
+            while reads < 3000 || has_changed.try_recv().is_err() {
                 node.read().await.unwrap();
+                node.confirm_leadership().await.unwrap();
                 reads += 1;
             }
         }
@@ -295,6 +297,7 @@ async fn linearizable_reads_succeed_during_a_membership_change() {
     let mut voters: BTreeSet<u64> = cluster.members.iter().map(|m| m.node().id()).collect();
     voters.remove(&removed);
     node.change_voters(voters).await.unwrap();
+    changed.send(()).unwrap();
     reading.await.unwrap();
 }
 
