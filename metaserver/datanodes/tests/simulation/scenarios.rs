@@ -131,6 +131,7 @@ fn removed_blocks_on_a_dead_datanode_still_wait_for_the_backup() {
     let id = cluster.write(1, &[0], false);
     cluster.back_up();
     cluster.delete(id);
+    cluster.run(5);
     cluster.datanodes[0].kill();
     cluster.run(2 * DEAD_AFTER);
     assert_eq!(cluster.status().waiting_for_backup, 1);

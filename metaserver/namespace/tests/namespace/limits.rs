@@ -369,7 +369,7 @@ fn a_removal_is_short_only_if_it_removes_little() {
     fs.must(put("/tree/small", "content"));
     fs.must(put("/attributes", ""));
     fs.must(set_xattr("/attributes", "user.a", 1));
-    let content = vec![0; 1 << 20].into();
+    let content = vec![0; 4 << 10].into();
     fs.must(Mutation::PutFile { path: "/large".into(), options: options(), content });
     let command = |mutation| Command { time_ms: 0, op: Op::Client(fs.hdfs(), mutation) };
     let mut batch = Batch::new(&fs.rows).unwrap();
