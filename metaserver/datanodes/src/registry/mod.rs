@@ -147,7 +147,9 @@ impl Datanodes {
         reported.dedup();
         let mut next = Some(0);
         while let Some(start) = next {
-            next = self.state.write().remove_unreported(report, &reported, start)?;
+            let mut state = self.state.write();
+            next = state.remove_unreported(report, &reported, start)?;
+            RwLockWriteGuard::unlock_fair(state);
         }
         Ok(())
     }
