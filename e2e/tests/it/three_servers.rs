@@ -49,6 +49,10 @@ async fn a_formed_cluster_serves_clients_only_at_the_leader() {
         }
         cluster.form(&[0, 1, 2]).await?;
         cluster.wait_until_ready().await?;
+        for server in cluster.servers() {
+            let status = server.status().await?;
+            ensure!(status.settings_generation.is_some(), "ready without settings: {status:?}");
+        }
         let leader = cluster.leader().await?;
 
         let mut client = cluster.client();

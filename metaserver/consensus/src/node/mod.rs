@@ -303,6 +303,7 @@ impl Node {
             cluster_id: self.cluster_id(),
             election_max: self.timings.election_max(),
             applied: self.store.last_applied(),
+            has_settings: self.settings().is_some(),
             flushed: self.store.flushed().last_log_id.map_or(0, |id| id.index),
             purged: self.log.purged().map_or(0, |id| id.index),
             sending: self.context.transfers.sending(),

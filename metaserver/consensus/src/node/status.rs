@@ -99,6 +99,8 @@ pub struct Status {
     pub receiving: Option<TransferProgress>,
     /// Whether a leader is known and all known committed entries are applied.
     pub caught_up: bool,
+    /// Whether the first settings are applied. No client is served before.
+    pub has_settings: bool,
     /// Why this node cannot replicate from the leader. An administrator must fix the cause.
     pub replication_error: Option<String>,
     /// Why this node has stopped serving.
@@ -154,6 +156,7 @@ pub(super) struct Local {
     pub cluster_id: Option<String>,
     pub election_max: Duration,
     pub applied: Option<LogId>,
+    pub has_settings: bool,
     pub flushed: u64,
     pub purged: u64,
     pub sending: BTreeMap<u64, SnapshotTransfer>,
@@ -200,6 +203,7 @@ impl Status {
             peers,
             receiving: local.receiving.map(Into::into),
             caught_up: leader.is_some() && applied >= committed && local.receiving.is_none(),
+            has_settings: local.has_settings,
             leader,
             replication_error: local.replication_error,
             fatal: local.fatal,

@@ -166,6 +166,7 @@ mod tests {
                 .collect(),
             receiving: None,
             caught_up: true,
+            has_settings: true,
             replication_error: None,
             fatal: None,
         }

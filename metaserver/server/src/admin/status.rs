@@ -45,6 +45,8 @@ pub fn readiness(status: &consensus::Status, stopped_reason: Option<String>) -> 
             Some(format!("receiving a snapshot ({percent}%)"))
         } else if status.leader.is_none() {
             Some("no leader is known".to_owned())
+        } else if !status.has_settings {
+            Some("waiting for the settings of the cluster".to_owned())
         } else if status.committed.saturating_sub(status.applied) > MAX_READY_LAG {
             let behind = status.committed - status.applied;
             Some(format!("catching up with the leader: {behind} entries behind"))
