@@ -174,7 +174,9 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             }
             _ => false,
         };
+        let reverted = if log_for_backup { self.overlay.reverted_keys() } else { Vec::new() };
         let (mut changes, checksum) = self.overlay.finish()?;
+        changes.reverted = reverted;
         changes.log_for_backup = log_for_backup;
         self.state.checksum = self.state.checksum.wrapping_add(checksum.all);
         self.state.backup_checksum = self.state.backup_checksum.wrapping_add(checksum.backup);

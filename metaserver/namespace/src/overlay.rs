@@ -3,7 +3,7 @@
 //! Inodes and directory entries are kept decoded. This module contains no rules of the file system.
 
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasherDefault, Hasher};
 use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
@@ -23,15 +23,38 @@ use crate::rows::{Changes, Rows};
 struct Slot<T> {
     before: Option<T>,
     now: Option<T>,
+    /// Whether a command has written the value.
+    written: bool,
 }
 
 impl<T: Clone + PartialEq> Slot<T> {
     fn unchanged(value: Option<T>) -> Self {
-        Self { before: value.clone(), now: value }
+        Self { before: value.clone(), now: value, written: false }
+    }
+
+    fn written(before: Option<T>, now: Option<T>) -> Self {
+        Self { before, now, written: true }
+    }
+
+    fn write(&mut self) -> &mut Option<T> {
+        self.written = true;
+        &mut self.now
     }
 
     fn changed(&self) -> bool {
-        self.before != self.now
+        self.written && self.before != self.now
+    }
+
+    /// Whether the value is as it was committed, but may have been another one in between.
+    fn reverted(&self) -> bool {
+        self.written && self.before == self.now
+    }
+}
+
+impl Slot<Arc<Inode>> {
+    fn has_changed_large_acl(&self) -> bool {
+        let (before, now) = (self.before.as_deref(), self.now.as_deref());
+        before.and_then(Inode::large_acl) != now.and_then(Inode::large_acl)
     }
 }
 
@@ -72,6 +95,8 @@ type ChangeVisitor<'v> = dyn FnMut(Vec<u8>, Option<&[u8]>, Option<Bytes>) + 'v;
 pub(crate) struct Overlay<'a, R: ?Sized> {
     rows: &'a R,
     inodes: HashMap<u64, Slot<Arc<Inode>>, IdBuildHasher>,
+    /// Inodes that were written again after the row of their ACL had changed.
+    changed_acls: BTreeSet<u64>,
     /// By directory and name.
     dentries: HashMap<u64, Entries, IdBuildHasher>,
     /// Encoded rows of all other tables.
@@ -91,6 +116,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         Self {
             rows,
             inodes: HashMap::default(),
+            changed_acls: BTreeSet::new(),
             dentries: HashMap::default(),
             raw: BTreeMap::new(),
             cleared: Vec::new(),
@@ -162,11 +188,20 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         Ok(inode)
     }
 
+    /// Adds the slot of an inode that is about to be written.
+    fn prepare_write(&mut self, id: u64) -> Result<(), RowsError> {
+        match self.inodes.get(&id) {
+            Some(slot) if slot.has_changed_large_acl() => _ = self.changed_acls.insert(id),
+            Some(_) => {}
+            None => _ = self.inode(id)?,
+        }
+        Ok(())
+    }
+
     /// Returns an existing inode for changes.
     pub fn edit(&mut self, id: u64) -> Result<&mut Inode, RowsError> {
-        // This adds the slot. The entry API cannot: the read may fail.
-        self.inode(id)?;
-        match self.inodes.get_mut(&id).and_then(|slot| slot.now.as_mut()) {
+        self.prepare_write(id)?;
+        match self.inodes.get_mut(&id).and_then(|slot| slot.write().as_mut()) {
             Some(inode) => {
                 if Arc::strong_count(inode) > 1 {
                     // The clone shares the ACL, which is written only if it changes.
@@ -181,14 +216,14 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     /// Adds an inode with a new id.
     pub fn new_inode(&mut self, inode: Arc<Inode>) {
         self.size += inode.size();
-        self.inodes.insert(inode.id, Slot { before: None, now: Some(inode) });
+        self.inodes.insert(inode.id, Slot::written(None, Some(inode)));
     }
 
     /// Puts (`Some`) or deletes an inode.
     pub fn set_inode(&mut self, id: u64, inode: Option<Arc<Inode>>) -> Result<(), RowsError> {
-        self.inode(id)?;
+        self.prepare_write(id)?;
         if let Some(slot) = self.inodes.get_mut(&id) {
-            slot.now = inode;
+            *slot.write() = inode;
         }
         Ok(())
     }
@@ -211,17 +246,17 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     ) -> Result<(), RowsError> {
         let entries = self.dentries.entry(parent).or_default();
         if let Some(slot) = entries.get_mut(name) {
-            slot.now = entry;
+            *slot.write() = entry;
             return Ok(());
         }
         let before = if self.deleted_all { None } else { self.rows.dentry(parent, name)? };
-        entries.insert(name.into(), Slot { before, now: entry });
+        entries.insert(name.into(), Slot::written(before, entry));
         Ok(())
     }
 
     /// Adds a directory entry that does not exist.
     pub fn new_dentry(&mut self, parent: u64, name: &[u8], entry: Dentry) {
-        let slot = Slot { before: None, now: Some(entry) };
+        let slot = Slot::written(None, Some(entry));
         self.dentries.entry(parent).or_default().insert(name.into(), slot);
     }
 
@@ -293,12 +328,12 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         self.size += key.len() + length(&value);
         match self.raw.entry(key) {
             Entry::Occupied(slot) => {
-                let replaced = std::mem::replace(&mut slot.into_mut().now, value);
+                let replaced = std::mem::replace(slot.into_mut().write(), value);
                 self.size += length(&replaced);
             }
             Entry::Vacant(free) => {
                 self.size += length(&before);
-                free.insert(Slot { before, now: value });
+                free.insert(Slot::written(before, value));
             }
         }
     }
@@ -306,8 +341,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     /// Adds a raw row that does not exist.
     pub fn new_raw(&mut self, key: Vec<u8>, value: Bytes) {
         self.size += key.len() + value.len();
-        let now = Some(value);
-        self.raw.insert(key, Slot { before: None, now });
+        self.raw.insert(key, Slot::written(None, Some(value)));
     }
 
     /// Deletes all raw rows with `prefix`.
@@ -353,6 +387,21 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         let mut update = ChecksumUpdate::default();
         self.visit_changes(&mut |key, before, now| update.replace(&key, before, now.as_deref()))?;
         Ok(update.change)
+    }
+
+    /// See [`Changes::reverted`].
+    pub fn reverted_keys(&self) -> Vec<Vec<u8>> {
+        let inodes = self.inodes.iter().filter(|(_, slot)| slot.reverted());
+        let mut reverted: Vec<_> = inodes.map(|(id, _)| keys::inode(*id)).collect();
+        let is_reverted = |id: &&u64| !self.inodes.get(id).is_some_and(Slot::has_changed_large_acl);
+        reverted.extend(self.changed_acls.iter().filter(is_reverted).map(|id| keys::acl(*id)));
+        for (parent, entries) in &self.dentries {
+            let entries = entries.iter().filter(|(_, slot)| slot.reverted());
+            reverted.extend(entries.map(|(name, _)| keys::dentry(*parent, name)));
+        }
+        let raw = self.raw.iter().filter(|(_, slot)| slot.reverted());
+        reverted.extend(raw.map(|(key, _)| key.clone()));
+        reverted
     }
 
     /// Returns all rows that differ from the committed ones, sorted, and how they change the

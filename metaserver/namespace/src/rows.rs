@@ -70,6 +70,10 @@ pub struct Changes {
     pub state: Option<State>,
     /// Whether the change log must record the changed keys for the backup.
     pub log_for_backup: bool,
+    /// Keys of rows that one command changed and a later one changed back, for the change log.
+    ///
+    /// Another replica may have ended a batch between the two, and uploaded that state.
+    pub reverted: Vec<Vec<u8>>,
     /// The backup is complete up to this log index, so the change log may forget earlier changes.
     pub backed_up_index: Option<u64>,
     pub blocks: BlockChanges,

@@ -9,7 +9,8 @@
 //! only one row, however many it deletes; it must be fast, since it is part of applying a batch.
 //!
 //! Batches differ between replicas. A reader that asks for the changes after an index may therefore
-//! also get keys that changed a little earlier, which does no harm.
+//! also get keys that changed a little earlier, which does no harm. It must also get the keys of
+//! rows that changed back within a batch, as the index may lie between the two changes.
 
 use std::ops::ControlFlow;
 
@@ -101,7 +102,8 @@ fn split_row(row: &[u8]) -> Result<(u64, &[u8]), RowsError> {
 /// Concatenates the changed keys that are part of the backup, each after its length.
 fn encode_keys(changes: &Changes) -> Result<Vec<u8>, RowsError> {
     let mut keys = Vec::new();
-    for (key, _) in changes.rows.iter().filter(|(key, _)| is_backed_up(key)) {
+    let changed = changes.rows.iter().map(|(key, _)| key).chain(&changes.reverted);
+    for key in changed.filter(|key| is_backed_up(key)) {
         let length = u16::try_from(key.len()).map_err(error)?;
         keys.extend_from_slice(&length.to_le_bytes());
         keys.extend_from_slice(key);

@@ -1,11 +1,14 @@
 //! Compares the state machine with the in-memory model of the namespace.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, ControlFlow};
 use std::sync::atomic::AtomicBool;
 
 use bytes::Bytes;
+use metafs_namespace::acl::{AclChange, AclEntry, AclScope, AclType};
+use metafs_namespace::backup::is_backed_up;
 use metafs_namespace::command::{CreateOptions, IfExists, RenameMode};
+use metafs_namespace::inode::ROOT;
 use metafs_namespace::{CallId, Caller, Command, MemoryRows, Mutation, Op, Rows, Settings};
 use openraft::vote::RaftLeaderId;
 use proptest::prelude::*;
@@ -69,6 +72,46 @@ fn create(path: String, holder: String) -> Mutation {
     Mutation::Create { path, options, holder }
 }
 
+/// Adds an ACL that has a row of its own, or removes it.
+fn acl_change() -> impl Strategy<Value = AclChange> {
+    let entry = |number| AclEntry {
+        scope: AclScope::Access,
+        kind: AclType::User,
+        name: Some(format!("u{number:0200}")),
+        permission: 7,
+    };
+    prop_oneof![Just(AclChange::Modify((0..3).map(entry).collect())), Just(AclChange::Remove)]
+}
+
+fn settings_with_backup() -> Settings {
+    let tablestore = serde_json::json!({
+        "mode": "Disabled",
+        "endpoint": "http://localhost",
+        "instance": "test",
+        "tablePrefix": "test",
+        "onRecovered": "AsyncUpload",
+        "takeover": false,
+    });
+    let tablestore = Some(serde_json::from_value(tablestore).unwrap());
+    Settings { generation: 1, tablestore, ..Settings::default() }
+}
+
+/// Checks that a backup of the state after any entry can be continued with the change log.
+fn assert_change_log_is_complete(rows: &SnapshotRows<'_>, history: &[BTreeMap<Vec<u8>, Bytes>]) {
+    let now = all_rows(rows);
+    for (index, then) in history.iter().enumerate() {
+        let mut logged = BTreeSet::new();
+        let is_covered = rows.visit_changed(index as u64, &mut |_, key| {
+            logged.insert(key.to_vec());
+            ControlFlow::Continue(())
+        });
+        assert!(is_covered.unwrap());
+        for key in then.keys().chain(now.keys()).filter(|key| is_backed_up(key)) {
+            assert!(then.get(key) == now.get(key) || logged.contains(key), "{key:?} at {index}");
+        }
+    }
+}
+
 fn op() -> impl Strategy<Value = Op> {
     let caller = || Caller { user: "hdfs".into(), groups: vec![], superuser: true };
     prop_oneof![
@@ -85,6 +128,7 @@ fn op() -> impl Strategy<Value = Op> {
         }),
         1 => (path(), 0u16..0o777)
             .prop_map(|(path, permission)| Mutation::SetPermission { path, permission }),
+        2 => acl_change().prop_map(|change| Mutation::ModifyAcl { path: "/0".into(), change }),
         3 => (path(), holder()).prop_map(|(path, holder)| create(path, holder)),
         2 => (path(), holder())
             .prop_map(|(path, holder)| Mutation::RecoverLease { path, holder }),
@@ -138,7 +182,7 @@ fn assert_caches_match(rows: &StateRows<'_>) {
         assert_eq!(rows.get(&key).unwrap(), plain.get(&key).unwrap());
     }
     // Entries that may have been removed.
-    for id in 0..40 {
+    for id in ROOT..ROOT + 40 {
         assert_eq!(rows.inode(id).unwrap(), plain.inode(id).unwrap());
         for name in [b"0", b"1", b"2"] {
             assert_eq!(rows.dentry(id, name).unwrap(), plain.dentry(id, name).unwrap());
@@ -150,7 +194,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
-    fn rows_do_not_depend_on_batch_sizes(
+    fn rows_and_change_log_are_right_for_any_batch_sizes(
         ops in prop::collection::vec(op(), 1..60),
         sizes in prop::collection::vec(1usize..12, 1..30),
         reopen_at in prop::collection::btree_set(0usize..30, 0..3),
@@ -158,8 +202,8 @@ proptest! {
         let dir = TempDir::new().unwrap();
         let mut store = open(dir.path());
         let mut model = MemoryRows::default();
-        let settings = Settings { generation: 1, ..Settings::default() };
-        let mut entries = vec![entry(0, Op::SetSettings(Box::new(settings)))];
+        let mut history = Vec::new();
+        let mut entries = vec![entry(0, Op::SetSettings(Box::new(settings_with_backup())))];
         entries.extend(ops.into_iter().zip(1..).map(|(op, index)| entry(index, op)));
         let mut rest = &entries[..];
         for (step, size) in sizes.iter().cycle().enumerate() {
@@ -176,6 +220,7 @@ proptest! {
                 let reply = one.apply(&command.decode().unwrap()).unwrap();
                 let changes = one.finish().unwrap();
                 model.apply(changes);
+                history.push(model.rows.clone());
                 prop_assert_eq!(outcome, Outcome::Command(reply));
             }
             if reopen_at.contains(&step) {
@@ -189,6 +234,7 @@ proptest! {
         }
         prop_assert_eq!(store.read(|rows| all_rows(rows)), model.rows.clone());
         prop_assert_eq!(store.with_snapshot(|rows| all_rows(rows)), model.rows);
+        store.with_snapshot(|rows| assert_change_log_is_complete(rows, &history));
         prop_assert_eq!(store.applied_index(), entries.len() as u64 - 1);
     }
 }
