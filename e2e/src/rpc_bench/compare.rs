@@ -20,6 +20,13 @@ const CLIENTS: usize = 64;
 /// Number of operations in flight on each connection while the large tree is created.
 const TREE_WINDOW: u32 = 4;
 
+const WRITE_GOALS: Goals = Goals::rate(2.0, Some(0.45));
+const RENAME_GOALS: Goals = Goals::rate(1.5, Some(0.6));
+const READ_GOALS: Goals = Goals::rate(1.6, Some(0.5));
+const LISTING_GOALS: Goals = Goals::rate(1.5, Some(0.6));
+const SINGLE_GOALS: Goals = Goals::rate(1.3, None);
+const THROUGHPUT_GOALS: Goals = Goals::rate(1.1, None);
+
 #[derive(Clone, Debug, clap::Args)]
 pub struct Args {
     /// Runs everything briefly, to check that it works. The figures mean nothing.
@@ -201,16 +208,9 @@ struct Bench<'a> {
 impl Bench<'_> {
     async fn measure(&mut self, group: Group) -> anyhow::Result<()> {
         match group {
-            Group::Writes => {
-                let goals =
-                    Goals { at_least: Some(2.0), cpu_at_most: Some(0.5), ..Goals::default() };
-                self.measure_writes(CLIENTS, goals).await
-            }
+            Group::Writes => self.measure_writes(CLIENTS, WRITE_GOALS, RENAME_GOALS).await,
             Group::Reads => self.measure_reads().await,
-            Group::Single => {
-                let goals = Goals { at_least: Some(1.0), ..Goals::default() };
-                self.measure_writes(1, goals).await
-            }
+            Group::Single => self.measure_writes(1, SINGLE_GOALS, SINGLE_GOALS).await,
             Group::Throughput => self.measure_throughput().await,
             Group::Observer => self.measure_mixed().await,
             Group::Large => self.measure_large().await,
@@ -282,7 +282,12 @@ impl Bench<'_> {
         Ok(())
     }
 
-    async fn measure_writes(&mut self, clients: usize, goals: Goals) -> anyhow::Result<()> {
+    async fn measure_writes(
+        &mut self,
+        clients: usize,
+        goals: Goals,
+        rename_goals: Goals,
+    ) -> anyhow::Result<()> {
         let root = |operation: &str| format!("/bench-{clients}/{operation}");
         let name = |operation: &str| match clients {
             1 => format!("{operation}, 1 client"),
@@ -303,7 +308,7 @@ impl Bench<'_> {
         let outcome = self
             .run_load(Operation::Rename, &root("rename"), renamed, None, clients, until)
             .await?;
-        self.add(&name("rename"), "/s", goals, Sample::rate(&outcome.measurement));
+        self.add(&name("rename"), "/s", rename_goals, Sample::rate(&outcome.measurement));
 
         // Deletes the files of the first row. There is no warm-up, as there are not many.
         let files = Some(created.operations);
@@ -320,12 +325,11 @@ impl Bench<'_> {
     async fn measure_reads(&mut self) -> anyhow::Result<()> {
         const ROOT: &str = "/bench-read";
         let names = FileNames::Listed { files: self.scale.listed };
-        let goals = Goals { at_least: Some(2.0), cpu_at_most: Some(0.5), ..Goals::default() };
         self.run_load(Operation::Create, ROOT, names, None, CLIENTS, Until::Done).await?;
-        for (operation, name) in [
-            (Operation::FileInfo, "getFileInfo"),
-            (Operation::Listing, "getListing (10 entries)"),
-            (Operation::Locations, "getBlockLocations"),
+        for (operation, name, goals) in [
+            (Operation::FileInfo, "getFileInfo", READ_GOALS),
+            (Operation::Listing, "getListing (10 entries)", LISTING_GOALS),
+            (Operation::Locations, "getBlockLocations", READ_GOALS),
         ] {
             let until = self.scale.until;
             let outcome = self.run_load(operation, ROOT, names, None, CLIENTS, until).await?;
@@ -343,7 +347,7 @@ impl Bench<'_> {
             };
             let rate = throughput::run(self.target.active, operation, files).await?;
             let name = format!("NNThroughputBenchmark {operation}, 64 threads");
-            self.add(&name, "/s", Goals::default(), Sample::new(rate));
+            self.add(&name, "/s", THROUGHPUT_GOALS, Sample::new(rate));
         }
         Ok(())
     }

@@ -94,6 +94,13 @@ pub struct Goals {
     pub cpu_at_most: Option<f64>,
 }
 
+impl Goals {
+    /// The targets for a rate.
+    pub const fn rate(at_least: f64, cpu_at_most: Option<f64>) -> Self {
+        Self { at_least: Some(at_least), at_most: None, cpu_at_most }
+    }
+}
+
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Row {
@@ -285,7 +292,11 @@ fn cells(row: &Row) -> [String; 9] {
         row.ratio(of).map_or_else(String::new, |ratio| format!("{}x", figure(ratio)))
     };
     let cpu_time = |system| {
-        row.median(system, cpu).map_or_else(String::new, |us| format!("{} us", figure(us)))
+        let Some(us) = row.median(system, cpu) else { return String::new() };
+        match row.median(system, |sample| Some(sample.server_cpu_us? / sample.generator_cpu_us?)) {
+            Some(relative) => format!("{} us ({}x generator)", figure(us), figure(relative)),
+            None => format!("{} us", figure(us)),
+        }
     };
     let Goals { at_least, at_most, cpu_at_most } = row.goals;
     let goals: Vec<String> = [
@@ -321,7 +332,7 @@ mod tests {
     #[test]
     fn targets_are_checked_with_the_medians_of_both_systems() {
         let mut report = Report::new(true, 3, 1.0, 1);
-        let goals = Goals { at_least: Some(2.0), cpu_at_most: Some(0.5), ..Goals::default() };
+        let goals = Goals::rate(2.0, Some(0.5));
         let mut add = |system, rate, us| {
             let sample = Sample { server_cpu_us: Some(us), ..Sample::new(rate) };
             report.add("a", "/s", goals, system, sample);
