@@ -6,12 +6,12 @@
 //! A full report may be larger than other requests ([`crate::Limits::max_report`]).
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use metafs_datanodes::{
     Datanodes, FullReportError, NotRegistered, Replica, ReplicaEvent, ReplicaState, report,
 };
-use metafs_frontend::Backend;
+use metafs_frontend::{Backend, Role};
 use prost::Message as _;
 
 use super::{check_cluster, register_command};
@@ -28,6 +28,10 @@ use crate::wire::{self, WireError};
 
 /// Maximum number of events that are processed at a time. Other calls go on in between.
 const MAX_EVENTS: usize = 1000;
+
+/// A standby answers an incremental report after this time. The DataNode collects its events
+/// meanwhile, so a busy one sends far fewer reports. Its reports to other servers do not wait.
+const STANDBY_REPORT_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A report whose storages are not decoded yet.
 struct Report<'a> {
@@ -158,6 +162,9 @@ pub(super) async fn incremental<B: Backend>(call: &mut Call<'_, B>, request: &[u
                 Err(NotRegistered) => return Ok(Vec::new()),
             }
         }
+    }
+    if call.backend().ha_state() == Role::Standby {
+        tokio::time::sleep(STANDBY_REPORT_INTERVAL).await;
     }
     Ok(Vec::new())
 }
