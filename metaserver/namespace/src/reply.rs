@@ -70,7 +70,7 @@ pub struct FileStatus {
 }
 
 impl FileStatus {
-    pub(crate) fn of(inode: &Inode, name: &str) -> Self {
+    pub fn of(inode: &Inode, name: &str) -> Self {
         let file = inode.file();
         Self {
             inode: inode.id,

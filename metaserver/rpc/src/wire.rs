@@ -102,14 +102,13 @@ pub(crate) fn take_field<'a>(message: &mut &'a [u8]) -> Result<(usize, &'a [u8])
 
 /// Removes the first length-delimited message from `frame`, and returns its bytes.
 pub fn take(frame: &mut Bytes) -> Result<Bytes, WireError> {
-    let mut rest = frame.clone();
+    let mut rest = &frame[..];
     let length = prost::decode_length_delimiter(&mut rest)?;
     if length > rest.remaining() {
         return Err(WireError::Truncated);
     }
-    let message = rest.split_to(length);
-    *frame = rest;
-    Ok(message)
+    frame.advance(frame.len() - rest.len());
+    Ok(frame.split_to(length))
 }
 
 /// Removes the first length-delimited message from `frame`, and decodes it.

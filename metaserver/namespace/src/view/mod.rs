@@ -231,8 +231,16 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// AccessControl. Superusers get `None` for a path below a file.
     pub fn file_status(&self, caller: &Caller, path: &str) -> Result<Option<FileStatus>, Failure> {
+        Ok(self.find(caller, path)?.map(|inode| FileStatus::of(&inode, "")))
+    }
+
+    /// Like [`View::file_status`], but returns the inode.
+    ///
+    /// # Errors
+    /// AccessControl.
+    pub fn find(&self, caller: &Caller, path: &str) -> Result<Option<Arc<Inode>>, Failure> {
         match self.resolve(caller, path) {
-            Ok(resolved) => Ok(resolved.target().map(|inode| FileStatus::of(inode, ""))),
+            Ok(resolved) => Ok(resolved.target().cloned()),
             Err(Failure::Fs(e)) if e.kind == ErrorKind::AccessControl && caller.superuser => {
                 Ok(None)
             }

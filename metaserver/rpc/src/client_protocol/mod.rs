@@ -11,6 +11,7 @@ mod blocks;
 mod cluster;
 mod convert;
 mod corrupt_files;
+mod encoded;
 mod files;
 mod located;
 mod read;

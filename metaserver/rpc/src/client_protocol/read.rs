@@ -3,12 +3,12 @@
 use std::net::SocketAddr;
 
 use metafs_frontend::{Backend, CommittedView};
-use metafs_namespace::inode::Kind;
+use metafs_namespace::inode::{Inode, Kind};
 use metafs_namespace::reply::{FileStatus, Listing};
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, RowsError, path};
 
-use super::convert;
 use super::located::{Locator, check_locations};
+use super::{convert, encoded};
 use crate::call::{Call, CallResult, decode, encode};
 use crate::data_transfer::locations;
 use crate::data_transfer::token::TokenSigner;
@@ -35,8 +35,8 @@ pub(super) async fn file_info<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
     let GetFileInfoRequestProto { src } = decode(request)?;
     let src = path::normalize(&src)?;
     call.set_audit_path(&src);
-    let found = call.read(|view, caller| view.file_status(caller, &src)).await?;
-    encode(&GetFileInfoResponseProto { fs: found.map(convert::status) })
+    let found = call.read(|view, caller| view.find(caller, &src)).await?;
+    Ok(found.as_deref().map(encoded::file_info).unwrap_or_default())
 }
 
 /// Like [`file_info`], with the blocks of the file.
@@ -155,13 +155,21 @@ pub(super) async fn listing<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) 
     call.set_audit_path(&src);
     let limit = call.server.limits.list_page;
     let start = (!start_after.is_empty()).then_some(start_after);
+    if !need_location {
+        let list = |view: &CommittedView<'_>, caller: &Caller| {
+            let mut page = encoded::Listing::new();
+            let add = |inode: &Inode, name: &str| page.add(inode, name);
+            let remaining = view.visit_listing(caller, &src, start.as_deref(), limit, add)?;
+            Ok(remaining.map(|remaining| page.finish(remaining)).unwrap_or_default())
+        };
+        return call.read(list).await;
+    }
     let page = call
         .read(|view, caller| {
             let Some(page) = view.list(caller, &src, start.as_deref(), limit)? else {
                 return Ok(None);
             };
-            let locator = need_location.then(|| FileLocator::new(call, view)).transpose()?;
-            Ok(Some(entries(view, page, locator.as_ref(), limit)?))
+            Ok(Some(entries(view, page, Some(&FileLocator::new(call, view)?), limit)?))
         })
         .await?;
     check_locations(call, &src, page.iter().flat_map(|page| located(&page.partial_listing)))?;
