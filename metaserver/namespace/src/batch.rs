@@ -18,7 +18,7 @@ use crate::permission;
 use crate::principal::check_name;
 use crate::reply::Reply;
 use crate::resolve::{Tree, not_formed};
-use crate::rows::{Changes, Rows};
+use crate::rows::{Changes, RowChange, Rows};
 use crate::settings::{Settings, TablestoreMode};
 use crate::state::State;
 use crate::subtree::MAX_ENTRIES_IN_APPLY;
@@ -184,12 +184,12 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         changes.blocks = self.block_changes;
         if self.state != self.committed {
             let value = keys::encode(&self.state)?;
-            changes.rows.push((keys::STATE_KEY.to_vec(), Some(value)));
+            changes.rows.push(RowChange::put(keys::STATE_KEY, value));
             changes.state = Some(self.state);
         }
         if let (true, Some(settings)) = (self.settings_changed, self.settings) {
             let value = keys::encode(&*settings)?;
-            changes.rows.push((keys::SETTINGS_KEY.to_vec(), Some(value)));
+            changes.rows.push(RowChange::put(keys::SETTINGS_KEY, value));
             changes.settings = Some(settings);
         }
         Ok(changes)

@@ -47,6 +47,8 @@ pub use command::{Command, Mutation, Op};
 pub use error::{ErrorKind, Failure, FsError, RowsError};
 pub use memory::MemoryRows;
 pub use reply::Reply;
-pub use rows::{Changes, Rows, read_children, read_dentry, read_inode, read_settings, read_state};
+pub use rows::{
+    Changes, RowChange, Rows, read_children, read_dentry, read_inode, read_settings, read_state,
+};
 pub use settings::Settings;
 pub use view::View;

@@ -6,7 +6,7 @@ use std::ops::{Bound, ControlFlow};
 use bytes::Bytes;
 
 use crate::error::RowsError;
-use crate::rows::{Changes, Rows};
+use crate::rows::{Changes, RowChange, Rows};
 
 /// Rows in memory, by key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,7 +20,7 @@ impl MemoryRows {
         for prefix in &changes.cleared {
             self.rows.retain(|key, _| !key.starts_with(prefix));
         }
-        for (key, value) in changes.rows {
+        for RowChange { key, value, .. } in changes.rows {
             match value {
                 Some(value) => self.rows.insert(key, value),
                 None => self.rows.remove(&key),

@@ -16,7 +16,7 @@ use crate::checksum::{ChecksumChange, ChecksumUpdate};
 use crate::error::RowsError;
 use crate::inode::{Body, Dentry, DirectoryBody, FileBody, Inode};
 use crate::keys::{self, is_covered, table};
-use crate::rows::{Changes, Rows};
+use crate::rows::{Changes, RowChange, Rows};
 
 /// A value, as committed and as changed by the batch.
 #[derive(Debug)]
@@ -404,27 +404,27 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         reverted
     }
 
-    /// Returns all rows that differ from the committed ones, sorted, and how they change the
-    /// checksums.
+    /// Returns all rows that differ from the committed ones, and how they change the checksums.
     pub fn finish(self) -> Result<(Changes, ChecksumChange), RowsError> {
         let mut changes = Changes::default();
         let mut update = ChecksumUpdate::default();
         self.visit_changes(&mut |key, before, now| {
             update.replace(&key, before, now.as_deref());
-            changes.rows.push((key, now));
+            // A bulk load does not always read the rows that it replaces.
+            let is_new = before.is_none() && !self.bulk_load;
+            changes.rows.push(RowChange { key, value: now, is_new });
         })?;
         changes.cleared = self.cleared;
-        changes.rows.sort_unstable_by(|a, b| a.0.cmp(&b.0));
-        let mut inodes: BTreeMap<u64, Option<Arc<Inode>>> = BTreeMap::new();
         if self.bulk_load {
             // Cached inodes lack the ACLs that were written now, and must be read again.
             let acls = in_prefix(&self.raw, &[table::ACL], Bound::Included(&[table::ACL]));
-            inodes.extend(acls.filter_map(|(key, _)| Some((keys::trailing_id(key)?, None))));
+            let ids = acls.filter_map(|(key, _)| keys::trailing_id(key));
+            let unchanged = ids.filter(|id| !self.inodes.get(id).is_some_and(Slot::changed));
+            changes.inodes.extend(unchanged.map(|id| (id, None)));
         }
         for (id, slot) in self.inodes.into_iter().filter(|(_, slot)| slot.changed()) {
-            inodes.insert(id, slot.now.filter(|inode| !inode.lacks_large_acl()));
+            changes.inodes.push((id, slot.now.filter(|inode| !inode.lacks_large_acl())));
         }
-        changes.inodes = inodes.into_iter().collect();
         for (parent, entries) in self.dentries {
             for (name, slot) in entries.into_iter().filter(|(_, slot)| slot.changed()) {
                 changes.dentries.push((parent, Bytes::from(name), slot.now));

@@ -53,13 +53,30 @@ pub trait Rows {
     }
 }
 
+/// A row to put or to delete.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RowChange {
+    pub key: Vec<u8>,
+    /// `None`: deleted.
+    pub value: Option<Bytes>,
+    /// Whether the row certainly did not exist before.
+    pub is_new: bool,
+}
+
+impl RowChange {
+    /// Puts a row that may exist.
+    pub(crate) fn put(key: &[u8], value: Bytes) -> Self {
+        Self { key: key.to_vec(), value: Some(value), is_new: false }
+    }
+}
+
 /// The changes of a batch of commands, to be written atomically.
 #[derive(Debug, Default)]
 pub struct Changes {
     /// Prefixes of rows to delete before anything else is written.
     pub cleared: Vec<Vec<u8>>,
-    /// Rows to put (`Some`) or to delete (`None`); each key once.
-    pub rows: Vec<(Vec<u8>, Option<Bytes>)>,
+    /// Each key comes once.
+    pub rows: Vec<RowChange>,
     /// The changed inodes, for caches; `None`: deleted, or to be read again.
     pub inodes: Vec<(u64, Option<Arc<Inode>>)>,
     /// The changed directory entries, for caches; `None`: deleted.

@@ -171,10 +171,6 @@ async fn check_on_thread(
     cancelled: CancellationToken,
 ) -> Result<SubtreeVerdict, Failure> {
     let walk = move || {
-        // Without this the walk competes with other requests, which is harmless on many cores.
-        if let Err(error) = rustix::process::setpriority_process(None, NICE) {
-            tracing::debug!(%error, "cannot lower the priority of a thread");
-        }
         let mut entries = 0_u32;
         let mut should_continue = || {
             entries = entries.wrapping_add(1);
@@ -182,7 +178,14 @@ async fn check_on_thread(
                 || !cancelled.is_cancelled()
                     && matches!(node.role().borrow().role, RaftRole::Leader { .. })
         };
-        node.with_snapshot(|rows| check_subtree(rows, check, &path, &mut should_continue))
+        node.with_snapshot(|rows| {
+            // Not earlier, as commands wait while the snapshot is taken. Without this the walk
+            // competes with other requests, which is harmless on many cores.
+            if let Err(error) = rustix::process::setpriority_process(None, NICE) {
+                tracing::debug!(%error, "cannot lower the priority of a thread");
+            }
+            check_subtree(rows, check, &path, &mut should_continue)
+        })
     };
     // Not a thread of the runtime, as the priority stays with the thread. But a thread of the
     // runtime waits for it, so that the walk has ended before the runtime shuts down.

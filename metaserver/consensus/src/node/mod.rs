@@ -233,7 +233,10 @@ impl Node {
     }
 
     /// Runs a long `scan` on a snapshot of the current rows. Blocks, but not the state machine.
-    pub fn with_snapshot<T>(&self, scan: impl FnOnce(&SnapshotRows<'_>) -> T) -> T {
+    pub fn with_snapshot<T, E: From<RowsError>>(
+        &self,
+        scan: impl FnOnce(&SnapshotRows<'_>) -> Result<T, E>,
+    ) -> Result<T, E> {
         self.store.with_snapshot(scan)
     }
 

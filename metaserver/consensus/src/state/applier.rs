@@ -56,10 +56,10 @@ impl Applier {
         let ended = || io::Error::other("the apply thread has ended");
         self.store.metrics.apply_entries.observe(entries.len() as f64);
         let mut outcomes = Vec::new();
-        if is_small(&entries) && !self.store.is_busy() && self.queue.lock().is_some() {
+        if is_small(&entries) && self.queue.lock().is_some() {
             let mut applied = None;
             supervise::run(&self.store.fatal, "the state machine", || {
-                applied = Some(self.store.apply_batch(&entries, Some(MAX_SHORT_TIME)));
+                applied = Some(self.store.apply_short(&entries, MAX_SHORT_TIME));
             });
             outcomes = applied.ok_or_else(ended)??;
             entries.drain(..outcomes.len());

@@ -1,10 +1,10 @@
 //! The change log: the keys of rows that changed and that the backup in Tablestore may still need.
 //!
 //! Each replica keeps its own change log, so that it can continue the upload when it becomes the
-//! leader. The apply thread writes it in the same RocksDB batch as the changes; the upload reads it
+//! leader. It is written in the same RocksDB batch as the changes; the upload reads it
 //! through a snapshot. See `docs/adr/0012-change-log.md`.
 //!
-//! Each applied batch adds one row. Its key is the last log index of the batch. Its value is a
+//! Each RocksDB batch adds one row. Its key is the last log index of the batch. Its value is a
 //! running total of bytes, followed by the changed keys. Because of the total, truncation reads
 //! only one row, however many it deletes; it must be fast, since it is part of applying a batch.
 //!
@@ -34,6 +34,9 @@ const PREFIX_END: [u8; 2] = [table::STORAGE, b'd' + 1];
 /// Beyond it the change log is cleared. The upload then starts a new base backup, which is faster
 /// than catching up.
 const MAX_BYTES: u64 = 1 << 30;
+
+/// Bytes of pending keys at which they are written.
+const MAX_PENDING_BYTES: usize = 256 << 10;
 
 /// The part of the log that the change log covers, and its size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,35 +102,58 @@ fn split_row(row: &[u8]) -> Result<(u64, &[u8]), RowsError> {
     Ok((u64::from_le_bytes(*written), keys))
 }
 
-/// Concatenates the changed keys that are part of the backup, each after its length.
-fn encode_keys(changes: &Changes) -> Result<Vec<u8>, RowsError> {
-    let mut keys = Vec::new();
-    let changed = changes.rows.iter().map(|(key, _)| key).chain(&changes.reverted);
-    for key in changed.filter(|key| is_backed_up(key)) {
-        let length = u16::try_from(key.len()).map_err(error)?;
-        keys.extend_from_slice(&length.to_le_bytes());
-        keys.extend_from_slice(key);
-    }
-    Ok(keys)
+/// What the batches since the last write to RocksDB add to the change log.
+#[derive(Default)]
+pub(super) struct PendingKeys {
+    /// The log index after which `keys` has all changes, and the last log index.
+    span: (u64, u64),
+    /// The changed keys that are part of the backup, each after its length.
+    keys: Vec<u8>,
+    /// Whether a backup was configured at the last batch.
+    enabled: bool,
+    /// Whether a batch was not recorded, so that the existing rows are of no use.
+    has_gap: bool,
+    backed_up_index: Option<u64>,
 }
 
-/// Adds the update for `changes` to the RocksDB batch `write`, and returns the new extent.
-///
-/// `span`: the log index before the batch, and its last log index.
+impl PendingKeys {
+    pub fn after(index: u64) -> Self {
+        Self { span: (index, index), ..Self::default() }
+    }
+
+    /// Adds a batch that ends with the log index `last`.
+    pub fn add(&mut self, changes: &Changes, last: u64) -> Result<(), RowsError> {
+        if !changes.log_for_backup {
+            *self = Self { has_gap: true, ..Self::after(last) };
+            return Ok(());
+        }
+        (self.enabled, self.span.1) = (true, last);
+        self.backed_up_index = self.backed_up_index.max(changes.backed_up_index);
+        let changed = changes.rows.iter().map(|row| &row.key).chain(&changes.reverted);
+        for key in changed.filter(|key| is_backed_up(key)) {
+            let length = u16::try_from(key.len()).map_err(error)?;
+            self.keys.extend_from_slice(&length.to_le_bytes());
+            self.keys.extend_from_slice(key);
+        }
+        Ok(())
+    }
+
+    pub fn is_full(&self) -> bool {
+        self.keys.len() >= MAX_PENDING_BYTES
+    }
+}
+
+/// Adds the `pending` keys to the RocksDB batch `write`, and returns the new extent.
 pub(super) fn update(
     db: &DB,
     write: &mut WriteBatch,
     extent: Option<Extent>,
-    span: (u64, u64),
-    changes: &Changes,
+    pending: &PendingKeys,
 ) -> Result<Option<Extent>, RowsError> {
-    let enabled = changes.log_for_backup;
-    if !enabled && extent.is_none() {
-        return Ok(None);
-    }
-    let keys = if enabled { encode_keys(changes)? } else { Vec::new() };
+    let PendingKeys { span, ref keys, enabled, has_gap, backed_up_index } = *pending;
+    let continued = if enabled && has_gap { None } else { extent };
     let Update { extent: mut new, clear, append } =
-        plan_update(extent, enabled, span, keys.len() as u64);
+        plan_update(continued, enabled, span, keys.len() as u64);
     if clear {
         write.delete_range(PREFIX, PREFIX_END);
     }
@@ -135,7 +161,7 @@ pub(super) fn update(
         let written = new.map_or(0, |extent| extent.written);
         write.put(row_key(span.1), [&written.to_le_bytes(), &keys[..]].concat());
     }
-    if let (Some(extent), Some(uploaded)) = (&mut new, changes.backed_up_index)
+    if let (Some(extent), Some(uploaded)) = (&mut new, backed_up_index)
         && !clear
     {
         truncate(db, write, extent, uploaded)?;

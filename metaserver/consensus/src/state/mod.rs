@@ -2,10 +2,10 @@
 //!
 //! [`StateStore`] owns the database and the caches. [`machine`] implements openraft's interface.
 //!
-//! One thread at a time applies log entries ([`applier`]). It computes the changes of a batch
-//! without a lock. Then it takes the write lock for a short time to write the rows and to update the
-//! caches. Readers hold the read lock for one query. Raft, health probes and the network read the
-//! [`Summary`], which needs neither lock.
+//! One thread at a time applies log entries ([`applier`]). It computes the changes of a batch under
+//! the read lock. Then it takes the write lock for a short time, to add them to the [`pending`] rows
+//! and to update the caches. Readers hold the read lock for one query, and never wait for a write to
+//! RocksDB. Raft, health probes and the network read the [`Summary`], which needs neither lock.
 //!
 //! The database has no write-ahead log, because the Raft log serves as one: rows are durable only
 //! after a flush, and log entries are kept until then. [`crate::node`] bounds the unflushed part,
@@ -13,9 +13,12 @@
 
 pub mod applier;
 mod change_log;
+mod current;
 pub mod database;
 pub mod machine;
+mod name_filter;
 pub mod options;
+mod pending;
 mod retry_cache_filter;
 pub mod rows;
 
@@ -29,12 +32,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::BlockChanges;
-use metafs_namespace::state::State;
-use metafs_namespace::{Batch, RowsError, Settings, keys, read_settings, read_state};
+use metafs_namespace::{Batch, RowsError, Settings, keys};
 use openraft::EntryPayload;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use rocksdb::checkpoint::Checkpoint;
-use rocksdb::{DB, FlushOptions, Options, WriteBatch};
+use rocksdb::{FlushOptions, Options};
 use tokio::sync::watch;
 
 use crate::codec::entry_size;
@@ -42,6 +44,7 @@ use crate::fatal::{Fatal, FatalReason};
 use crate::identity::Identity;
 use crate::metrics::ConsensusMetrics;
 use crate::types::{Entry, LogId, Outcome, SnapshotMeta, StoredMembership};
+use current::{Current, index};
 use database::Database;
 use options::CacheSizes;
 use rows::{Caches, SnapshotRows, StateRows};
@@ -50,7 +53,9 @@ use rows::{Caches, SnapshotRows, StateRows};
 pub struct StateStore {
     root: PathBuf,
     options: Options,
-    /// Applying a batch and installing a snapshot take the write lock.
+    /// Held to change `current` or the database. So while its owner holds the read lock of
+    /// `current`, no writer waits for that lock and keeps other readers out.
+    writer: Mutex<()>,
     current: RwLock<Current>,
     /// Updated under the write lock of `current`, so it is never behind the rows that a reader has
     /// seen.
@@ -95,7 +100,7 @@ impl Total {
 struct Summary {
     applied: Option<LogId>,
     settings: Option<Arc<Settings>>,
-    /// See [`State::state_id_base`].
+    /// See [`metafs_namespace::state::State::state_id_base`].
     state_id_base: u64,
 }
 
@@ -109,14 +114,8 @@ impl Summary {
     }
 }
 
-/// The open database, and the rows of it that are kept decoded.
-struct Current {
-    database: Arc<Database>,
-    settings: Option<Arc<Settings>>,
-    counters: State,
-    meta: SnapshotMeta,
-    change_log: Option<change_log::Extent>,
-}
+/// Proves that the caller holds [`StateStore::writer`].
+type Writer<'a> = MutexGuard<'a, ()>;
 
 impl StateStore {
     /// Opens the state machine of the volume with caches of the default sizes.
@@ -137,21 +136,18 @@ impl StateStore {
     ) -> io::Result<Self> {
         let root = Identity::state_dir(volume.dir());
         let options = options::database(sizes);
-        let database = Arc::new(Database::open(&root, &options)?);
+        let current = Current::load(Database::open(&root, &options)?)?;
         let caches = Caches::new(sizes.rows);
-        let meta = database.meta()?;
-        let (settings, counters) = read_decoded(database.db()).map_err(io::Error::other)?;
-        caches.reset(&counters);
-        let change_log = change_log::read_extent(database.db()).map_err(io::Error::other)?;
-        let (applied, flushed) =
-            (watch::Sender::new(index(&meta)), watch::Sender::new(meta.clone()));
-        let current = Current { database, settings, counters, meta, change_log };
+        caches.reset(&current.counters);
+        let applied = watch::Sender::new(index(&current.meta));
+        let flushed = watch::Sender::new(current.meta.clone());
         Ok(Self {
             root,
             options,
             applied,
             flushed,
             summary: RwLock::new(Summary::new(&current)),
+            writer: Mutex::default(),
             current: RwLock::new(current),
             caches,
             applied_total: Total::default(),
@@ -170,13 +166,7 @@ impl StateStore {
     /// It must be short, because it blocks the apply thread. It must not call `read` again: the
     /// second read lock could wait for a writer that waits for the first.
     pub fn read<T>(&self, query: impl FnOnce(&StateRows<'_>) -> T) -> T {
-        let current = self.current.read();
-        query(&StateRows {
-            db: current.database.db(),
-            caches: &self.caches,
-            settings: current.settings.clone(),
-            counters: Some(current.counters.clone()),
-        })
+        query(&self.current.read().rows(&self.caches))
     }
 
     /// The replicated settings; `None` before the cluster is formed.
@@ -184,13 +174,17 @@ impl StateStore {
         self.summary.read().settings.clone()
     }
 
-    /// Runs a long `scan` on a snapshot of the current rows. It does not block the apply thread.
-    pub fn with_snapshot<T>(&self, scan: impl FnOnce(&SnapshotRows<'_>) -> T) -> T {
-        let current = self.current.read();
-        let database = current.database.clone();
-        let rows =
-            SnapshotRows { snapshot: database.db().snapshot(), applied: index(&current.meta) };
-        drop(current);
+    /// Runs a long `scan` on a snapshot of the current rows. The scan does not block the apply
+    /// thread.
+    pub fn with_snapshot<T, E: From<RowsError>>(
+        &self,
+        scan: impl FnOnce(&SnapshotRows<'_>) -> Result<T, E>,
+    ) -> Result<T, E> {
+        let writer = self.writer.lock();
+        let (database, meta) =
+            self.write_pending(&writer).map_err(|e| RowsError::Storage(e.to_string()))?;
+        let rows = SnapshotRows { snapshot: database.db().snapshot(), applied: index(&meta) };
+        drop(writer);
         scan(&rows)
     }
 
@@ -251,59 +245,51 @@ impl StateStore {
         database.db().property_int_value(name).ok().flatten()
     }
 
-    /// Whether applying would have to wait for RocksDB.
-    fn is_busy(&self) -> bool {
-        #[cfg(test)]
-        if self.stall.is_set() {
-            return true;
-        }
-        is_behind(self.current.read().database.db())
-    }
-
     /// Applies `entries` in order and returns one outcome for each. Blocks.
     ///
     /// Only one thread at a time may call it. After an error the node stops serving.
     pub fn apply(&self, entries: &[Entry]) -> io::Result<Vec<Outcome>> {
         let mut outcomes = Vec::with_capacity(entries.len());
         while outcomes.len() < entries.len() {
-            outcomes.extend(self.apply_batch(&entries[outcomes.len()..], None)?);
+            #[cfg(test)]
+            self.stall.wait();
+            let writer = self.writer.lock();
+            if self.current.read().is_full() {
+                self.write_pending(&writer)?;
+            }
+            let applied = self.apply_batch(&writer, &entries[outcomes.len()..], None);
+            outcomes.extend(applied.inspect_err(|e| self.fail(e))?);
         }
         Ok(outcomes)
     }
 
-    /// Applies as many entries as fit into one batch of the namespace: at least the first one.
-    ///
-    /// With a `time_limit`, it stops after that time, and before any command that may take long. The
-    /// caller must then have checked [`StateStore::is_busy`].
-    fn apply_batch(
-        &self,
-        entries: &[Entry],
-        time_limit: Option<Duration>,
-    ) -> io::Result<Vec<Outcome>> {
-        self.try_apply(entries, time_limit)
-            .inspect_err(|e| self.fatal.set(FatalReason::Apply(e.to_string())))
+    /// Like [`StateStore::apply`], but stops after `time_limit`, and before anything that may take
+    /// long.
+    fn apply_short(&self, entries: &[Entry], time_limit: Duration) -> io::Result<Vec<Outcome>> {
+        #[cfg(test)]
+        if self.stall.is_set() {
+            return Ok(Vec::new());
+        }
+        let Some(writer) = self.writer.try_lock().filter(|_| !self.current.read().is_full()) else {
+            return Ok(Vec::new());
+        };
+        self.apply_batch(&writer, entries, Some(time_limit)).inspect_err(|e| self.fail(e))
     }
 
-    fn try_apply(
+    fn fail(&self, error: &io::Error) {
+        self.fatal.set(FatalReason::Apply(error.to_string()));
+    }
+
+    /// Applies as many entries as fit into one batch of the namespace.
+    fn apply_batch(
         &self,
+        _writer: &Writer<'_>,
         entries: &[Entry],
         time_limit: Option<Duration>,
     ) -> io::Result<Vec<Outcome>> {
         let started = Instant::now();
-        #[cfg(test)]
-        self.stall.wait();
-        // Only this thread writes, so the rows cannot change after the lock is released.
-        let (database, settings, counters, before, change_log) = {
-            let current = self.current.read();
-            (
-                current.database.clone(),
-                current.settings.clone(),
-                Some(current.counters.clone()),
-                index(&current.meta),
-                current.change_log,
-            )
-        };
-        let rows = StateRows { db: database.db(), caches: &self.caches, settings, counters };
+        let current = self.current.read();
+        let rows = current.rows(&self.caches);
         let mut batch = Batch::new(&rows).map_err(io::Error::other)?;
         let mut outcomes = Vec::with_capacity(entries.len());
         let (mut last, mut membership, mut bytes) = (None, None, 0);
@@ -334,47 +320,19 @@ impl StateStore {
         }
         let Some(last) = last else { return Ok(outcomes) };
         let mut changes = batch.finish().map_err(io::Error::other)?;
-        let mut write = WriteBatch::default();
-        for prefix in &changes.cleared {
-            if let Some(end) = rows::successor(prefix) {
-                write.delete_range(prefix.as_slice(), end.as_slice());
-            }
-        }
-        for (key, value) in &changes.rows {
-            match value {
-                Some(value) => write.put(key, value),
-                None => write.delete(key),
-            }
-        }
-        let span = (before, last.index);
-        let change_log = change_log::update(database.db(), &mut write, change_log, span, &changes)
-            .map_err(io::Error::other)?;
-        database::put_meta(&mut write, last, membership.as_ref())?;
+        let blocks = std::mem::take(&mut changes.blocks);
+        drop(current);
 
-        if time_limit.is_none() {
-            wait_for_buffers(database.db());
-        }
         let mut current = self.current.write();
-        database.db().write_opt(write, &options::write()).map_err(io::Error::other)?;
         if changes.cleared.iter().any(|prefix| keys::is_covered(prefix)) {
             self.caches.clear();
         }
         self.caches.publish(&mut changes);
-        if let Some(settings) = changes.settings {
-            current.settings = Some(settings);
-        }
-        if let Some(counters) = changes.state {
-            current.counters = counters;
-        }
-        current.change_log = change_log;
-        current.meta.last_log_id = Some(last);
-        if let Some(membership) = membership {
-            current.meta.last_membership = membership;
-        }
+        current.add(changes, last, membership).map_err(io::Error::other)?;
         *self.summary.write() = Summary::new(&current);
         drop(current);
 
-        self.block_changes.lock().extend(changes.blocks);
+        self.block_changes.lock().extend(blocks);
         self.applied.send_replace(last.index);
         let total = self.applied_total.get();
         self.applied_total.raise((total.0 + outcomes.len() as u64, total.1 + bytes as u64));
@@ -382,13 +340,22 @@ impl StateStore {
         Ok(outcomes)
     }
 
+    /// Writes the pending changes. Returns the database, and the state that it then has. Blocks.
+    fn write_pending(&self, _writer: &Writer<'_>) -> io::Result<(Arc<Database>, SnapshotMeta)> {
+        let written = self.current.read().write().inspect_err(|e| self.fail(e))?;
+        if let Some(written) = written {
+            let rows = self.current.write().set_written(written);
+            // Freeing them takes a while, so this happens after the lock is released.
+            drop(rows);
+        }
+        let current = self.current.read();
+        Ok((current.database.clone(), current.meta.clone()))
+    }
+
     /// Makes everything applied so far durable and returns what that is. Blocks.
     pub fn flush(&self) -> io::Result<SnapshotMeta> {
         let total = self.applied_total.get();
-        let (database, meta) = {
-            let current = self.current.read();
-            (current.database.clone(), current.meta.clone())
-        };
+        let (database, meta) = self.write_pending(&self.writer.lock())?;
         let mut wait = FlushOptions::default();
         wait.set_wait(true);
         database.db().flush_opt(&wait).map_err(io::Error::other).inspect_err(|e| {
@@ -415,7 +382,7 @@ impl StateStore {
 
     /// Creates a checkpoint at `target`, with hard links, and returns what it contains. Blocks.
     pub fn checkpoint(&self, target: &Path) -> io::Result<SnapshotMeta> {
-        let database = self.current.read().database.clone();
+        let (database, _) = self.write_pending(&self.writer.lock())?;
         Checkpoint::new(database.db())
             // 0: always flush first, since there is no write-ahead log to copy.
             .and_then(|c| c.create_checkpoint_with_log_size(target, 0))
@@ -427,17 +394,14 @@ impl StateStore {
     ///
     /// It must not run at the same time as [`StateStore::apply`]. Openraft ensures this.
     pub fn install(&self, dir: &Path, meta: &SnapshotMeta) -> io::Result<()> {
-        let database = Database::install(&self.root, dir, meta, &self.options)?;
-        let (settings, counters) = read_decoded(database.db()).map_err(io::Error::other)?;
-        let change_log = change_log::read_extent(database.db()).map_err(io::Error::other)?;
-        let database = Arc::new(database);
-        let new = Current { database, settings, counters, meta: meta.clone(), change_log };
+        let new = Current::load(Database::install(&self.root, dir, meta, &self.options)?)?;
+        let writer = self.writer.lock();
         let mut current = self.current.write();
         current.database.retire();
         let old = std::mem::replace(&mut *current, new);
         self.caches.reset(&current.counters);
         *self.summary.write() = Summary::new(&current);
-        drop(current);
+        drop((current, writer));
         // Closing the old database takes a while, so this happens after the lock is released.
         drop(old);
         self.flushed_total.raise(self.applied_total.get());
@@ -445,36 +409,4 @@ impl StateStore {
         self.applied.send_replace(index(meta));
         Ok(())
     }
-}
-
-/// Waits until RocksDB can accept a write without a stall.
-///
-/// RocksDB stalls writers when flushes or compactions do not keep up. Under the write lock such a
-/// stall would also block all readers.
-fn wait_for_buffers(db: &DB) {
-    // After a failed flush RocksDB never catches up. The write then returns the error.
-    while is_behind(db) && property(db, "rocksdb.background-errors") == 0 {
-        std::thread::sleep(Duration::from_millis(2));
-    }
-}
-
-/// Whether a write would wait for flushes or compactions.
-fn is_behind(db: &DB) -> bool {
-    property(db, "rocksdb.num-immutable-mem-table") >= options::MAX_UNFLUSHED_BUFFERS
-        || property(db, "rocksdb.is-write-stopped") > 0
-}
-
-fn property(db: &DB, name: &str) -> u64 {
-    db.property_int_value(name).ok().flatten().unwrap_or(0)
-}
-
-fn index(meta: &SnapshotMeta) -> u64 {
-    meta.last_log_id.map_or(0, |id: LogId| id.index)
-}
-
-/// Reads the rows that [`Current`] keeps decoded.
-fn read_decoded(db: &DB) -> Result<(Option<Arc<Settings>>, State), RowsError> {
-    let caches = Caches::new(0);
-    let rows = StateRows { db, caches: &caches, settings: None, counters: None };
-    Ok((read_settings(&rows)?, read_state(&rows)?))
 }

@@ -17,11 +17,6 @@ const INSERT_HINTS: &str = "memtable_insert_with_hint_prefix_extractor=fixed:1";
 const WRITE_BUFFER_SIZE: usize = 16 << 20;
 const MAX_WRITE_BUFFERS: i32 = 5;
 
-/// Number of full, unflushed write buffers at which the apply thread waits.
-///
-/// With one more, RocksDB would start to slow down writes.
-pub const MAX_UNFLUSHED_BUFFERS: u64 = MAX_WRITE_BUFFERS as u64 - 2;
-
 /// Maximum number of files that the state machine keeps open.
 pub const MAX_OPEN_FILES: i32 = 512;
 
@@ -68,7 +63,7 @@ pub fn database(caches: CacheSizes) -> Options {
     // Creating a file mostly looks up names that do not exist.
     options.set_memtable_whole_key_filtering(true);
     options.set_memtable_prefix_bloom_ratio(0.02);
-    // Only the apply thread writes.
+    // Only one thread at a time writes.
     options.set_allow_concurrent_memtable_write(false);
     options.set_enable_write_thread_adaptive_yield(false);
     options.set_max_background_jobs(2);

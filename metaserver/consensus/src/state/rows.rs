@@ -1,8 +1,8 @@
 //! Reads the rows of the namespace.
 //!
 //! Queries and batches use [`StateRows`], which first looks into the [`Caches`] of decoded inodes,
-//! directory entries and leases, and then into RocksDB. Long scans use [`SnapshotRows`], which
-//! reads a RocksDB snapshot without the caches.
+//! directory entries and leases, then into the pending rows, and then into RocksDB. Long scans use
+//! [`SnapshotRows`], which reads a RocksDB snapshot without the caches.
 
 use std::hash::{Hash, Hasher};
 use std::ops::{Bound, ControlFlow};
@@ -13,7 +13,7 @@ use bytes::Bytes;
 use metafs_namespace::inode::{Dentry, Inode};
 use metafs_namespace::state::State;
 use metafs_namespace::{
-    Changes, Rows, RowsError, Settings, keys, read_children, read_dentry, read_inode, read_state,
+    Changes, RowChange, Rows, RowsError, Settings, keys, read_children, read_dentry, read_inode,
 };
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
@@ -21,6 +21,8 @@ use quick_cache::{Equivalent, Weighter};
 use rocksdb::{DB, DBAccess, DBRawIteratorWithThreadMode, ReadOptions, Snapshot};
 
 use super::change_log;
+use super::name_filter::NameFilter;
+use super::pending::{PendingRows, Visitor};
 use super::retry_cache_filter::RetryCacheFilter;
 
 /// Number of cached leases. Each client that writes has one.
@@ -138,7 +140,7 @@ impl Caches {
         for prefix in &changes.cleared {
             retry_cache.remove_prefix(prefix);
         }
-        for (key, value) in &changes.rows {
+        for RowChange { key, value, .. } in &changes.rows {
             if is_hot(key) {
                 self.hot.insert(key.clone(), value.clone());
             } else if value.is_some() {
@@ -208,9 +210,10 @@ fn is_hot(key: &[u8]) -> bool {
 pub struct StateRows<'a> {
     pub(super) db: &'a DB,
     pub(super) caches: &'a Caches,
-    pub(super) settings: Option<Arc<Settings>>,
-    /// `None`: to be read from the database.
-    pub(super) counters: Option<State>,
+    pub(super) pending: &'a PendingRows,
+    pub(super) names: &'a NameFilter,
+    pub(super) settings: &'a Option<Arc<Settings>>,
+    pub(super) counters: &'a State,
 }
 
 impl Rows for StateRows<'_> {
@@ -222,8 +225,10 @@ impl Rows for StateRows<'_> {
         if is_meta(key) && self.caches.retry_cache.lock().is_absent(key) {
             return Ok(None);
         }
-        let value = self.db.get_pinned(key).map_err(storage_error)?;
-        let value = value.map(|v| Bytes::copy_from_slice(&v));
+        let value = self.pending.get(key, || {
+            let value = self.db.get_pinned(key).map_err(storage_error)?;
+            Ok(value.map(|v| Bytes::copy_from_slice(&v)))
+        })?;
         if hot {
             self.caches.hot.insert(key.to_vec(), value.clone());
         }
@@ -236,8 +241,9 @@ impl Rows for StateRows<'_> {
         from: Bound<&[u8]>,
         visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), RowsError> {
-        let iterator = self.db.raw_iterator_opt(scan_options(prefix));
-        scan(iterator, prefix, from, visit)
+        self.pending.scan(prefix, from, visit, |visit| {
+            scan(self.db.raw_iterator_opt(scan_options(prefix)), prefix, from, visit)
+        })
     }
 
     fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
@@ -254,6 +260,9 @@ impl Rows for StateRows<'_> {
     fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
         if let Some(dentry) = self.caches.dentries.get(&DentryRef { parent, name }) {
             return Ok(Some(dentry));
+        }
+        if self.names.is_absent(parent, name) {
+            return Ok(None);
         }
         let dentry = read_dentry(self, parent, name)?;
         if let Some(dentry) = &dentry {
@@ -279,10 +288,7 @@ impl Rows for StateRows<'_> {
     }
 
     fn state(&self) -> Result<State, RowsError> {
-        match &self.counters {
-            Some(counters) => Ok(counters.clone()),
-            None => read_state(self),
-        }
+        Ok(self.counters.clone())
     }
 }
 
@@ -352,9 +358,6 @@ pub(super) fn successor(prefix: &[u8]) -> Option<Vec<u8>> {
     end[kept] += 1;
     Some(end)
 }
-
-/// Takes a key and its value; breaks to end a scan.
-type Visitor<'a> = dyn FnMut(&[u8], &[u8]) -> ControlFlow<()> + 'a;
 
 fn scan<D: DBAccess>(
     mut iterator: DBRawIteratorWithThreadMode<'_, D>,

@@ -96,20 +96,26 @@ fn settings_with_backup() -> Settings {
     Settings { generation: 1, tablestore, ..Settings::default() }
 }
 
-/// Checks that a backup of the state after any entry can be continued with the change log.
-fn assert_change_log_is_complete(rows: &SnapshotRows<'_>, history: &[BTreeMap<Vec<u8>, Bytes>]) {
+/// Checks that a snapshot has the last state of `history`, and that a backup of any earlier state
+/// can be continued with its change log.
+fn check_snapshot(
+    rows: &SnapshotRows<'_>,
+    history: &[BTreeMap<Vec<u8>, Bytes>],
+) -> Result<(), RowsError> {
     let now = all_rows(rows);
+    assert_eq!(Some(&now), history.last());
     for (index, then) in history.iter().enumerate() {
         let mut logged = BTreeSet::new();
         let is_covered = rows.visit_changed(index as u64, &mut |_, key| {
             logged.insert(key.to_vec());
             ControlFlow::Continue(())
         });
-        assert!(is_covered.unwrap());
+        assert!(is_covered?);
         for key in then.keys().chain(now.keys()).filter(|key| is_backed_up(key)) {
             assert!(then.get(key) == now.get(key) || logged.contains(key), "{key:?} at {index}");
         }
     }
+    Ok(())
 }
 
 fn op() -> impl Strategy<Value = Op> {
@@ -198,6 +204,7 @@ proptest! {
         ops in prop::collection::vec(op(), 1..60),
         sizes in prop::collection::vec(1usize..12, 1..30),
         reopen_at in prop::collection::btree_set(0usize..30, 0..3),
+        snapshot_at in prop::collection::btree_set(0usize..15, 0..5),
     ) {
         let dir = TempDir::new().unwrap();
         let mut store = open(dir.path());
@@ -230,13 +237,30 @@ proptest! {
                 store = open(dir.path());
                 prop_assert_eq!(store.meta().last_log_id, flushed.last_log_id);
             }
+            if snapshot_at.contains(&step) {
+                store.with_snapshot(|rows| check_snapshot(rows, &history)).unwrap();
+            }
             store.read(assert_caches_match);
         }
         prop_assert_eq!(store.read(|rows| all_rows(rows)), model.rows.clone());
-        prop_assert_eq!(store.with_snapshot(|rows| all_rows(rows)), model.rows);
-        store.with_snapshot(|rows| assert_change_log_is_complete(rows, &history));
+        store.with_snapshot(|rows| check_snapshot(rows, &history)).unwrap();
         prop_assert_eq!(store.applied_index(), entries.len() as u64 - 1);
     }
+}
+
+#[test]
+fn change_log_starts_again_after_entries_without_a_backup() {
+    let dir = TempDir::new().unwrap();
+    let store = open(dir.path());
+    let set = |index, settings| store.apply(&[entry(index, Op::SetSettings(Box::new(settings)))]);
+    let covers = |index| {
+        store.with_snapshot(|rows| rows.visit_changed(index, &mut |_, _| ControlFlow::Continue(())))
+    };
+    set(0, settings_with_backup()).unwrap();
+    assert!(covers(0).unwrap());
+    set(1, Settings { tablestore: None, ..settings_with_backup() }).unwrap();
+    set(2, settings_with_backup()).unwrap();
+    assert!(!covers(0).unwrap() && covers(1).unwrap());
 }
 
 #[test]

@@ -97,6 +97,11 @@ pub fn dentry_prefix(parent: u64) -> Vec<u8> {
     tagged(table::DENTRY, parent, &[])
 }
 
+/// The directory in the key of an entry; `None` for keys of other tables.
+pub fn dentry_parent(key: &[u8]) -> Option<u64> {
+    Some(u64::from_be_bytes(*key.strip_prefix(&[table::DENTRY])?.first_chunk()?))
+}
+
 /// The name in a key of [`dentry`].
 pub fn dentry_name(key: &[u8]) -> &[u8] {
     key.get(9..).unwrap_or_default()

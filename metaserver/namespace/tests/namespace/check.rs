@@ -34,12 +34,14 @@ pub fn reap(rows: &mut MemoryRows, step: u32) {
     }
 }
 
-/// Checks that changed rows are sorted and unique, and that the decoded values equal them.
-pub fn check_changes(changes: &Changes) {
-    let keys: Vec<_> =
-        changes.rows.iter().map(|(key, _)| key).filter(|key| key[0] != table::META).collect();
-    assert!(keys.is_sorted_by(|a, b| a < b), "{keys:?}");
-    let rows: BTreeMap<_, _> = changes.rows.iter().cloned().collect();
+/// Checks that changed rows are unique, that new ones are not in `before`, and that the decoded
+/// values equal them.
+pub fn check_changes(before: &MemoryRows, changes: &Changes) {
+    let rows: BTreeMap<_, _> = changes.rows.iter().map(|row| (&row.key, &row.value)).collect();
+    assert_eq!(rows.len(), changes.rows.len(), "{:?}", changes.rows);
+    for row in changes.rows.iter().filter(|row| row.is_new) {
+        assert!(!before.rows.contains_key(&row.key), "{row:?}");
+    }
     for (id, inode) in &changes.inodes {
         let row = rows[&keys::inode(*id)].as_ref();
         let decoded: Option<Inode> = row.map(|v| keys::decode(b"", v).expect("decodes"));

@@ -292,7 +292,7 @@ fn large_acls_are_written_only_when_they_change() {
     let mut batch = Batch::new(&fs.rows).unwrap();
     batch.apply(&Command { time_ms: 1, op }).unwrap().unwrap();
     let changes = batch.finish().unwrap();
-    let written = |tag| changes.rows.iter().filter(|(key, _)| key[0] == tag).count();
+    let written = |tag| changes.rows.iter().filter(|row| row.key[0] == tag).count();
     assert_eq!((written(table::INODE), written(table::ACL)), (3, 1), "only the file's own ACL");
     fs.rows.apply(changes);
 

@@ -38,11 +38,11 @@ fn apply_one(rows: &mut MemoryRows, command: &Command) -> Result<Reply, FsError>
     let mut batch = Batch::new(&*rows).unwrap();
     let result = batch.apply(command).unwrap();
     let changes = batch.finish().unwrap();
-    check::check_changes(&changes);
+    check::check_changes(rows, &changes);
     if let Err(error) = &result
         && error.kind != ErrorKind::RecoveryInProgress
     {
-        let rows: Vec<_> = changes.rows.iter().filter(|(k, _)| k[0] != table::META).collect();
+        let rows: Vec<_> = changes.rows.iter().filter(|row| row.key[0] != table::META).collect();
         assert!(rows.is_empty(), "{error} changed {rows:?}");
     }
     rows.apply(changes);

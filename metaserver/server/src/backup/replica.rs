@@ -43,11 +43,11 @@ impl Source for Replica {
         let node = self.node.clone();
         let reading = tokio::task::spawn_blocking(move || {
             node.with_snapshot(|rows| {
-                let view = View::new(rows).map_err(unreadable)?;
+                let view = View::new(rows)?;
                 Ok(read(&ReplicaSnapshot { rows, view }))
             })
         });
-        reading.await.map_err(|e| ReplicaError(e.to_string()))?
+        reading.await.map_err(|e| ReplicaError(e.to_string()))?.map_err(unreadable)
     }
 
     fn upload_progress(&self) -> UploadProgress {
