@@ -36,9 +36,14 @@ async fn create_files(cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Number of snapshots that a server has received since its start.
-async fn received_snapshots(server: &Server) -> anyhow::Result<f64> {
-    server.metric("metafs_raft_snapshots_received_total").await
+/// Waits until a server has counted a snapshot. Its status shows the content earlier.
+async fn wait_for_snapshot(server: &Server) -> anyhow::Result<()> {
+    eventually("a received snapshot", TIMEOUT, async || {
+        let received = server.metric("metafs_raft_snapshots_received_total").await?;
+        ensure!(received >= 1.0, "the log was long enough: this test needs more files");
+        Ok(Some(()))
+    })
+    .await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -65,8 +70,7 @@ async fn a_follower_that_is_far_behind_and_a_new_member_get_a_snapshot() {
         cluster.wait_until_ready().await?;
         let status = cluster.wait_until_converged().await?;
         ensure!(status.namespace.files == FILES + 201, "{:?}", status.namespace);
-        let received = received_snapshots(cluster.server(follower)).await?;
-        ensure!(received >= 1.0, "the log was long enough: this test needs more files");
+        wait_for_snapshot(cluster.server(follower)).await?;
 
         // A new member with an empty volume.
         let old = cluster.server(follower).status().await?.node_id;
@@ -89,7 +93,7 @@ async fn a_follower_that_is_far_behind_and_a_new_member_get_a_snapshot() {
         cluster.wait_until_ready().await?;
         let status = cluster.wait_until_converged().await?;
         ensure!(status.namespace.files == FILES + 401, "{:?}", status.namespace);
-        ensure!(received_snapshots(cluster.server(follower)).await? >= 1.0);
+        wait_for_snapshot(cluster.server(follower)).await?;
 
         // The content of a snapshot is durable.
         cluster.server_mut(follower).kill().await?;
