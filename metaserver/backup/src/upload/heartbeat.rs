@@ -5,13 +5,15 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use metafs_namespace::backup::UploadProgress;
+use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior};
 
+use crate::status::UploadStatus;
 use crate::store::Store;
 use crate::traits::{ReplicaError, Source};
 
 use super::SessionEnd;
-use super::session::Session;
+use super::session::{JournalEnd, Session};
 
 /// Minimum time between two samples, and so the precision of the lag.
 const SAMPLE: Duration = Duration::from_millis(50);
@@ -60,11 +62,13 @@ pub async fn save_progress<R: Source, S: Store>(
 }
 
 /// Measures and publishes the age of the oldest entry that is not backed up.
-pub async fn measure_lag<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
+pub async fn measure_lag<R: Source>(
+    source: &R,
+    status: &watch::Sender<UploadStatus>,
+    journal_end: &watch::Sender<JournalEnd>,
 ) -> Result<Infallible, SessionEnd> {
-    let mut applied = session.source.applied();
-    let mut journal_end = session.journal_end.subscribe();
+    let mut applied = source.applied();
+    let mut journal_end = journal_end.subscribe();
     let mut waiting: VecDeque<(u64, Instant)> = VecDeque::new();
     loop {
         let now = *applied.borrow_and_update();
@@ -78,7 +82,7 @@ pub async fn measure_lag<R: Source, S: Store>(
         }
         let lag = waiting.front().map_or(Duration::ZERO, |(_, since)| since.elapsed());
         let lag_ms = u64::try_from(lag.as_millis()).unwrap_or(u64::MAX);
-        session.status.send_if_modified(|status| {
+        status.send_if_modified(|status| {
             let before = (status.applied, status.lag_entries, status.lag_ms);
             let after = (now, now.saturating_sub(done), lag_ms);
             (status.applied, status.lag_entries, status.lag_ms) = after;

@@ -247,7 +247,17 @@ async fn run_session<R: Source, S: Store>(
     status: &watch::Sender<UploadStatus>,
     retrier: &Retrier,
 ) -> SessionEnd {
-    let taken = takeover::take_over(source, store, config, status, retrier).await;
+    // The takeover lasts as long as an outage. Meanwhile the lag counts from the saved progress.
+    let index = source.upload_progress().index;
+    let saved_end = watch::Sender::new(session::JournalEnd { index, ..Default::default() });
+    let taken = tokio::select! {
+        biased;
+        taken = takeover::take_over(source, store, config, status, retrier) => taken,
+        ended = heartbeat::measure_lag(source, status, &saved_end) => {
+            let Err(end) = ended;
+            Err(end)
+        }
+    };
     let (ownership, start) = match taken {
         Ok(taken) => taken,
         Err(end) => return end,
@@ -258,7 +268,7 @@ async fn run_session<R: Source, S: Store>(
         ended = journal::run(&session, start) => ended,
         ended = base_backup::run(&session) => ended,
         ended = heartbeat::run(&session) => ended,
-        never = heartbeat::measure_lag(&session) => never,
+        never = heartbeat::measure_lag(source, status, &session.journal_end) => never,
         never = heartbeat::save_progress(&session) => never,
     };
     let Err(end) = ended;

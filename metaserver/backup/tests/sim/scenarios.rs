@@ -265,6 +265,25 @@ async fn a_long_journal_is_replaced_by_a_new_base_backup_and_deleted() {
     upload.cancel.cancel();
 }
 
+#[tokio::test(start_paused = true)]
+async fn an_upload_that_starts_during_an_outage_reports_its_lag() {
+    let rng = SeededRng::new(10);
+    let history = cluster("a", &rng);
+    let applied = history.lock().applied();
+    history.lock().upload_progress.index = applied - 3;
+    let network = Network::new(&rng, Faults { lost: 1000, ..Faults::default() });
+    let store = Arc::new(Client { server: Arc::default(), network });
+    let config = upload_config(history.lock().cluster.clone(), &rng);
+    let (sender, status) = watch::channel(UploadStatus::default());
+    let cancel = CancellationToken::new();
+    tokio::spawn(run_upload(leader_replica(&history), store, config, sender, cancel.clone()));
+    tokio::time::sleep(Duration::from_secs(30)).await;
+    let status = status.borrow().clone();
+    assert_eq!((status.phase, status.lag_entries), (UploadPhase::Starting, 3));
+    assert!((29_000..=30_000).contains(&status.lag_ms), "{status:?}");
+    cancel.cancel();
+}
+
 /// A new, empty cluster with the configuration of a lost one finds the backup of the lost one.
 #[tokio::test(start_paused = true)]
 async fn the_backup_of_another_cluster_is_not_changed_until_it_is_given_up() {
