@@ -81,17 +81,23 @@ async fn start(config: Config) -> anyhow::Result<()> {
             .with_context(|| format!("cannot open {}", dir.display()))?,
         None => Service::in_memory(config.service.clone())?,
     });
+    let tls = match &config.tls {
+        Some(tls) => Some((acceptor(&tls.certificate, &tls.key)?, listen(tls.listen).await?)),
+        None => None,
+    };
+    let control = match config.control {
+        Some(address) => Some(listen(address).await?),
+        None => None,
+    };
+    // The HTTP port is bound last, so a successful probe of it means that all ports are open.
     let listener = listen(config.listen).await?;
     let mut servers =
         vec![tokio::spawn(serve(listener, None, service.clone(), until(stopping.clone())))];
-    if let Some(tls) = &config.tls {
-        let acceptor = acceptor(&tls.certificate, &tls.key)?;
-        let listener = listen(tls.listen).await?;
+    if let Some((acceptor, listener)) = tls {
         let stopping = until(stopping.clone());
         servers.push(tokio::spawn(serve(listener, Some(acceptor), service.clone(), stopping)));
     }
-    if let Some(control) = config.control {
-        let listener = listen(control).await?;
+    if let Some(listener) = control {
         let stopping = until(stopping.clone());
         let router = control_router(service.clone());
         servers.push(tokio::spawn(async move {
