@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use futures::future::{join_all, try_join_all};
 use metafs_e2e::cluster::{Cluster, Options, SUPERUSER, TIMEOUT, with_cluster};
+use metafs_e2e::wait::eventually;
 use metafs_e2e::webhdfs::Client;
 use parking_lot::Mutex;
 
@@ -61,11 +62,16 @@ async fn crash_repeatedly(cluster: &mut Cluster) -> anyhow::Result<()> {
             write(client, "/crash", &next_number, &stop, &acknowledged)
         }));
         let crash = async {
+            let what = format!("an acknowledged write in round {round}");
+            let written = eventually(&what, TIMEOUT, async || {
+                Ok((acknowledged.lock().len() > count_before).then_some(()))
+            })
+            .await;
             tokio::time::sleep(Duration::from_millis(rand::random_range(150..900))).await;
             let result =
                 try_join_all(cluster.servers_mut().iter_mut().map(|server| server.kill())).await;
             stop.store(true, Ordering::Relaxed);
-            result
+            written.and(result)
         };
         tokio::join!(writers, crash).1?;
         for server in cluster.servers_mut() {
@@ -77,7 +83,6 @@ async fn crash_repeatedly(cluster: &mut Cluster) -> anyhow::Result<()> {
         cluster.wait_until_ready().await?;
         let mut client = cluster.client();
         let expected = acknowledged.lock().clone();
-        ensure!(expected.len() > count_before, "round {round}: no write was acknowledged");
         for (path, content) in &expected {
             let result = client.open(path).await;
             ensure!(
