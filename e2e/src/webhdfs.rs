@@ -2,7 +2,8 @@
 //!
 //! It finds the leader like Hadoop's client: it tries the next server after a StandbyException or a
 //! refused connection, and waits after a RetriableException. Unlike Hadoop's client, it never
-//! repeats a write with an unknown outcome.
+//! repeats a write that got no response. But a write may have taken effect before a
+//! RetriableException, so writes during a change of the leader should be idempotent.
 
 use std::fmt::Write as _;
 use std::net::SocketAddr;
@@ -48,7 +49,7 @@ impl CallError {
         }
     }
 
-    /// Whether the request was not executed, and may succeed later or at another server.
+    /// Whether the request may succeed later or at another server.
     pub fn is_retriable(&self) -> bool {
         matches!(self, CallError::NotSent(_))
             || matches!(self.exception(), Some("StandbyException" | "RetriableException"))
@@ -119,7 +120,7 @@ impl Client {
         if response.status < 400 { Ok(response) } else { Err(remote_exception(&response).into()) }
     }
 
-    /// Sends a request until a leader answers. After an unknown outcome, repeats only reads.
+    /// Sends a request until a leader answers. Without a response, repeats only reads.
     pub async fn call(
         &mut self,
         method: &str,

@@ -321,7 +321,7 @@ async fn a_server_with_an_empty_volume_can_replace_its_old_member() {
         cluster.server_mut(follower).start()?;
         let new = cluster.server_mut(follower).wait_for_admin_api(TIMEOUT).await?;
         ensure!(new.node_id != old && new.phase == Phase::Pristine, "{new:?}");
-        client.create("/while-it-is-away", b"", false).await?;
+        client.create("/while-it-is-away", b"", true).await?;
 
         cluster.metactl_ok(["members", "remove", &old.to_string()]).await?;
         let address = cluster.server(follower).address(ports::ADMIN).to_string();
@@ -339,7 +339,7 @@ async fn a_server_with_an_empty_volume_can_replace_its_old_member() {
         // Without another server, there is a majority only with the new member.
         let other = (0..3).find(|index| *index != follower).context("there are three servers")?;
         cluster.server_mut(other).kill().await?;
-        client.create("/with-the-new-member", b"", false).await?;
+        client.create("/with-the-new-member", b"", true).await?;
         Ok(())
     })
     .await;
@@ -358,7 +358,7 @@ async fn a_killed_or_frozen_follower_catches_up_while_clients_write() {
                 cluster.server_mut(follower).kill().await?;
             }
             for number in 0..500 {
-                client.create(&format!("/away-{is_frozen}/{number}"), b"y", false).await?;
+                client.create(&format!("/away-{is_frozen}/{number}"), b"y", true).await?;
             }
             if is_frozen {
                 cluster.server_mut(follower).thaw()?;
@@ -367,7 +367,7 @@ async fn a_killed_or_frozen_follower_catches_up_while_clients_write() {
                 cluster.server_mut(follower).wait_for_admin_api(TIMEOUT).await?;
             }
             for number in 0..100 {
-                client.create(&format!("/back-{is_frozen}/{number}"), b"z", false).await?;
+                client.create(&format!("/back-{is_frozen}/{number}"), b"z", true).await?;
             }
             ensure!(cluster.wait_until_converged().await?.namespace.files >= 620);
         }

@@ -95,7 +95,7 @@ async fn an_incomplete_entry_at_the_end_of_the_raft_log_is_ignored() {
     with_cluster(Options::default(), TEST_TIMEOUT, async |cluster| {
         let mut client = cluster.client();
         for number in 0..100 {
-            client.create(&format!("/files/{number}"), b"some content", false).await?;
+            client.create(&format!("/files/{number}"), b"some content", true).await?;
         }
         let follower = cluster.follower().await?;
         cluster.server_mut(follower).kill().await?;

@@ -65,7 +65,7 @@ async fn a_follower_that_is_far_behind_and_a_new_member_get_a_snapshot() {
         cluster.server_mut(follower).start()?;
         cluster.server_mut(follower).wait_for_admin_api(TIMEOUT).await?;
         for number in 0..200 {
-            client.create(&format!("/meanwhile/{number}"), b"served", false).await?;
+            client.create(&format!("/meanwhile/{number}"), b"served", true).await?;
         }
         cluster.wait_until_ready().await?;
         let status = cluster.wait_until_converged().await?;
@@ -83,7 +83,7 @@ async fn a_follower_that_is_far_behind_and_a_new_member_get_a_snapshot() {
         let adding = cluster.metactl_ok(["members", "add", &address]);
         let writing = async {
             for number in 0..200 {
-                client.create(&format!("/joining/{number}"), b"served", false).await?;
+                client.create(&format!("/joining/{number}"), b"served", true).await?;
             }
             anyhow::Ok(())
         };
