@@ -81,7 +81,7 @@ pub async fn form(
     match cluster.server(&receiver.own.admin)?.init(&request).await {
         Err(error) if error.api_error().is_some_and(|error| error.code == ErrorCode::NotLeader) => {
             // Another member won the first election. It must get the settings.
-            cluster.leader().await?.1.put_settings(&request.settings).await?;
+            cluster.wait_for_leader().await?.1.put_settings(&request.settings).await?;
         }
         outcome => {
             outcome?;
@@ -107,7 +107,7 @@ pub async fn promote(cluster: &ClusterClient, node: NodeId) -> anyhow::Result<()
     let mut highest = 0;
     let mut checks_without_progress = 0;
     while checks_without_progress < MAX_CHECKS_WITHOUT_PROGRESS {
-        let (status, client) = cluster.leader().await?;
+        let (status, client) = cluster.wait_for_leader().await?;
         let matched =
             status.members.get(&node).and_then(|progress| progress.matched_index).unwrap_or(0);
         if matched > 0 && matched + MAX_LAG >= status.last_log_index {
@@ -131,7 +131,7 @@ pub async fn promote(cluster: &ClusterClient, node: NodeId) -> anyhow::Result<()
 
 /// Runs `metactl settings`.
 pub async fn settings(cluster: &ClusterClient, set: Option<&Path>) -> anyhow::Result<String> {
-    let (_, client) = cluster.leader().await?;
+    let (_, client) = cluster.wait_for_leader().await?;
     let current = client.settings().await?;
     let Some(path) = set else {
         return Ok(serde_yaml::to_string(&current)?);

@@ -269,7 +269,7 @@ async fn checksum(cluster: &ClusterClient, output: Output) -> anyhow::Result<Str
 }
 
 async fn change_members(cluster: &ClusterClient, change: MemberChange) -> anyhow::Result<String> {
-    let (status, client) = cluster.leader().await?;
+    let (status, client) = cluster.wait_for_leader().await?;
     match change {
         MemberChange::Add { address } => {
             let address = formation::admin_address(&address);
