@@ -331,16 +331,17 @@ impl Cluster {
         Ok(status)
     }
 
-    /// Returns the command `metactl` for the first running server.
+    /// Returns the command `metactl` for all running servers, as some may not be members.
     pub fn metactl_command(&self) -> anyhow::Result<Command> {
-        let server = self.servers.iter().find(|server| server.is_running());
-        let server = server.context("no server runs")?;
+        let running = || self.servers.iter().filter(|server| server.is_running());
+        let first = running().next().context("no server runs")?;
         let mut command = Command::new(crate::binaries::find("metactl")?);
+        for server in running() {
+            command.arg("--server").arg(server.address(ports::ADMIN).to_string());
+        }
         command
-            .arg("--server")
-            .arg(server.address(ports::ADMIN).to_string())
             .arg("--key-file")
-            .arg(server.dir().join("key"))
+            .arg(first.dir().join("key"))
             .stdin(Stdio::null())
             .kill_on_drop(true);
         Ok(command)
