@@ -85,6 +85,13 @@ impl Default for Options {
     }
 }
 
+impl Options {
+    /// The defaults with [`Timings::PRODUCTION`], so that a leader outlasts a stall of a second.
+    pub fn stable_leader() -> Self {
+        Self { timings: Timings::PRODUCTION, ..Self::default() }
+    }
+}
+
 /// Servers with the same cluster key.
 #[derive(Debug)]
 pub struct Cluster {

@@ -280,7 +280,7 @@ async fn the_admin_api_rejects_requests_without_a_valid_signature() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_with_another_key_cannot_add_a_server() {
-    with_cluster(Options::default(), TEST_TIMEOUT, async |cluster| {
+    with_cluster(Options::stable_leader(), TEST_TIMEOUT, async |cluster| {
         let pids = pids(cluster);
         let victim = cluster.follower().await?;
         let before = cluster.server(victim).status().await?;
@@ -307,7 +307,7 @@ async fn a_cluster_with_another_key_cannot_add_a_server() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_learner_that_does_not_exist_does_not_block_writes() {
-    with_cluster(Options::default(), TEST_TIMEOUT, async |cluster| {
+    with_cluster(Options::stable_leader(), TEST_TIMEOUT, async |cluster| {
         let pids = pids(cluster);
         let member = Member {
             name: "x".into(),

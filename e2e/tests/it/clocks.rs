@@ -98,7 +98,7 @@ async fn open_files(cluster: &Cluster) -> anyhow::Result<u64> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_whose_clock_is_a_day_ahead_closes_no_file_and_changes_no_time() {
     let settings = Settings { lease_hard_limit_seconds: 25, ..Options::default().settings };
-    let options = Options { settings, ..Options::default() };
+    let options = Options { settings, ..Options::stable_leader() };
     with_cluster(options, TEST_TIMEOUT, async |cluster| {
         let leader = cluster.leader().await?;
         let next = (leader + 1) % 3;
@@ -183,7 +183,7 @@ async fn leases_are_still_valid_after_half_an_hour_without_a_majority() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restarted_server_with_a_wrong_clock_learns_the_time_without_a_write() {
-    with_cluster(Options::default(), TEST_TIMEOUT, async |cluster| {
+    with_cluster(Options::stable_leader(), TEST_TIMEOUT, async |cluster| {
         let follower = cluster.follower().await?;
         let server = cluster.server_mut(follower);
         server.terminate(TIMEOUT).await?;

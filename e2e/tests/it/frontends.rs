@@ -82,7 +82,7 @@ async fn the_soft_limit_of_open_files_is_raised_at_the_start() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn with_1024_file_descriptors_a_server_answers_probes_and_hundreds_of_clients() {
-    let options = Options { open_files_limit: Some((1024, 1024)), ..Options::default() };
+    let options = Options { open_files_limit: Some((1024, 1024)), ..Options::stable_leader() };
     with_cluster(options, TEST_TIMEOUT, async |cluster| {
         let leader = cluster.leader().await?;
         let server = cluster.server(leader);

@@ -15,10 +15,6 @@ use metafs_rpc::proto::hdfs::{
     RenameResponseProto,
 };
 
-fn with_observer(network_namespaces: bool) -> Options {
-    Options { observers: 1, network_namespaces, ..Options::default() }
-}
-
 fn mkdirs(src: &str) -> MkdirsRequestProto {
     MkdirsRequestProto {
         src: src.into(),
@@ -42,7 +38,8 @@ async fn an_observer_with_the_only_replica_of_a_write_leads_until_a_standby_has_
     if !Capabilities::detect().await.expect("CI allows all faults").network {
         return;
     }
-    with_cluster(with_observer(true), TIMEOUT * 4, async |cluster| {
+    let options = Options { observers: 1, network_namespaces: true, ..Options::default() };
+    with_cluster(options, TIMEOUT * 4, async |cluster| {
         let leader = cluster.wait_for_roles(&[2]).await?;
         let standby = 1 - leader;
         // The leader reaches only the observer. So no other server has what it commits.
@@ -96,7 +93,8 @@ async fn ha_state(server: std::net::SocketAddr) -> anyhow::Result<HaServiceState
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn roles_change_without_a_restart() {
-    with_cluster(with_observer(false), TIMEOUT * 3, async |cluster| {
+    let options = Options { observers: 1, ..Options::stable_leader() };
+    with_cluster(options, TIMEOUT * 3, async |cluster| {
         cluster.wait_for_roles(&[2]).await?;
         let pids: Vec<_> = cluster.servers().iter().map(|server| server.pid()).collect();
         for (generation, observers) in [(2, vec![1]), (3, vec![]), (4, vec![0, 1]), (5, vec![2])] {
@@ -127,7 +125,7 @@ async fn roles_change_without_a_restart() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_retry_after_the_response_was_lost_with_the_leader_is_not_executed_again() {
-    with_cluster(Options::default(), TIMEOUT * 3, async |cluster| {
+    with_cluster(Options::stable_leader(), TIMEOUT * 3, async |cluster| {
         let leader = cluster.leader().await?;
         let mut session = Session::new(SUPERUSER);
         let mut connection =

@@ -104,7 +104,7 @@ async fn old_and_new_files_are_restored_into_another_cluster() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_outage_of_tablestore_only_delays_the_backup() {
-    with_cluster(Options::default(), BACKUP_TIMEOUT * 3, async |cluster| {
+    with_cluster(Options::stable_leader(), BACKUP_TIMEOUT * 3, async |cluster| {
         let dir = cluster.dir().context("there is no directory")?.to_owned();
         let mut emulator = TablestoreEmulator::start(&dir).await?;
         cluster.put_credentials(KEY_ID, KEY_SECRET)?;

@@ -36,7 +36,7 @@ fn json(text: &str) -> anyhow::Result<Value> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_formed_cluster_serves_clients_only_at_the_leader() {
-    with_unformed_cluster(Options::default(), TEST_TIMEOUT, async |cluster| {
+    with_unformed_cluster(Options::stable_leader(), TEST_TIMEOUT, async |cluster| {
         // Before the formation, servers are alive, but not ready.
         for server in cluster.servers() {
             ensure!(server.status().await?.phase == Phase::Pristine);
@@ -108,7 +108,7 @@ async fn a_create_is_redirected_to_the_same_server() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn metactl_shows_and_changes_a_cluster() {
-    with_cluster(Options::default(), TEST_TIMEOUT, async |cluster| {
+    with_cluster(Options::stable_leader(), TEST_TIMEOUT, async |cluster| {
         write_files(&mut cluster.client(), 5).await?;
         let leader = cluster.leader().await?;
         let names: Vec<String> = cluster.servers().iter().map(|server| server.name()).collect();
