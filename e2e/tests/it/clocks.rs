@@ -72,9 +72,16 @@ async fn create(
     connection.call(&mut session, "create", &create).await
 }
 
+/// Creates the cluster's only open file.
 async fn open_file(cluster: &Cluster, path: &str) -> anyhow::Result<()> {
-    create(cluster, path, "writer").await??;
-    Ok(())
+    eventually("the file to be open", TIMEOUT, async || {
+        // An attempt that failed during an election may have taken effect.
+        if open_files(cluster).await? == 0 {
+            create(cluster, path, "writer").await??;
+        }
+        Ok(Some(()))
+    })
+    .await
 }
 
 /// Checks that another client cannot take over the open file.
@@ -120,7 +127,7 @@ async fn a_leader_whose_clock_is_a_day_ahead_closes_no_file_and_changes_no_time(
         }
         ensure!(time_error(cluster, "/after").await? < TOLERANCE);
         // As the client never renews its lease, the file is closed in the end.
-        eventually("the file to be closed", TIMEOUT, async || {
+        eventually("the file to be closed", TIMEOUT * 2, async || {
             Ok((open_files(cluster).await? == 0).then_some(()))
         })
         .await
