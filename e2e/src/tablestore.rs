@@ -7,7 +7,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use metafs_admin_api::{BackupStatus, RecoveryState, UploadPhase};
+use metafs_admin_api::{BackupStatus, ErrorCode, RecoveryState, UploadPhase};
 use metafs_namespace::Settings;
 use metafs_namespace::settings::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
 use tokio::process::{Child, Command};
@@ -205,11 +205,21 @@ impl Cluster {
         Ok(())
     }
 
-    /// Changes the settings of the backup.
+    /// Changes the settings of the backup. Retries if the leader changes meanwhile.
     pub async fn put_tablestore(&self, generation: u64, backup: Tablestore) -> anyhow::Result<()> {
         let settings = Settings { generation, tablestore: Some(backup), ..self.settings().clone() };
-        let leader = self.leader().await?;
-        self.server(leader).admin().put_settings(&settings).await?;
+        eventually("a leader to accept or reject the settings", TIMEOUT, async || {
+            let leader = self.leader().await?;
+            let result = self.server(leader).admin().put_settings(&settings).await;
+            if let Err(error) = &result
+                && let Some(error) = error.api_error()
+                && matches!(error.code, ErrorCode::NotLeader | ErrorCode::Unavailable)
+            {
+                bail!("{error}");
+            }
+            Ok(Some(result))
+        })
+        .await??;
         Ok(())
     }
 
