@@ -102,12 +102,18 @@ async fn backup_and_restore_continue_after_the_leader_is_killed_in_any_phase() {
 
         let mut restored = form_with_backup(restore_of(backup), Options::default()).await?;
         for state in [RecoveryState::Waiting, RecoveryState::Loading, RecoveryState::Verifying] {
+            if state == RecoveryState::Verifying {
+                // This state lasts for only one write.
+                let slow = json!([{ "kind": "slow", "delayMs": 2000, "operations": ["PutRow"] }]);
+                emulator.set_faults(&slow).await?;
+            }
             let is_in_state = |status: &BackupStatus| {
                 status.recovery.as_ref().is_some_and(|restore| restore.state == state)
             };
             let what = format!("a restore in state {state:?}");
             kill_leader_when(&mut restored, &what, is_in_state).await?;
         }
+        emulator.set_faults(&json!([])).await?;
         restored.wait_for_restore(RecoveryState::Finished, BACKUP_TIMEOUT).await?;
         let after = restored.wait_until_converged().await?.namespace;
         ensure!(before.checksum == after.checksum, "{before:?} became {after:?}");
