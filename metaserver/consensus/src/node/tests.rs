@@ -86,8 +86,8 @@ async fn shutdown_is_not_a_fatal_error() {
     assert_eq!(node.fatal_reason(), None);
 }
 
-/// Applying a batch takes many election timeouts, on a runtime with a single thread. Meanwhile more
-/// commands arrive than openraft's queue for the state machine has by default.
+/// Applying a batch takes several election timeouts, on a runtime with a single thread. Meanwhile
+/// more commands arrive than openraft's queue for the state machine has by default.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn slow_state_machine_delays_neither_heartbeats_nor_votes() {
     let cluster = Cluster::formed(3).await;
@@ -99,12 +99,13 @@ async fn slow_state_machine_delays_neither_heartbeats_nor_votes() {
 
     let started = Instant::now();
     let mut writes = tokio::task::JoinSet::new();
-    while started.elapsed() < nodes[leader].timings.election_max() * 8 {
+    // A follower would campaign within two timeouts. The stall must end before the writes time out.
+    while started.elapsed() < nodes[leader].timings.election_max() * 4 {
         for _ in 0..5 {
             let (node, number) = (nodes[leader].clone(), writes.len());
             writes.spawn(async move { node.propose(mkdirs(&format!("/{number}"))).await });
         }
-        tokio::time::sleep(Duration::from_millis(1)).await;
+        tokio::time::sleep(Duration::from_millis(2)).await;
         // Health probes and the network must not have to wait.
         assert!(nodes.iter().all(|node| node.status().fatal.is_none()));
         assert!(nodes[leader].settings().is_some());

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::common::{
-    Cluster, TIMEOUT, checksum, exists, mkdirs, settings, try_start, wait_applied,
+    Cluster, TIMEOUT, checksum, cluster_timings, exists, mkdirs, settings, try_start, wait_applied,
 };
 use metafs_consensus::identity::Identity;
 use metafs_consensus::{ClusterError, Node, ProposeError, RaftRole, Timings};
@@ -236,7 +236,7 @@ async fn read_lease_of_a_former_leader_ends_before_the_next_one_writes() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn linearizable_read_needs_a_quorum() {
-    let timings = Timings { read_leases: false, ..Timings::loopback() };
+    let timings = Timings { read_leases: false, ..cluster_timings() };
     let mut cluster = Cluster::formed_with(3, timings).await;
     let key = cluster.key.clone();
     let leader = cluster.leader().await;

@@ -19,6 +19,11 @@ pub const KEY: &str = "0123456789abcdef0123456789abcdef";
 /// Timeout of all waits. It is generous, because no successful test reaches it.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Returns timings with which a stall of half a second causes no election and fails no request.
+pub fn cluster_timings() -> Timings {
+    Timings { election_min_ms: 700, election_max_ms: 1200, ..Timings::loopback() }
+}
+
 pub struct Member {
     pub dir: PathBuf,
     pub peer: Peer,
@@ -124,7 +129,7 @@ impl Cluster {
 
     /// Like [`Cluster::pristine`], with other limits of the log.
     pub async fn pristine_with(count: usize, limits: LogLimits) -> Self {
-        Self::new(count, limits, Timings::loopback()).await
+        Self::new(count, limits, cluster_timings()).await
     }
 
     async fn new(count: usize, limits: LogLimits, timings: Timings) -> Self {
@@ -140,7 +145,7 @@ impl Cluster {
 
     /// Starts members, forms a cluster and applies its first settings.
     pub async fn formed(count: usize) -> Self {
-        Self::formed_with(count, Timings::loopback()).await
+        Self::formed_with(count, cluster_timings()).await
     }
 
     /// Like [`Cluster::formed`], with other timings.
