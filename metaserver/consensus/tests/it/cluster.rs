@@ -7,7 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::common::{
-    Cluster, TIMEOUT, checksum, cluster_timings, exists, mkdirs, settings, try_start, wait_applied,
+    Cluster, TIMEOUT, checksum, cluster_timings, exists, mkdirs, propose_to, settings, try_start,
+    wait_applied,
 };
 use metafs_consensus::identity::Identity;
 use metafs_consensus::{ClusterError, Node, ProposeError, RaftRole, Timings};
@@ -107,10 +108,10 @@ async fn three_members_have_the_same_state_and_know_the_leader() {
     let mut writes = tokio::task::JoinSet::new();
     for i in 0..500 {
         let node = cluster.members[leader].node().clone();
-        writes.spawn(async move { node.propose(mkdirs(&format!("/d{}/f{i}", i % 7))).await });
+        writes.spawn(async move { propose_to(&node, mkdirs(&format!("/d{}/f{i}", i % 7))).await });
     }
     while let Some(done) = writes.join_next().await {
-        done.unwrap().unwrap().reply.unwrap();
+        done.unwrap().reply.unwrap();
     }
     cluster.checksum().await;
     for member in &cluster.members {

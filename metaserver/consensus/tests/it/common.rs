@@ -233,8 +233,16 @@ impl Cluster {
 
     /// Waits until all running members have applied the same, and compares their checksums.
     pub async fn checksum(&self) -> u128 {
-        let leader = self.leader().await;
-        let index = self.members[leader].node().read().await.unwrap();
+        let deadline = Instant::now() + TIMEOUT;
+        let index = loop {
+            let leader = self.leader().await;
+            match self.members[leader].node().read().await {
+                Ok(index) => break index,
+                Err(ProposeError::Stopped(reason)) => panic!("{reason}"),
+                Err(e) => assert!(Instant::now() < deadline, "{e}"),
+            }
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        };
         self.wait_applied(index).await;
         let sums: Vec<u128> =
             self.members.iter().filter_map(|m| m.node.as_ref()).map(|n| checksum(n)).collect();
@@ -260,6 +268,18 @@ pub fn copy(from: &Path, to: &Path) {
         } else {
             std::fs::copy(entry.path(), target).unwrap();
         }
+    }
+}
+
+/// Proposes a command to `leader`. Retries only after [`ProposeError::Retriable`].
+pub async fn propose_to(leader: &Node, command: Command) -> Applied {
+    let deadline = Instant::now() + TIMEOUT;
+    loop {
+        match leader.propose(command.clone()).await {
+            Err(ProposeError::Retriable(reason)) => assert!(Instant::now() < deadline, "{reason}"),
+            result => return result.unwrap(),
+        }
+        tokio::time::sleep(Duration::from_millis(5)).await;
     }
 }
 

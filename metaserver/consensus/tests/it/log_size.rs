@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::common::{Cluster, TIMEOUT, exists, settings, wait_applied};
+use crate::common::{Cluster, TIMEOUT, exists, propose_to, settings, wait_applied};
 use crate::snapshot::{metric, put_file};
 use metafs_consensus::{LogLimits, Node, Peer, purge_stopped};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -46,7 +46,7 @@ fn start_writers(node: &Arc<Node>) -> tokio::task::JoinSet<()> {
         writers.spawn(async move {
             for number in 0.. {
                 let file = put_file(&format!("/{writer}/{}", number % 50), vec![7; 2000]);
-                node.propose(file).await.unwrap().reply.unwrap();
+                propose_to(&node, file).await.reply.unwrap();
             }
         });
     }

@@ -3,7 +3,9 @@
 use std::ops::{Bound, ControlFlow};
 use std::path::Path;
 
-use crate::common::{Cluster, Member, TIMEOUT, client, exists, mkdirs, settings, wait_applied};
+use crate::common::{
+    Cluster, Member, TIMEOUT, client, exists, mkdirs, propose_to, settings, wait_applied,
+};
 use bytes::Bytes;
 use metafs_consensus::Node;
 use metafs_namespace::command::{CreateOptions, IfExists};
@@ -78,10 +80,10 @@ async fn fill(cluster: &Cluster, from: u64, to: u64) {
         let path = format!("/directory-{}/file-{i}", i % 10);
         let size = if i % 20 == 0 { 50_000 } else { (i % 100) as usize };
         let content = (0..size).map(|b| (b as u64 * i) as u8).collect();
-        writes.spawn(async move { node.propose(put_file(&path, content)).await });
+        writes.spawn(async move { propose_to(&node, put_file(&path, content)).await });
     }
     while let Some(done) = writes.join_next().await {
-        done.unwrap().unwrap().reply.unwrap();
+        done.unwrap().reply.unwrap();
     }
 }
 
