@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use crate::common::{
     Cluster, TIMEOUT, checksum, cluster_timings, exists, mkdirs, propose_to, settings, try_start,
-    wait_applied,
+    wait_applied, wait_ready_for_transfer,
 };
 use metafs_consensus::identity::Identity;
 use metafs_consensus::{ClusterError, Node, ProposeError, RaftRole, Timings};
@@ -309,6 +309,7 @@ async fn leadership_is_transferred_on_request_and_at_the_shutdown() {
     let target = (old + 1) % 3;
     let id = cluster.members[target].node().id();
     let node = cluster.members[old].node().clone();
+    wait_ready_for_transfer(&node, id).await;
     assert_eq!(node.transfer_leader(Some(id)).await.unwrap(), id);
     cluster.propose(mkdirs("/a")).await.reply.unwrap();
     assert_eq!(cluster.leader().await, target);

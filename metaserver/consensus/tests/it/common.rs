@@ -290,6 +290,23 @@ pub async fn wait_applied(node: &Node, index: u64) {
     tokio::time::timeout(TIMEOUT, reached).await.expect("applied in time").unwrap();
 }
 
+/// Waits until `leader` knows that `target` has the whole log and answers heartbeats.
+pub async fn wait_ready_for_transfer(leader: &Node, target: u64) {
+    let progress = || leader.status().peers.remove(&target).unwrap_or_default();
+    let ready = async {
+        while progress().matched < Some(leader.status().last_log) {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        // An earlier answer may be from before a restart of the target.
+        let since = Instant::now();
+        let elapsed_ms = || since.elapsed().as_millis() as u64;
+        while elapsed_ms() <= progress().last_contact_ms.unwrap_or(u64::MAX) {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    tokio::time::timeout(TIMEOUT, ready).await.expect("ready in time");
+}
+
 pub fn checksum(node: &Node) -> u128 {
     node.view(|view| view.totals()).unwrap().unwrap().checksum
 }

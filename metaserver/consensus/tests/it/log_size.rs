@@ -5,7 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::common::{Cluster, TIMEOUT, exists, propose_to, settings, wait_applied};
+use crate::common::{
+    Cluster, TIMEOUT, exists, propose_to, settings, wait_applied, wait_ready_for_transfer,
+};
 use crate::snapshot::{metric, put_file};
 use metafs_consensus::{LogLimits, Node, Peer, purge_stopped};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -72,6 +74,7 @@ async fn slow_follower_gets_a_snapshot_and_the_log_stays_small() {
     cluster.wait_agreed_leader().await;
     if cluster.leader().await == 2 {
         let to = cluster.members[0].node().id();
+        wait_ready_for_transfer(slow.node(), to).await;
         slow.node().transfer_leader(Some(to)).await.unwrap();
     }
     cluster.propose(settings(1)).await.reply.unwrap();

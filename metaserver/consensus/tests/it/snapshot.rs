@@ -5,6 +5,7 @@ use std::path::Path;
 
 use crate::common::{
     Cluster, Member, TIMEOUT, client, exists, mkdirs, propose_to, settings, wait_applied,
+    wait_ready_for_transfer,
 };
 use bytes::Bytes;
 use metafs_consensus::Node;
@@ -151,6 +152,7 @@ async fn new_member_catches_up_during_writes() {
     cluster.members[1].start(&key).await;
     cluster.checksum().await;
     let first = cluster.members[0].node().clone();
+    wait_ready_for_transfer(&first, id).await;
     assert_eq!(first.transfer_leader(Some(id)).await.unwrap(), id);
     cluster.propose(mkdirs("/new-leader")).await.reply.unwrap();
     cluster.checksum().await;
