@@ -140,6 +140,9 @@ impl LeadershipChecker {
         let (mut responders, mut retry_at) = (Vec::new(), Instant::now() + self.retry_delay());
         loop {
             tokio::select! {
+                // After a stall, answers count before the deadline. They cannot starve it: once
+                // all members are asked, only the timer adds requests.
+                biased;
                 Some((id, answer)) = requests.next() => match answer {
                     Ok(Some(theirs)) if theirs.leader_id == vote.leader_id => {
                         confirmed.insert(id);
