@@ -14,6 +14,7 @@ use openraft::raft::VoteRequest;
 
 use super::status::{PeerProgress, RaftRole};
 use super::{ClusterError, Node, Status};
+use crate::log::VOTE_PROMISE;
 use crate::types::Vote;
 
 /// Maximum number of entries that the target may still need. Clients wait until it has them.
@@ -64,7 +65,7 @@ impl Node {
     /// Transfers the leadership to `to`, or to the best of the other voters. Returns the new
     /// leader.
     ///
-    /// Fails and undoes the transfer if no member takes over within an election timeout.
+    /// Fails and undoes the transfer if no member takes over within about an election timeout.
     pub async fn transfer_leader(&self, to: Option<u64>) -> Result<u64, ClusterError> {
         let status = self.status();
         if !matches!(status.role, RaftRole::Leader { .. }) {
@@ -84,7 +85,9 @@ impl Node {
         tracing::info!(to, "transferring the leadership");
         let stopped = |e| ClusterError::Stopped(self.fatal_reason_or(&e));
         self.raft.trigger().transfer_leader(to).await.map_err(stopped)?;
-        if let Some(leader) = self.wait_other_leader(self.timings.election_max()).await {
+        // First the target and then its voters may each wait for the end of a promise.
+        let timeout = self.timings.election_max() + VOTE_PROMISE * 2;
+        if let Some(leader) = self.wait_other_leader(timeout).await {
             tracing::info!(leader, "transferred the leadership");
             return Ok(leader);
         }
