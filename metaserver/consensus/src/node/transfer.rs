@@ -114,11 +114,20 @@ impl Node {
 
     /// Makes this node a follower that campaigns at once. Does nothing if `term` is over.
     pub(super) async fn undo_transfer(&self, to: u64, term: u64) -> Result<(), ClusterError> {
+        let stopped = |e: &dyn std::error::Error| ClusterError::Stopped(self.fatal_reason_or(e));
+        // Openraft's metrics may still have the previous vote.
+        let current_vote = || self.raft.with_raft_state(|state| *state.vote_ref());
+        if current_vote().await.map_err(|e| stopped(&e))?.leader_id.term > term {
+            return Ok(());
+        }
         let vote = Vote::new(term + 1, to);
         let mut request = VoteRequest::new(vote, self.log.last());
         request.leadership_transfer = true;
-        let stopped = |e: &dyn std::error::Error| ClusterError::Stopped(self.fatal_reason_or(e));
         self.raft.vote(request).await.map_err(|e| stopped(&e))?;
+        // The target may have won while the vote was saved. An election would depose it.
+        if current_vote().await.map_err(|e| stopped(&e))? != vote {
+            return Ok(());
+        }
         self.raft.trigger().elect(false).await.map_err(|e| stopped(&e))
     }
 }
@@ -232,6 +241,19 @@ mod tests {
         // By now the leader has noticed.
         let error = node.transfer_leader(Some(id)).await.unwrap_err();
         assert!(matches!(error, ClusterError::Rejected(_)), "{error}");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn undo_after_the_target_has_won_starts_no_election() {
+        let cluster = Cluster::formed(2).await;
+        let leader = cluster.leader().await;
+        let node = cluster.members[leader].node();
+        let (id, term) = (cluster.members[1 - leader].node().id(), node.status().term);
+        common::wait_ready_for_transfer(node, id).await;
+        assert_eq!(node.transfer_leader(Some(id)).await.unwrap(), id);
+        node.undo_transfer(id, term).await.unwrap();
+        let vote = node.raft.with_raft_state(|state| *state.vote_ref()).await.unwrap();
+        assert_eq!(vote, Vote::new_committed(term + 1, id));
     }
 
     #[test]
