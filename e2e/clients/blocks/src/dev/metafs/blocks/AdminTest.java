@@ -24,7 +24,10 @@ public class AdminTest extends ClusterTest {
     client.dfsadmin("-refreshNodes").mentions("Refresh nodes successful");
     servers.awaitDatanode(leaving, "adminState", "Decommissioning");
     servers.awaitBlocks("paused", false);
-    consistently(() -> client.dfsadmin("-report").mentions("Decommission in progress"));
+    // A standby that does not know the DataNode yet may answer the report.
+    eventually(() -> client.dfsadmin("-report").mentions("Decommission in progress"));
+    consistently(
+        () -> Servers.assertField(servers.status(leaving), "adminState", "Decommissioning"));
 
     Node other = addNodes(1).get(0);
     servers.awaitDatanode(leaving, "adminState", "Decommissioned");

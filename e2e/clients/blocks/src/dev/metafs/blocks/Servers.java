@@ -114,7 +114,7 @@ final class Servers {
   }
 
   /** After the loss of a volume, the former DataNode may still be listed with the same address. */
-  private JsonNode status(Node node) throws Exception {
+  JsonNode status(Node node) throws Exception {
     return datanodes().findParents("address").stream()
         .filter(status -> status.get("address").asText().equals(node.address()))
         .min(Comparator.comparingLong(status -> status.get("lastContactMs").asLong()))
