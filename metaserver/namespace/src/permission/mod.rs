@@ -286,6 +286,10 @@ pub(crate) fn has_access(caller: &Caller, inode: &Inode, access: Access) -> bool
     if owner {
         return user.implies(access);
     }
+    // An import has not brought the ACL yet. The mode bits may grant more than it does.
+    if inode.lacks_large_acl() {
+        return access == Access::NONE;
+    }
     if !extended {
         let class = if in_group(caller, &inode.group) { group } else { other };
         return class.implies(access);
