@@ -53,6 +53,14 @@ pub(crate) enum RemovalCheck {
     Finished(u64),
 }
 
+impl Op {
+    /// Whether it brings rows of another namespace. It must be the only command of its batch,
+    /// because such a batch does not derive the rows of large ACLs from their inodes.
+    pub fn is_bulk_load(&self) -> bool {
+        matches!(self, Op::Import(_) | Op::Restore(_))
+    }
+}
+
 /// The caller and the settings of a client's mutation.
 pub(crate) struct Actor<'c> {
     /// The user who sends the mutation, and who owns new inodes.

@@ -309,7 +309,8 @@ impl StateStore {
                         io::Error::new(io::ErrorKind::InvalidData, message)
                     };
                     let command = command.decode().map_err(|e| at(&e))?;
-                    if time_limit.is_some() && !batch.is_short(&command) {
+                    let needs_new_batch = command.op.is_bulk_load() && !outcomes.is_empty();
+                    if needs_new_batch || time_limit.is_some() && !batch.is_short(&command) {
                         break;
                     }
                     Outcome::Command(batch.apply(&command).map_err(|e| at(&e))?)

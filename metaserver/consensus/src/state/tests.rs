@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use bytes::Bytes;
 use metafs_namespace::acl::{AclChange, AclEntry, AclScope, AclType};
 use metafs_namespace::backup::is_backed_up;
-use metafs_namespace::command::{CreateOptions, IfExists, RenameMode};
+use metafs_namespace::command::{CreateOptions, IfExists, ImportChunk, RenameMode};
 use metafs_namespace::inode::ROOT;
 use metafs_namespace::{CallId, Caller, Command, MemoryRows, Mutation, Op, Rows, Settings};
 use openraft::vote::RaftLeaderId;
@@ -72,15 +72,15 @@ fn create(path: String, holder: String) -> Mutation {
     Mutation::Create { path, options, holder }
 }
 
-/// Adds an ACL that has a row of its own, or removes it.
-fn acl_change() -> impl Strategy<Value = AclChange> {
+/// Adds an ACL that has a row of its own.
+fn large_acl() -> AclChange {
     let entry = |number| AclEntry {
         scope: AclScope::Access,
         kind: AclType::User,
         name: Some(format!("u{number:0200}")),
         permission: 7,
     };
-    prop_oneof![Just(AclChange::Modify((0..3).map(entry).collect())), Just(AclChange::Remove)]
+    AclChange::Modify((0..3).map(entry).collect())
 }
 
 fn settings_with_backup() -> Settings {
@@ -134,7 +134,8 @@ fn op() -> impl Strategy<Value = Op> {
         }),
         1 => (path(), 0u16..0o777)
             .prop_map(|(path, permission)| Mutation::SetPermission { path, permission }),
-        2 => acl_change().prop_map(|change| Mutation::ModifyAcl { path: "/0".into(), change }),
+        2 => prop::sample::select(vec![large_acl(), AclChange::Remove])
+            .prop_map(|change| Mutation::ModifyAcl { path: "/0".into(), change }),
         3 => (path(), holder()).prop_map(|(path, holder)| create(path, holder)),
         2 => (path(), holder())
             .prop_map(|(path, holder)| Mutation::RecoverLease { path, holder }),
@@ -261,6 +262,22 @@ fn change_log_starts_again_after_entries_without_a_backup() {
     set(1, Settings { tablestore: None, ..settings_with_backup() }).unwrap();
     set(2, settings_with_backup()).unwrap();
     assert!(!covers(0).unwrap() && covers(1).unwrap());
+}
+
+#[test]
+fn import_keeps_the_changes_of_the_entry_before_it() {
+    let dir = TempDir::new().unwrap();
+    let store = open(dir.path());
+    let change_acl = |index, change| {
+        let mutation = Mutation::ModifyAcl { path: "/".into(), change };
+        entry(index, Op::Client(Settings::default().caller("hdfs"), mutation))
+    };
+    let has_acl = || store.read(|rows| rows.get(&keys::acl(ROOT))).unwrap().is_some();
+    store.apply(&[entry(0, Op::SetSettings(Box::default())), change_acl(1, large_acl())]).unwrap();
+    assert!(has_acl());
+    let chunk = ImportChunk { sequence: 0, rows: Vec::new(), finish: None };
+    store.apply(&[change_acl(2, AclChange::Remove), entry(3, Op::Import(chunk))]).unwrap();
+    assert!(!has_acl());
 }
 
 #[test]
