@@ -407,6 +407,9 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     /// Returns all rows that differ from the committed ones, and how they change the checksums.
     pub fn finish(self) -> Result<(Changes, ChecksumChange), RowsError> {
         let mut changes = Changes::default();
+        changes.rows.reserve(2 * self.inodes.len() + self.raw.len() + 1);
+        changes.inodes.reserve(self.inodes.len());
+        changes.dentries.reserve(self.inodes.len());
         let mut update = ChecksumUpdate::default();
         self.visit_changes(&mut |key, before, now| {
             update.replace(&key, before, now.as_deref());

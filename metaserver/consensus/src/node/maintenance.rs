@@ -41,7 +41,7 @@ pub struct LogLimits {
 impl Default for LogLimits {
     fn default() -> Self {
         Self {
-            unflushed_entries: 25_000,
+            unflushed_entries: 50_000,
             unflushed_bytes: 32 << 20,
             kept_entries: 100_000,
             kept_bytes: 256 << 20,

@@ -5,7 +5,7 @@
 //! so it needs no scan at the start. When it is full, it starts again with the next directory.
 
 use metafs_namespace::keys;
-use xxhash_rust::xxh3::xxh3_64_with_seed;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Size of the filter in words: 2 MiB.
 const WORDS: usize = 1 << 18;
@@ -25,7 +25,8 @@ pub(super) struct NameFilter {
 
 /// Returns the word for an entry, and its bits in that word.
 fn position(parent: u64, name: &[u8]) -> (usize, u64) {
-    let hash = xxh3_64_with_seed(name, parent);
+    // With the id itself as the seed, short names in neighbouring directories would collide.
+    let hash = xxh3_64_with_seed(name, xxh3_64(&parent.to_le_bytes()));
     let bits = (0..4).fold(0, |bits, number| bits | 1 << ((hash >> (6 * number)) % 64));
     ((hash >> 32) as usize % WORDS, bits)
 }
@@ -67,7 +68,8 @@ mod tests {
         let mut filter = NameFilter::new(10);
         assert!(!filter.is_absent(9, b"in an older directory"));
         let count = MAX_NAMES as u64 + 5_000;
-        let entries = || (0..count).map(|number| (10 + number / 1000, number.to_be_bytes()));
+        let entry = |number: u64| (10 + number / 1000, format!("{}", number % 1000).into_bytes());
+        let entries = || (0..count).map(entry);
         let mut absent = 0;
         for (parent, name) in entries() {
             absent += u64::from(filter.is_absent(parent, &name));
