@@ -3,7 +3,7 @@
 //! The consensus crate implements [`Rows`] over RocksDB, and [`crate::MemoryRows`] in memory.
 
 use std::ops::{Bound, ControlFlow};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
@@ -40,8 +40,8 @@ pub trait Rows {
     }
 
     /// The inodes of all entries of a directory, sorted by name. Called only for small directories.
-    fn children(&self, directory: u64) -> Result<Arc<[Arc<Inode>]>, RowsError> {
-        Ok(read_children(self, directory)?.into())
+    fn children(&self, directory: u64) -> Result<Arc<Children>, RowsError> {
+        read_children(self, directory)
     }
 
     fn settings(&self) -> Result<Option<Arc<Settings>>, RowsError> {
@@ -50,6 +50,29 @@ pub trait Rows {
 
     fn state(&self) -> Result<State, RowsError> {
         read_state(self)
+    }
+}
+
+/// Entries of a directory.
+#[derive(Debug)]
+pub struct Children {
+    /// Sorted by name.
+    pub inodes: Vec<Arc<Inode>>,
+    /// See [`crate::Page::encoded`].
+    pub(crate) encoded: OnceLock<Box<[u8]>>,
+}
+
+impl Children {
+    pub(crate) fn new(inodes: Vec<Arc<Inode>>) -> Arc<Self> {
+        Arc::new(Self { inodes, encoded: OnceLock::new() })
+    }
+
+    /// Approximate bytes of memory, with the inodes and their encoded form.
+    pub fn size(&self) -> usize {
+        const NUMBERS: usize = 64;
+        let texts = |inode: &Inode| inode.name.len() + inode.owner.len() + inode.group.len();
+        let sizes = self.inodes.iter().map(|inode| inode.size() + texts(inode) + NUMBERS);
+        size_of::<Self>() + sizes.sum::<usize>()
     }
 }
 
@@ -166,8 +189,8 @@ pub fn read_state<R: Rows + ?Sized>(rows: &R) -> Result<State, RowsError> {
 pub fn read_children<R: Rows + ?Sized>(
     rows: &R,
     directory: u64,
-) -> Result<Vec<Arc<Inode>>, RowsError> {
-    read_page(rows, directory, None, usize::MAX)
+) -> Result<Arc<Children>, RowsError> {
+    read_page(rows, directory, None, usize::MAX).map(Children::new)
 }
 
 /// Reads the inodes of up to `limit` entries of a directory, sorted by name, after `start_after`.

@@ -13,7 +13,8 @@ use bytes::Bytes;
 use metafs_namespace::inode::{Dentry, Inode};
 use metafs_namespace::state::State;
 use metafs_namespace::{
-    Changes, RowChange, Rows, RowsError, Settings, keys, read_children, read_dentry, read_inode,
+    Changes, Children, RowChange, Rows, RowsError, Settings, keys, read_children, read_dentry,
+    read_inode,
 };
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
@@ -45,7 +46,7 @@ pub struct Caches {
 }
 
 /// The children of a small directory, sorted by name.
-type Listing = Arc<[Arc<Inode>]>;
+type Listing = Arc<Children>;
 
 #[derive(Clone, PartialEq, Eq)]
 struct DentryKey {
@@ -99,8 +100,7 @@ struct ListingWeight;
 
 impl Weighter<u64, Listing> for ListingWeight {
     fn weight(&self, _: &u64, listing: &Listing) -> u64 {
-        const POINTER: u64 = size_of::<Arc<Inode>>() as u64;
-        listing.iter().fold(ITEM_OVERHEAD, |sum, inode| sum + POINTER + weight(inode))
+        ITEM_OVERHEAD + listing.size() as u64
     }
 }
 
@@ -276,7 +276,7 @@ impl Rows for StateRows<'_> {
         if let Some(listing) = self.caches.listings.get(&directory) {
             return Ok(listing);
         }
-        let listing: Listing = read_children(self, directory)?.into();
+        let listing = read_children(self, directory)?;
         // Set before the insert, so that `Caches::publish` never misses a listing.
         self.caches.has_listings.store(true, Ordering::Relaxed);
         self.caches.listings.insert(directory, listing.clone());

@@ -9,7 +9,7 @@ use metafs_namespace::acl::{AclChange, AclEntry, AclScope, AclType};
 use metafs_namespace::backup::is_backed_up;
 use metafs_namespace::command::{CreateOptions, IfExists, ImportChunk, RenameMode};
 use metafs_namespace::inode::ROOT;
-use metafs_namespace::{CallId, Caller, Command, MemoryRows, Mutation, Op, Rows, Settings};
+use metafs_namespace::{CallId, Caller, Command, MemoryRows, Mutation, Op, Rows, Settings, View};
 use openraft::vote::RaftLeaderId;
 use proptest::prelude::*;
 use tempfile::TempDir;
@@ -171,7 +171,8 @@ fn assert_caches_match(rows: &StateRows<'_>) {
                 assert_eq!(rows.inode(id).unwrap(), plain.inode(id).unwrap());
                 // The first call fills the cache, the second one reads it.
                 for _ in 0..2 {
-                    assert_eq!(rows.children(id).unwrap(), plain.children(id).unwrap());
+                    let cached = rows.children(id).unwrap();
+                    assert_eq!(cached.inodes, plain.children(id).unwrap().inodes);
                 }
             }
             keys::table::DENTRY => {
@@ -182,6 +183,19 @@ fn assert_caches_match(rows: &StateRows<'_>) {
             }
             keys::table::LEASE => assert_eq!(rows.get(key).unwrap(), plain.get(key).unwrap()),
             _ => {}
+        }
+    }
+    for path in ["/", "/0", "/1/2"] {
+        for (after, limit) in [(None, 1), (Some(&b"0"[..]), 9), (None, 9), (None, 2)] {
+            let list = |rows: &dyn Rows| {
+                let view = View::new(rows).unwrap();
+                let page = view.page(&view.caller("hdfs"), path, after, limit).ok()??;
+                Some(page.encoded(|page| {
+                    let entries: Vec<_> = page.entries().collect();
+                    format!("{entries:?} {}", page.remaining).into_bytes()
+                }))
+            };
+            assert_eq!(list(rows), list(&plain), "{path} after {after:?}");
         }
     }
     for holder in HOLDERS {

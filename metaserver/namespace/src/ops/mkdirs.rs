@@ -152,8 +152,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let mut added = leaf.usage();
         added.directories += names.len() as u64 - 1;
         self.add_usage(&above, added.delta())?;
-        let owner: Arc<str> = actor.caller.user.as_str().into();
         let mut parent = resolved.inodes[existing - 1].clone();
+        let user = actor.caller.user.as_str();
+        // Cached inodes then share the memory of the name.
+        let owner = if *parent.owner == *user { parent.owner.clone() } else { user.into() };
         self.touch_directory(parent.id, 1, now)?;
         let mut leaf = Some(leaf);
         let mut previous_mode = None;

@@ -1,16 +1,46 @@
 //! Lists directories. Small ones are read at once, so that the storage can cache them; others are
 //! read page by page.
 
+use std::ops::Range;
+use std::sync::Arc;
+
 use super::View;
 use crate::access::Access;
 use crate::caller::Caller;
 use crate::error::Failure;
 use crate::inode::Inode;
 use crate::reply::{FileStatus, Listing};
-use crate::rows::{Rows, read_page};
+use crate::rows::{Children, Rows, read_page};
 
 /// Limit of entries in a small directory.
 const SMALL: u32 = 128;
+
+/// A page of a listing. It shares its inodes with the storage's cache.
+pub struct Page {
+    children: Arc<Children>,
+    range: Range<usize>,
+    /// The path is a file. It is the only entry, and has an empty name.
+    is_file: bool,
+    /// See [`Listing::remaining`].
+    pub remaining: u32,
+}
+
+impl Page {
+    /// The inode and the name of each entry.
+    pub fn entries(&self) -> impl ExactSizeIterator<Item = (&Inode, &str)> {
+        let inodes = self.children.inodes.get(self.range.clone()).unwrap_or_default();
+        inodes.iter().map(|inode| (&**inode, if self.is_file { "" } else { inode.name.as_str() }))
+    }
+
+    /// Encodes the page. All callers must pass the same function: the bytes of a whole directory
+    /// are kept for as long as the storage caches its children.
+    pub fn encoded(&self, encode: fn(&Self) -> Vec<u8>) -> Vec<u8> {
+        if self.range.len() < self.children.inodes.len() || self.remaining > 0 {
+            return encode(self);
+        }
+        self.children.encoded.get_or_init(|| encode(self).into()).to_vec()
+    }
+}
 
 impl<R: Rows + ?Sized> View<'_, R> {
     /// `getListing`: up to `limit` entries after `start_after`; `None`: the path does not exist.
@@ -26,48 +56,45 @@ impl<R: Rows + ?Sized> View<'_, R> {
         start_after: Option<&[u8]>,
         limit: usize,
     ) -> Result<Option<Listing>, Failure> {
-        let mut entries = Vec::new();
-        let collect = |inode: &Inode, name: &str| entries.push(FileStatus::of(inode, name));
-        let remaining = self.visit_listing(caller, path, start_after, limit, collect)?;
-        Ok(remaining.map(|remaining| Listing { entries, remaining }))
+        Ok(self.page(caller, path, start_after, limit)?.map(|page| Listing {
+            entries: page.entries().map(|(inode, name)| FileStatus::of(inode, name)).collect(),
+            remaining: page.remaining,
+        }))
     }
 
-    /// Like [`View::list`], without copies: `visit` gets the inode and the name of each entry.
-    /// Returns [`Listing::remaining`].
+    /// Like [`View::list`], without copies.
     ///
     /// # Errors
     /// AccessControl.
-    pub fn visit_listing(
+    pub fn page(
         &self,
         caller: &Caller,
         path: &str,
         start_after: Option<&[u8]>,
         limit: usize,
-        mut visit: impl FnMut(&Inode, &str),
-    ) -> Result<Option<u32>, Failure> {
+    ) -> Result<Option<Page>, Failure> {
         let resolved = self.resolve(caller, path)?;
         let Some(inode) = resolved.target() else {
             return Ok(None);
         };
         let Some(directory) = inode.directory() else {
-            visit(inode, "");
-            return Ok(Some(0));
+            let children = Children::new(vec![inode.clone()]);
+            return Ok(Some(Page { children, range: 0..1, is_file: true, remaining: 0 }));
         };
         self.check_target(caller, &resolved, Access::READ_EXECUTE)?;
-        let (all, page);
-        let left = if directory.children <= SMALL {
-            all = self.rows.children(inode.id)?;
-            let after = start_after
-                .map_or(0, |after| all.partition_point(|child| child.name.as_bytes() <= after));
-            all.get(after..).unwrap_or_default()
+        let children = if directory.children <= SMALL {
+            self.rows.children(inode.id)?
         } else {
-            page = read_page(self.rows, inode.id, start_after, limit.saturating_add(1))?;
-            &page[..]
+            Children::new(read_page(self.rows, inode.id, start_after, limit.saturating_add(1))?)
         };
-        left.iter().take(limit).for_each(|child| visit(child, &child.name));
-        Ok(Some(match start_after {
-            None => directory.children.saturating_sub(left.len().min(limit) as u32),
-            Some(_) => u32::from(left.len() > limit),
-        }))
+        let inodes = &children.inodes;
+        let start = start_after
+            .map_or(0, |after| inodes.partition_point(|child| child.name.as_bytes() <= after));
+        let range = start..inodes.len().min(start.saturating_add(limit));
+        let remaining = match start_after {
+            None => directory.children.saturating_sub(range.len() as u32),
+            Some(_) => u32::from(range.end < inodes.len()),
+        };
+        Ok(Some(Page { children, range, is_file: false, remaining }))
     }
 }

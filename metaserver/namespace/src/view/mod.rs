@@ -28,6 +28,8 @@ use crate::settings::{Settings, TablestoreMode};
 use crate::state::State;
 use crate::xattr::{self, RequestedXAttrs, XAttr, XAttrName};
 
+pub use listing::Page;
+
 /// The committed namespace.
 pub struct View<'a, R: Rows + ?Sized> {
     rows: &'a R,

@@ -4,6 +4,7 @@
 //! nesting. That took a quarter of the time of a listing. A test compares the bytes with theirs.
 
 use metafs_frontend::storage_policy::HOT_ID;
+use metafs_namespace::Page;
 use metafs_namespace::inode::Inode;
 
 use crate::proto::hdfs::hdfs_file_status_proto::FileType;
@@ -18,27 +19,21 @@ pub(super) fn file_info(inode: &Inode) -> Vec<u8> {
     out.0
 }
 
-/// Builds a `GetListingResponseProto`.
-pub(super) struct Listing {
-    out: Encoder,
-    start: usize,
+/// Returns a `GetListingResponseProto`.
+pub(super) fn listing(page: &Page) -> Vec<u8> {
+    page.encoded(|page| encode_listing(page.entries(), page.remaining))
 }
 
-impl Listing {
-    pub(super) fn new() -> Self {
-        let mut out = Encoder(Vec::with_capacity(16 * STATUS_SIZE));
-        Self { start: out.begin_message(1), out }
-    }
-
-    pub(super) fn add(&mut self, inode: &Inode, name: &str) {
-        self.out.status(1, inode, name);
-    }
-
-    pub(super) fn finish(mut self, remaining: u32) -> Vec<u8> {
-        self.out.number(2, remaining.into());
-        self.out.end_message(self.start);
-        self.out.0
-    }
+fn encode_listing<'a>(
+    entries: impl ExactSizeIterator<Item = (&'a Inode, &'a str)>,
+    remaining: u32,
+) -> Vec<u8> {
+    let mut out = Encoder(Vec::with_capacity(entries.len() * STATUS_SIZE));
+    let start = out.begin_message(1);
+    entries.for_each(|(inode, name)| out.status(1, inode, name));
+    out.number(2, remaining.into());
+    out.end_message(start);
+    out.0
 }
 
 /// Appends the fields of protobuf messages.
@@ -155,16 +150,16 @@ mod tests {
             inodes in prop::collection::vec(inode(), 0..5),
             remaining_entries in any::<u32>(),
         ) {
-            let (mut listing, mut partial_listing) = (Listing::new(), Vec::new());
+            let mut partial_listing = Vec::new();
             for inode in &inodes {
                 let fs = Some(convert::status(FileStatus::of(inode, "")));
                 prop_assert_eq!(file_info(inode), GetFileInfoResponseProto { fs }.encode_to_vec());
-                listing.add(inode, &inode.name);
                 partial_listing.push(convert::status(FileStatus::of(inode, &inode.name)));
             }
             let dir_list = Some(DirectoryListingProto { partial_listing, remaining_entries });
             let expected = GetListingResponseProto { dir_list }.encode_to_vec();
-            prop_assert_eq!(listing.finish(remaining_entries), expected);
+            let entries = inodes.iter().map(|inode| (inode, inode.name.as_str()));
+            prop_assert_eq!(encode_listing(entries, remaining_entries), expected);
         }
     }
 }

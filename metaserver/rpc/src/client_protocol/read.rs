@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use metafs_frontend::{Backend, CommittedView};
-use metafs_namespace::inode::{Inode, Kind};
+use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{FileStatus, Listing};
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, RowsError, path};
 
@@ -156,13 +156,9 @@ pub(super) async fn listing<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) 
     let limit = call.server.limits.list_page;
     let start = (!start_after.is_empty()).then_some(start_after);
     if !need_location {
-        let list = |view: &CommittedView<'_>, caller: &Caller| {
-            let mut page = encoded::Listing::new();
-            let add = |inode: &Inode, name: &str| page.add(inode, name);
-            let remaining = view.visit_listing(caller, &src, start.as_deref(), limit, add)?;
-            Ok(remaining.map(|remaining| page.finish(remaining)).unwrap_or_default())
-        };
-        return call.read(list).await;
+        let page =
+            call.read(|view, caller| view.page(caller, &src, start.as_deref(), limit)).await?;
+        return Ok(page.as_ref().map(encoded::listing).unwrap_or_default());
     }
     let page = call
         .read(|view, caller| {
