@@ -10,8 +10,8 @@ use super::connection::ConnectionConfig;
 use super::load::{Outcome, Until, run_load};
 use super::report::{Goals, Report, Sample};
 use super::target::{System, Target};
-use super::throughput;
 use super::workloads::{FILES_PER_DIRECTORY, FileNames, Operation, Workload};
+use super::{blocks, throughput};
 use crate::bench::paths;
 
 /// Number of clients in the rows with many clients.
@@ -24,6 +24,7 @@ const WRITE_GOALS: Goals = Goals::rate(2.0, Some(0.45));
 const RENAME_GOALS: Goals = Goals::rate(1.5, Some(0.6));
 const READ_GOALS: Goals = Goals::rate(1.6, Some(0.5));
 const LISTING_GOALS: Goals = Goals::rate(1.5, Some(0.6));
+const BLOCK_GOALS: Goals = Goals::rate(2.0, None);
 const SINGLE_GOALS: Goals = Goals::rate(1.3, None);
 const THROUGHPUT_GOALS: Goals = Goals::rate(1.1, None);
 
@@ -73,6 +74,8 @@ pub enum Group {
     Reads,
     /// Writes by a single client.
     Single,
+    /// Files of one block, by 64 clients with three simulated DataNodes.
+    Blocks,
     /// Hadoop's own NNThroughputBenchmark.
     Throughput,
     /// 90% reads and 10% creates, without and with an observer.
@@ -82,7 +85,8 @@ pub enum Group {
 }
 
 /// Groups that need no observer.
-const WITHOUT_OBSERVER: &[Group] = &[Group::Writes, Group::Reads, Group::Single, Group::Throughput];
+const WITHOUT_OBSERVER: &[Group] =
+    &[Group::Writes, Group::Reads, Group::Single, Group::Throughput, Group::Blocks];
 /// Groups that need an observer.
 const WITH_OBSERVER: &[Group] = &[Group::Observer];
 /// Groups that need a system without any other files.
@@ -211,6 +215,7 @@ impl Bench<'_> {
             Group::Writes => self.measure_writes(CLIENTS, WRITE_GOALS, RENAME_GOALS).await,
             Group::Reads => self.measure_reads().await,
             Group::Single => self.measure_writes(1, SINGLE_GOALS, SINGLE_GOALS).await,
+            Group::Blocks => self.measure_blocks().await,
             Group::Throughput => self.measure_throughput().await,
             Group::Observer => self.measure_mixed().await,
             Group::Large => self.measure_large().await,
@@ -312,10 +317,7 @@ impl Bench<'_> {
 
         // Deletes the files of the first row. There is no warm-up, as there are not many.
         let files = Some(created.operations);
-        let until = match until {
-            Until::Time { duration, .. } => Until::Time { warm_up: Duration::ZERO, duration },
-            Until::Done => until,
-        };
+        let until = until.with_warm_up(Duration::ZERO);
         let outcome =
             self.run_load(Operation::Delete, &root("create"), names, files, clients, until).await?;
         self.add(&name("delete"), "/s", goals, Sample::rate(&outcome.measurement));
@@ -336,6 +338,15 @@ impl Bench<'_> {
             let name = format!("{name}, {CLIENTS} clients");
             self.add(&name, "/s", goals, Sample::rate(&outcome.measurement));
         }
+        Ok(())
+    }
+
+    async fn measure_blocks(&mut self) -> anyhow::Result<()> {
+        // The common warm-up has no blocks.
+        let until = self.scale.until.with_warm_up(self.scale.warm_up * 3 / 4);
+        let outcome = blocks::run(self.target, CLIENTS, until).await?;
+        let name = format!("create + addBlock + complete, {CLIENTS} clients");
+        self.add(&name, "/s", BLOCK_GOALS, Sample::rate(&outcome.measurement));
         Ok(())
     }
 

@@ -52,6 +52,15 @@ pub enum Until {
     Done,
 }
 
+impl Until {
+    pub fn with_warm_up(self, warm_up: Duration) -> Self {
+        match self {
+            Self::Time { duration, .. } => Self::Time { warm_up, duration },
+            Self::Done => self,
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub struct Outcome {
     pub measurement: Measurement,
@@ -82,28 +91,37 @@ pub async fn run_load<S: OperationSource + 'static>(
     until: Until,
     servers: &[u32],
 ) -> anyhow::Result<Outcome> {
-    let local = LocalSet::new();
-    local.run_until(run_clients(config, sources, until, servers)).await
+    let shared = Rc::new(Shared::default());
+    let count = u32::try_from(sources.len()).unwrap_or(u32::MAX).max(1);
+    let stagger = config.interval.unwrap_or_default() / count;
+    let mut clients = Vec::with_capacity(sources.len());
+    for (source, number) in sources.into_iter().zip(0..) {
+        let connection = Connection::connect(config, source, Rc::clone(&shared)).await?;
+        clients.push(connection.run(stagger * number));
+    }
+    measure(clients, &shared, until, servers).await
 }
 
-async fn run_clients<S: OperationSource + 'static>(
-    config: ConnectionConfig,
-    sources: Vec<S>,
+/// Runs clients that count their operations in `shared`, and return their number.
+pub async fn measure(
+    clients: Vec<impl Future<Output = anyhow::Result<u64>> + 'static>,
+    shared: &Shared,
     until: Until,
     servers: &[u32],
 ) -> anyhow::Result<Outcome> {
-    let shared = Rc::new(Shared::default());
-    let mut clients = Vec::with_capacity(sources.len());
-    for source in sources {
-        clients.push(Connection::connect(config, source, Rc::clone(&shared)).await?);
-    }
+    LocalSet::new().run_until(run_clients(clients, shared, until, servers)).await
+}
+
+async fn run_clients(
+    clients: Vec<impl Future<Output = anyhow::Result<u64>> + 'static>,
+    shared: &Shared,
+    until: Until,
+    servers: &[u32],
+) -> anyhow::Result<Outcome> {
     let mut operations = vec![0; clients.len()];
     let mut running = JoinSet::new();
-    let count = u32::try_from(clients.len()).unwrap_or(u32::MAX).max(1);
-    let stagger = config.interval.unwrap_or_default() / count;
     for (number, client) in clients.into_iter().enumerate() {
-        let delay = stagger * u32::try_from(number).unwrap_or(0);
-        running.spawn_local(async move { client.run(delay).await.map(|done| (number, done)) });
+        running.spawn_local(async move { client.await.map(|done| (number, done)) });
     }
     let mut join_all = async || {
         while let Some(result) = running.join_next().await {

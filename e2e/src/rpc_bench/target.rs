@@ -62,6 +62,16 @@ impl Target {
         }
     }
 
+    /// The RPC addresses of all servers, starting with the active one.
+    pub fn rpc_addresses(&self) -> Vec<SocketAddr> {
+        let mut addresses: Vec<_> = match &self.running {
+            Running::NameNode(_) => self.observer.into_iter().chain([self.active]).collect(),
+            Running::Metafs(cluster) => cluster.servers().iter().map(Server::rpc_address).collect(),
+        };
+        addresses.sort_by_key(|address| *address != self.active);
+        addresses
+    }
+
     /// The process ids of all servers.
     pub fn pids(&self) -> Vec<u32> {
         self.processes.iter().map(|(_, pid)| *pid).collect()

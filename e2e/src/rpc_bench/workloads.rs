@@ -119,22 +119,24 @@ struct Methods {
     summary: Rc<Method>,
 }
 
+/// Returns the request that creates a file, without its path.
+pub fn create_request(client_name: &str) -> CreateRequestProto {
+    CreateRequestProto {
+        masked: FsPermissionProto { perm: 0o644 },
+        client_name: client_name.to_owned(),
+        create_flag: CREATE,
+        create_parent: true,
+        replication: 3,
+        block_size: 128 << 20,
+        unmasked: Some(FsPermissionProto { perm: 0o666 }),
+        ..CreateRequestProto::default()
+    }
+}
+
 impl Methods {
     fn new(client_name: &str) -> Self {
         Self {
-            create: Rc::new(Method::new(
-                "create",
-                &CreateRequestProto {
-                    masked: FsPermissionProto { perm: 0o644 },
-                    client_name: client_name.to_owned(),
-                    create_flag: CREATE,
-                    create_parent: true,
-                    replication: 3,
-                    block_size: 128 << 20,
-                    unmasked: Some(FsPermissionProto { perm: 0o666 }),
-                    ..CreateRequestProto::default()
-                },
-            )),
+            create: Rc::new(Method::new("create", &create_request(client_name))),
             complete: Rc::new(Method::new(
                 "complete",
                 // The file id is added to each request. It is in the response to create.

@@ -1,0 +1,90 @@
+//! Clients that write files of one block: create, addBlock and complete. No data flows.
+
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::time::Duration;
+
+use anyhow::{Context as _, ensure};
+use futures::future::try_join_all;
+use metafs_rpc::proto::hdfs::{
+    AddBlockRequestProto, AddBlockResponseProto, BlockProto, CompleteRequestProto,
+    CompleteResponseProto, CreateRequestProto, CreateResponseProto, ExtendedBlockProto,
+};
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tokio::time::Instant;
+
+use super::datanode::Reporter;
+use super::load::{Outcome, Shared, Until, measure};
+use super::target::Target;
+use super::workloads::create_request;
+use crate::cluster::{SUPERUSER, TIMEOUT};
+use crate::rpc::{Connection, Session};
+
+/// Each block has a replica on each DataNode.
+const DATANODES: u32 = 3;
+
+/// Time between the reports of a block and each call of complete.
+///
+/// The NameNode does not wait for the reports, so a client that is too early must call again.
+const REPORT_LEAD: Duration = Duration::from_millis(1);
+
+/// Registers the DataNodes with all servers, and measures the clients.
+pub async fn run(target: &Target, clients: usize, until: Until) -> anyhow::Result<Outcome> {
+    let (mut reporters, mut queues) = (Vec::new(), Vec::new());
+    for server in target.rpc_addresses() {
+        for number in 0..DATANODES {
+            let (queue, blocks) = unbounded_channel();
+            reporters.push(Reporter::register(number, server).await?.run(blocks));
+            queues.push(queue);
+        }
+    }
+    let shared = Rc::new(Shared::default());
+    let client = |number| write_files(number, target.active, queues.clone(), Rc::clone(&shared));
+    let (clients, pids) = ((0..clients).map(client).collect(), target.pids());
+    // The reporters end with the last client.
+    drop(queues);
+    Ok(tokio::try_join!(measure(clients, &shared, until, &pids), try_join_all(reporters))?.0)
+}
+
+/// Writes files until the load is stopped. Returns their number.
+async fn write_files(
+    client: usize,
+    server: SocketAddr,
+    reporters: Vec<UnboundedSender<BlockProto>>,
+    shared: Rc<Shared>,
+) -> anyhow::Result<u64> {
+    let session = &mut Session::new(SUPERUSER);
+    let mut connection = Connection::open(session, server).await?;
+    let mut files = 0;
+    while !shared.stop.get() {
+        let (start, src) = (Instant::now(), format!("/bench-blocks/{client}/{files}"));
+        let create = CreateRequestProto { src, ..create_request(&format!("writer-{client}")) };
+        let CreateResponseProto { fs } = connection.call(session, "create", &create).await??;
+        let file_id = fs.context("create returned no status")?.file_id;
+
+        let CreateRequestProto { src, client_name, .. } = create;
+        let add = AddBlockRequestProto { src, client_name, file_id, ..Default::default() };
+        let AddBlockResponseProto { block } = connection.call(session, "addBlock", &add).await??;
+        ensure!(block.locs.len() == DATANODES as usize, "too few DataNodes in {block:?}");
+        let last = ExtendedBlockProto { num_bytes: Some(512), ..block.b };
+        let ExtendedBlockProto { block_id, generation_stamp: gen_stamp, num_bytes, .. } = last;
+        for reporter in &reporters {
+            reporter.send(BlockProto { block_id, gen_stamp, num_bytes })?;
+        }
+
+        let AddBlockRequestProto { src, client_name, .. } = add;
+        let complete = CompleteRequestProto { src, client_name, last: Some(last), file_id };
+        loop {
+            tokio::time::sleep(REPORT_LEAD).await;
+            let response = connection.call(session, "complete", &complete).await??;
+            if let CompleteResponseProto { result: true } = response {
+                break;
+            }
+            ensure!(start.elapsed() < TIMEOUT, "{} is not closed", complete.src);
+            shared.retried.set(shared.retried.get() + 1);
+        }
+        shared.count(start);
+        files += 1;
+    }
+    Ok(files)
+}
