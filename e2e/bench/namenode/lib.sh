@@ -69,7 +69,7 @@ write_conf() {
     "dfs.client.failover.proxy.provider.$NAMESERVICE=$HA.ConfiguredFailoverProxyProvider" \
     "dfs.ha.fencing.methods=shell(/bin/true)" \
     "dfs.namenode.handler.count=64" "dfs.namenode.fs-limits.min-block-size=1" \
-    "dfs.namenode.accesstime.precision=0" \
+    "dfs.namenode.accesstime.precision=0" "dfs.namenode.heartbeat.recheck-interval=43200000" \
     "dfs.namenode.state.context.enabled=true" "dfs.ha.tail-edits.in-progress=true" \
     "dfs.ha.tail-edits.period=0ms" >"$conf/hdfs-site.xml"
 }

@@ -74,6 +74,9 @@ final class Comparison {
   }
 
   private String alternate(Cluster cluster, Benchmark benchmark) throws Exception {
+    // NNThroughputBenchmark sends no heartbeats while it writes its blocks. The NameNode's
+    // configuration has the same limit.
+    cluster.servers.change("datanodes dead-after 86400");
     Processes processes = new Processes(new File(cluster.processes.directory, "namenode"));
     String host = NAMENODE_NETWORK + ".1";
     Configuration conf = processes.configureHadoop(Cluster.site("namenode", List.of(host)));
