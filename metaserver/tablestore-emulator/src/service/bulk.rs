@@ -3,15 +3,14 @@
 //! They are BatchWriteRow without conditions, and GetRange of the newest versions. They are billed
 //! by bytes instead of capacity units.
 
-use metafs_tablestore::proto::{CapacityDataSize, CapacityUnit, ConsumedCapacity};
+use metafs_tablestore::proto::{
+    BulkExportRequest, BulkExportResponse, BulkImportRequest, BulkImportResponse, CapacityDataSize,
+    CapacityUnit, ConsumedCapacity, RowInBulkImportResponse,
+};
 
 use super::Service;
 use super::batch_write::check_size;
 use super::faults::RowFaults;
-use super::messages::{
-    BulkExportRequest, BulkExportResponse, BulkImportRequest, BulkImportResponse,
-    RowInBulkImportResponse,
-};
 use super::operation::Output;
 use super::range::{Bounds, decode_bounds};
 use super::row_write::RowWrite;

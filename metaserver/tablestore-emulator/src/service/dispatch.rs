@@ -1,9 +1,10 @@
 //! Calls the operations.
 
+use metafs_tablestore::proto;
+
 use super::Service;
 use super::auth::Caller;
 use super::faults::RowFaults;
-use super::messages;
 use super::operation::{Output, Request};
 use crate::error::Result;
 
@@ -26,8 +27,8 @@ impl Service {
             Request::DropIndex(m) => self.drop_index(instance, m),
             Request::AddDefinedColumn(m) => self.add_columns(instance, m),
             Request::DeleteDefinedColumn(m) => self.delete_columns(instance, m),
-            Request::ListSearchIndex(_) => Ok(Output::new(&messages::ListSearchIndexResponse {})),
-            Request::ListStream(_) => Ok(Output::new(&messages::ListStreamResponse {})),
+            Request::ListSearchIndex(_) => Ok(Output::new(&proto::ListSearchIndexResponse {})),
+            Request::ListStream(_) => Ok(Output::new(&proto::ListStreamResponse {})),
             Request::GetRow(m) => self.get_row(instance, m),
             Request::PutRow(m) => self.put_row(instance, m),
             Request::UpdateRow(m) => self.update_row(instance, m),

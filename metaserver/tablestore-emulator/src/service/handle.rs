@@ -136,7 +136,7 @@ fn too_large() -> OtsError {
     OtsError::new(413, "OTSRequestBodyTooLarge", "The size of POST data is too large.")
 }
 
-/// Decompresses a request body if its headers say that it is compressed.
+/// Decompresses a request body if its headers mark it as compressed.
 fn inflate(headers: &HeaderMap, body: Bytes) -> Result<Bytes> {
     let Some(kind) = headers.get(header::REQUEST_COMPRESS_TYPE) else { return Ok(body) };
     if !kind.as_bytes().eq_ignore_ascii_case(DEFLATE.as_bytes()) {

@@ -10,10 +10,6 @@ use metafs_tablestore::proto;
 use super::Service;
 use super::catalog::row_range;
 use super::definitions::check_defined;
-use super::messages::{
-    AddDefinedColumnRequest, CreateIndexRequest, DeleteDefinedColumnRequest, DropIndexRequest,
-    EmptyResponse,
-};
 use super::operation::Output;
 use crate::engine::index::{index_row, index_table};
 use crate::engine::limits::{KEY_COLUMNS, check_table_name};
@@ -28,7 +24,7 @@ impl Service {
     pub(super) fn create_index(
         &self,
         instance: &str,
-        request: &CreateIndexRequest,
+        request: &proto::CreateIndexRequest,
     ) -> Result<Output> {
         check_table_name(&request.main_table_name)?;
         let table =
@@ -47,7 +43,7 @@ impl Service {
         {
             self.fill_index(&table, index)?;
         }
-        Ok(Output::new(&EmptyResponse {}))
+        Ok(Output::new(&proto::CreateIndexResponse {}))
     }
 
     /// Adds the existing rows to a new index.
@@ -85,7 +81,11 @@ impl Service {
         last_batch.map_or(Ok(()), |batch| Ok(self.store.sync(batch)?))
     }
 
-    pub(super) fn drop_index(&self, instance: &str, request: &DropIndexRequest) -> Result<Output> {
+    pub(super) fn drop_index(
+        &self,
+        instance: &str,
+        request: &proto::DropIndexRequest,
+    ) -> Result<Output> {
         check_table_name(&request.main_table_name)?;
         let mut id = 0;
         self.alter_table(instance, &request.main_table_name, self.now(), |table, _| {
@@ -95,13 +95,13 @@ impl Service {
             Ok(())
         })?;
         self.drop_table(instance, &request.index_name, id)?;
-        Ok(Output::new(&EmptyResponse {}))
+        Ok(Output::new(&proto::DropIndexResponse {}))
     }
 
     pub(super) fn add_columns(
         &self,
         instance: &str,
-        request: &AddDefinedColumnRequest,
+        request: &proto::AddDefinedColumnRequest,
     ) -> Result<Output> {
         check_table_name(&request.table_name)?;
         self.alter_table(instance, &request.table_name, self.now(), |table, _| {
@@ -113,13 +113,13 @@ impl Service {
             table.defined = check_defined(&all, &table.keys)?;
             Ok(())
         })?;
-        Ok(Output::new(&EmptyResponse {}))
+        Ok(Output::new(&proto::AddDefinedColumnResponse {}))
     }
 
     pub(super) fn delete_columns(
         &self,
         instance: &str,
-        request: &DeleteDefinedColumnRequest,
+        request: &proto::DeleteDefinedColumnRequest,
     ) -> Result<Output> {
         check_table_name(&request.table_name)?;
         self.alter_table(instance, &request.table_name, self.now(), |table, _| {
@@ -132,7 +132,7 @@ impl Service {
             }
             Ok(())
         })?;
-        Ok(Output::new(&EmptyResponse {}))
+        Ok(Output::new(&proto::DeleteDefinedColumnResponse {}))
     }
 }
 

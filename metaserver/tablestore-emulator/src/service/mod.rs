@@ -15,7 +15,6 @@ mod faults;
 mod handle;
 mod indexes;
 mod locks;
-mod messages;
 mod operation;
 mod range;
 mod row_write;

@@ -4,7 +4,6 @@ use metafs_tablestore::proto;
 use prost::Message;
 use prost::bytes::Bytes;
 
-use super::messages;
 use crate::error::{OtsError, Result};
 
 /// Defines the operations: name, request, whether it writes, and the tables that a request names.
@@ -69,12 +68,12 @@ operations! {
     UpdateTable(proto::UpdateTableRequest) true |m| vec![&m.table_name];
     DeleteTable(proto::DeleteTableRequest) true |m| vec![&m.table_name];
     ListTable(proto::ListTableRequest) false |_m| Vec::new();
-    CreateIndex(messages::CreateIndexRequest) true |m| vec![&m.main_table_name];
-    DropIndex(messages::DropIndexRequest) true |m| vec![&m.main_table_name];
-    AddDefinedColumn(messages::AddDefinedColumnRequest) true |m| vec![&m.table_name];
-    DeleteDefinedColumn(messages::DeleteDefinedColumnRequest) true |m| vec![&m.table_name];
-    ListSearchIndex(messages::ListSearchIndexRequest) false |_m| Vec::new();
-    ListStream(messages::ListStreamRequest) false |_m| Vec::new();
+    CreateIndex(proto::CreateIndexRequest) true |m| vec![&m.main_table_name];
+    DropIndex(proto::DropIndexRequest) true |m| vec![&m.main_table_name];
+    AddDefinedColumn(proto::AddDefinedColumnRequest) true |m| vec![&m.table_name];
+    DeleteDefinedColumn(proto::DeleteDefinedColumnRequest) true |m| vec![&m.table_name];
+    ListSearchIndex(proto::ListSearchIndexRequest) false |_m| Vec::new();
+    ListStream(proto::ListStreamRequest) false |_m| Vec::new();
     GetRow(proto::GetRowRequest) false |m| vec![&m.table_name];
     PutRow(proto::PutRowRequest) true |m| vec![&m.table_name];
     UpdateRow(proto::UpdateRowRequest) true |m| vec![&m.table_name];
@@ -83,9 +82,9 @@ operations! {
         |m| m.tables.iter().map(|table| table.table_name.as_str()).collect();
     BatchWriteRow(proto::BatchWriteRowRequest) true
         |m| m.tables.iter().map(|table| table.table_name.as_str()).collect();
-    BulkImport(messages::BulkImportRequest) true |m| vec![&m.table_name];
+    BulkImport(proto::BulkImportRequest) true |m| vec![&m.table_name];
     GetRange(proto::GetRangeRequest) false |m| vec![&m.table_name];
-    BulkExport(messages::BulkExportRequest) false |m| vec![&m.table_name];
+    BulkExport(proto::BulkExportRequest) false |m| vec![&m.table_name];
     ComputeSplitPointsBySize(proto::ComputeSplitPointsBySizeRequest) false
         |m| vec![&m.table_name];
     StartLocalTransaction(proto::StartLocalTransactionRequest) true |m| vec![&m.table_name];

@@ -2,28 +2,8 @@
 
 use metafs_tablestore::model::{PrimaryKey, Row, RowChange, Value};
 use metafs_tablestore::proto::{self, RowExistenceExpectation as Expect};
-use prost::Message;
 
 use crate::common::{Caller, ServiceError, key};
-
-/// CreateIndex and DropIndex, as the Java SDK encodes them.
-#[derive(Clone, PartialEq, Message)]
-struct CreateIndex {
-    #[prost(string, required, tag = "1")]
-    main_table_name: String,
-    #[prost(message, required, tag = "2")]
-    index_meta: proto::IndexMeta,
-    #[prost(bool, optional, tag = "3")]
-    include_base_data: Option<bool>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct DropIndex {
-    #[prost(string, required, tag = "1")]
-    main_table_name: String,
-    #[prost(string, required, tag = "2")]
-    index_name: String,
-}
 
 fn index(name: &str) -> proto::IndexMeta {
     proto::IndexMeta {
@@ -103,13 +83,13 @@ fn a_new_index_can_include_existing_rows() {
     for pk in 0..2500 {
         put(&caller, pk, &format!("s{pk}"));
     }
-    let create = |name: &str, base| CreateIndex {
+    let create = |name: &str, base| proto::CreateIndexRequest {
         main_table_name: "main".into(),
         index_meta: index(name),
         include_base_data: Some(base),
     };
-    caller.call::<proto::CreateTableResponse>("CreateIndex", &create("full", true)).unwrap();
-    caller.call::<proto::CreateTableResponse>("CreateIndex", &create("new", false)).unwrap();
+    caller.call::<proto::CreateIndexResponse>("CreateIndex", &create("full", true)).unwrap();
+    caller.call::<proto::CreateIndexResponse>("CreateIndex", &create("new", false)).unwrap();
     assert!(get_by_index(&caller, "full", "s2499", 2499).unwrap().is_some());
     assert!(get_by_index(&caller, "full", "s0", 0).unwrap().is_some());
     assert_eq!(get_by_index(&caller, "new", "s0", 0).unwrap(), None);
@@ -117,8 +97,9 @@ fn a_new_index_can_include_existing_rows() {
     let described: proto::DescribeTableResponse = caller.call("DescribeTable", &describe).unwrap();
     assert_eq!(described.index_metas.len(), 2);
     assert_eq!(described.index_metas[0].primary_key, ["s"]);
-    let drop = DropIndex { main_table_name: "main".into(), index_name: "full".into() };
-    caller.call::<proto::CreateTableResponse>("DropIndex", &drop).unwrap();
+    let drop =
+        proto::DropIndexRequest { main_table_name: "main".into(), index_name: "full".into() };
+    caller.call::<proto::DropIndexResponse>("DropIndex", &drop).unwrap();
     assert_eq!(get_by_index(&caller, "full", "s0", 0).unwrap_err().status, 404);
     put(&caller, 0, "again");
     assert!(get_by_index(&caller, "new", "again", 0).unwrap().is_some());

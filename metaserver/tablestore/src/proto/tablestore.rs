@@ -438,6 +438,59 @@ pub struct DeleteTableRequest {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DeleteTableResponse {}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CreateIndexRequest {
+    #[prost(string, required, tag = "1")]
+    pub main_table_name: ::prost::alloc::string::String,
+    #[prost(message, required, tag = "2")]
+    pub index_meta: IndexMeta,
+    /// Whether to index the existing rows.
+    #[prost(bool, optional, tag = "3")]
+    pub include_base_data: ::core::option::Option<bool>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CreateIndexResponse {}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DropIndexRequest {
+    #[prost(string, required, tag = "1")]
+    pub main_table_name: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "2")]
+    pub index_name: ::prost::alloc::string::String,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DropIndexResponse {}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct AddDefinedColumnRequest {
+    #[prost(string, required, tag = "1")]
+    pub table_name: ::prost::alloc::string::String,
+    #[prost(message, repeated, tag = "2")]
+    pub columns: ::prost::alloc::vec::Vec<DefinedColumnSchema>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AddDefinedColumnResponse {}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DeleteDefinedColumnRequest {
+    #[prost(string, required, tag = "1")]
+    pub table_name: ::prost::alloc::string::String,
+    #[prost(string, repeated, tag = "2")]
+    pub columns: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DeleteDefinedColumnResponse {}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListSearchIndexRequest {
+    #[prost(string, optional, tag = "1")]
+    pub table_name: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListSearchIndexResponse {}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListStreamRequest {
+    #[prost(string, optional, tag = "1")]
+    pub table_name: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListStreamResponse {}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Condition {
     #[prost(enumeration = "RowExistenceExpectation", required, tag = "1")]
     pub row_existence: i32,
@@ -742,6 +795,69 @@ pub struct SplitLocation {
     pub location: ::prost::alloc::string::String,
     #[prost(sint64, required, tag = "2")]
     pub repeat: i64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RowInBulkImportRequest {
+    /// The number of an `OperationType`.
+    #[prost(int32, required, tag = "1")]
+    pub r#type: i32,
+    /// The row, or its key and changes.
+    #[prost(bytes = "bytes", required, tag = "2")]
+    pub row_change: ::prost::bytes::Bytes,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct BulkImportRequest {
+    #[prost(string, required, tag = "1")]
+    pub table_name: ::prost::alloc::string::String,
+    #[prost(message, repeated, tag = "2")]
+    pub rows: ::prost::alloc::vec::Vec<RowInBulkImportRequest>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RowInBulkImportResponse {
+    #[prost(bool, required, tag = "1")]
+    pub is_ok: bool,
+    #[prost(message, optional, tag = "2")]
+    pub error: ::core::option::Option<Error>,
+    #[prost(message, optional, tag = "3")]
+    pub consumed: ::core::option::Option<ConsumedCapacity>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct BulkImportResponse {
+    #[prost(string, required, tag = "1")]
+    pub table_name: ::prost::alloc::string::String,
+    /// In the order of the request.
+    #[prost(message, repeated, tag = "2")]
+    pub rows: ::prost::alloc::vec::Vec<RowInBulkImportResponse>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BulkExportRequest {
+    #[prost(string, required, tag = "1")]
+    pub table_name: ::prost::alloc::string::String,
+    #[prost(string, repeated, tag = "2")]
+    pub columns_to_get: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(bytes = "bytes", required, tag = "3")]
+    pub inclusive_start_primary_key: ::prost::bytes::Bytes,
+    #[prost(bytes = "bytes", required, tag = "4")]
+    pub exclusive_end_primary_key: ::prost::bytes::Bytes,
+    /// An encoded `Filter`.
+    #[prost(bytes = "bytes", optional, tag = "5")]
+    pub filter: ::core::option::Option<::prost::bytes::Bytes>,
+    /// The format that the client prefers.
+    #[prost(int32, optional, tag = "6")]
+    pub data_block_type_hint: ::core::option::Option<i32>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BulkExportResponse {
+    #[prost(message, required, tag = "1")]
+    pub consumed: ConsumedCapacity,
+    #[prost(bytes = "bytes", required, tag = "2")]
+    pub rows: ::prost::bytes::Bytes,
+    /// The start of the next page, if there is one.
+    #[prost(bytes = "bytes", optional, tag = "3")]
+    pub next_start_primary_key: ::core::option::Option<::prost::bytes::Bytes>,
+    /// The format of the rows.
+    #[prost(int32, optional, tag = "4")]
+    pub data_block_type: ::core::option::Option<i32>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct StartLocalTransactionRequest {
