@@ -1,4 +1,4 @@
-// Calls over HTTPS. ../run names the trusted certificates in NODE_EXTRA_CA_CERTS.
+// Calls over HTTPS. ../run sets NODE_EXTRA_CA_CERTS to the trusted certificate.
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -10,7 +10,7 @@ const endpoint = process.env.TABLESTORE_HTTPS_ENDPOINT;
 describe('HTTPS', { skip: endpoint === undefined }, () => {
   after(dropTables);
 
-  test('rows are written and read', async () => {
+  test('a row round-trips over HTTPS', async () => {
     const tableName = await makeTable({ pk: 'STRING' });
     const https = connect({ endpoint });
     const primaryKey = freshKey();

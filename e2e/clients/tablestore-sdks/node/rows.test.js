@@ -1,13 +1,37 @@
-// Put, update, delete and get of single rows, with their conditions.
+// Single-row put, update, delete and get, including conditional writes.
 'use strict';
 
 const assert = require('node:assert/strict');
 const { after, before, describe, test } = require('node:test');
-const { EXIST, IGNORE, NOT_EXIST, TableStore, cells, columns, dropTables, freshKey, get, int, isThere, keyOf, makeTable,
-  put, read, remove, unmet, update } = require('./support');
+const {
+  EXIST,
+  IGNORE,
+  NOT_EXIST,
+  TableStore,
+  cells,
+  columns,
+  dropTables,
+  freshKey,
+  get,
+  int,
+  isThere,
+  keyOf,
+  makeTable,
+  put,
+  read,
+  remove,
+  unmet,
+  update,
+} = require('./support');
 
-const { ComparatorType, CompositeCondition, Condition, LogicalOperator, RowExistenceExpectation, SingleColumnCondition } =
-  TableStore;
+const {
+  ComparatorType,
+  CompositeCondition,
+  Condition,
+  LogicalOperator,
+  RowExistenceExpectation,
+  SingleColumnCondition,
+} = TableStore;
 const when = (columnCondition, expectation = RowExistenceExpectation.IGNORE) =>
   new Condition(expectation, columnCondition);
 
@@ -18,7 +42,7 @@ describe('rows', () => {
   });
   after(dropTables);
 
-  test('no row is no row', async () => {
+  test('get of a missing row returns an empty result', async () => {
     const { row, consumed, RequestId } = await get(table, freshKey());
     assert.ok(!isThere(row));
     assert.deepEqual([consumed.capacityUnit.read, consumed.capacityUnit.write], [1, 0]);
@@ -32,35 +56,41 @@ describe('rows', () => {
     assert.deepEqual(await read(table, key), { b: 3n, c: 4n });
   });
 
-  test('update of all kinds', async () => {
+  test('update combines put, delete and increment', async () => {
     const key = freshKey();
     await put(table, key, [{ gone: int(1) }, { kept: int(2) }, { n: int(10) }]);
-    await update(table, key, [{ PUT: [{ fresh: 'x' }] }, { DELETE_ALL: ['gone', 'never there'] }, { INCREMENT: [{ n: int(-3) }] }]);
+    await update(table, key, [
+      { PUT: [{ fresh: 'x' }] },
+      { DELETE_ALL: ['gone', 'never there'] },
+      { INCREMENT: [{ n: int(-3) }] },
+    ]);
     assert.deepEqual(await read(table, key), { fresh: 'x', kept: 2n, n: 7n });
   });
 
-  test('update makes the row', async () => {
+  test('update creates a missing row', async () => {
     const key = freshKey();
     await update(table, key, [{ PUT: [{ a: true }] }]);
     assert.deepEqual(await read(table, key), { a: true });
   });
 
-  test('deleting columns makes no row', async () => {
+  test('deleting columns does not create a row', async () => {
     const key = freshKey();
     await update(table, key, [{ DELETE_ALL: ['a'] }]);
     assert.equal(await read(table, key), null);
   });
 
-  test('increment starts at zero and tells the new value', async () => {
+  test('increment starts at zero and returns the new value', async () => {
     const key = freshKey();
     const returnContent = { returnType: TableStore.ReturnType.AfterModify, returnColumns: ['n'] };
     const change = [{ INCREMENT: [{ n: int(5) }, { other: int(1) }] }];
     assert.deepEqual(columns((await update(table, key, change, { returnContent })).row), { n: 5n });
-    assert.deepEqual(columns((await update(table, key, change, { returnContent })).row), { n: 10n });
+    assert.deepEqual(columns((await update(table, key, change, { returnContent })).row), {
+      n: 10n,
+    });
     assert.deepEqual(await read(table, key), { n: 10n, other: 2n });
   });
 
-  test('increment up to the largest integer', async () => {
+  test('increment can reach the largest integer', async () => {
     const key = freshKey();
     await put(table, key, [{ n: int(2n ** 63n - 2n) }]);
     await update(table, key, [{ INCREMENT: [{ n: int(1) }] }]);
@@ -76,7 +106,7 @@ describe('rows', () => {
   });
 
   for (const how of ['put', 'update', 'delete']) {
-    test(`the key comes back when asked for: ${how}`, async () => {
+    test(`${how} returns the key on request`, async () => {
       const key = freshKey();
       const more = { returnContent: { returnType: TableStore.ReturnType.Primarykey } };
       const { row } = await write(table, key, how, IGNORE, more);
@@ -84,7 +114,7 @@ describe('rows', () => {
     });
   }
 
-  test('only the wanted columns', async () => {
+  test('get returns only the requested columns', async () => {
     const key = freshKey();
     await put(table, key, [{ a: 1 }, { b: 2 }, { c: 3 }]);
     assert.deepEqual(await read(table, key, { columnsToGet: ['c', 'a', 'none'] }), { a: 1, c: 3 });
@@ -94,7 +124,8 @@ describe('rows', () => {
 
   async function write(tableName, key, how, condition, more = {}) {
     if (how === 'put') return put(tableName, key, [{ written: true }], { condition, ...more });
-    if (how === 'update') return update(tableName, key, [{ PUT: [{ written: true }] }], { condition, ...more });
+    if (how === 'update')
+      return update(tableName, key, [{ PUT: [{ written: true }] }], { condition, ...more });
     return remove(tableName, key, { condition, ...more });
   }
 
@@ -106,7 +137,9 @@ describe('rows', () => {
       return;
     }
     await write(table, key, how, condition);
-    const later = { put: { written: true }, update: { ...earlier, written: true }, delete: null }[how];
+    const later = { put: { written: true }, update: { ...earlier, written: true }, delete: null }[
+      how
+    ];
     assert.deepEqual(await read(table, key), later);
   }
 
@@ -114,24 +147,39 @@ describe('rows', () => {
   for (const how of ['put', 'update', 'delete']) {
     for (const [name, condition] of Object.entries(EXPECTATIONS)) {
       for (const there of [true, false]) {
-        test(`${how} with ${name} ${there ? 'of a row' : 'of no row'}`, async () => {
+        test(`${how} honors ${name} if the row ${there ? 'exists' : 'is missing'}`, async () => {
           const key = freshKey();
           if (there) await put(table, key, [{ a: 1 }]);
           await expect(key, how, condition, name === 'IGNORE' || (name === 'EXIST') === there);
         });
       }
     }
-    test(`${how} checks columns`, async () => {
+    test(`${how} checks its column condition`, async () => {
       const key = freshKey();
       await put(table, key, [{ c: int(1) }]);
-      await expect(key, how, when(new SingleColumnCondition('c', int(2), ComparatorType.EQUAL)), false);
-      await expect(key, how, when(new SingleColumnCondition('c', int(1), ComparatorType.EQUAL)), true);
+      await expect(
+        key,
+        how,
+        when(new SingleColumnCondition('c', int(2), ComparatorType.EQUAL)),
+        false,
+      );
+      await expect(
+        key,
+        how,
+        when(new SingleColumnCondition('c', int(1), ComparatorType.EQUAL)),
+        true,
+      );
     });
     for (const pass of [true, false]) {
-      test(`${how} where the column is missing: ${pass ? 'passes' : 'does not'}`, async () => {
+      test(`${how} on a missing column follows passIfMissing=${pass}`, async () => {
         const key = freshKey();
         await put(table, key, [{ other: 1 }]);
-        await expect(key, how, when(new SingleColumnCondition('c', int(1), ComparatorType.EQUAL, pass)), pass);
+        await expect(
+          key,
+          how,
+          when(new SingleColumnCondition('c', int(1), ComparatorType.EQUAL, pass)),
+          pass,
+        );
       });
     }
   }
@@ -154,11 +202,13 @@ describe('rows', () => {
   };
   for (const [kind, values] of Object.entries(ORDERED)) {
     for (const [comparator, holds] of Object.entries(HOLDS)) {
-      test(`${kind} ${comparator}`, async () => {
+      test(`update applies only if the comparison holds: ${kind} ${comparator}`, async () => {
         for (const [n, operand] of values.entries()) {
           const key = freshKey();
           await put(table, key, [{ c: values[1] }]);
-          const condition = when(new SingleColumnCondition('c', operand, ComparatorType[comparator]));
+          const condition = when(
+            new SingleColumnCondition('c', operand, ComparatorType[comparator]),
+          );
           await expect(key, 'update', condition, holds(1 - n));
         }
       });
@@ -184,14 +234,14 @@ describe('rows', () => {
     [composite('OR', composite('AND', yes, no), composite('NOT', yes)), false],
   ];
   for (const [n, [condition, met]] of COMPOSITES.entries()) {
-    test(`composite condition ${n}`, async () => {
+    test(`update applies only if composite condition ${n} holds`, async () => {
       const key = freshKey();
       await put(table, key, [{ t: int(1) }]);
       await expect(key, 'update', when(condition), met);
     });
   }
 
-  test('the existence and the columns must both hold', async () => {
+  test('existence and column conditions must both hold', async () => {
     const key = freshKey();
     await put(table, key, [{ t: int(1) }]);
     await expect(key, 'update', when(yes, RowExistenceExpectation.EXPECT_NOT_EXIST), false);
@@ -199,7 +249,7 @@ describe('rows', () => {
     await expect(key, 'update', when(yes, RowExistenceExpectation.EXPECT_EXIST), true);
   });
 
-  test('capacity units', async () => {
+  test('consumed capacity follows the row size', async () => {
     for (const length of [10, 4096, 9000]) {
       const key = freshKey();
       const units = Math.ceil((2 + key[0].pk.length + 1 + length) / 4096);
@@ -210,7 +260,7 @@ describe('rows', () => {
     }
   });
 
-  test('a cell has a timestamp', async () => {
+  test('a timestamp defaults to the current time', async () => {
     const key = freshKey();
     await put(table, key, [{ c: 1 }]);
     const [[, , timestamp]] = cells((await get(table, key)).row);

@@ -12,7 +12,7 @@ const TXN_TABLE = environment('TXN_TABLE', 'TransactionTable');
 const STS = ['STS_KEY_ID', 'STS_KEY_SECRET', 'STS_TOKEN'].map((name) => environment(name));
 const CONTROL = environment('CONTROL');
 
-// connect(OPTIONS): returns a client. It retries reads, which the SDK cannot switch off.
+// connect(OPTIONS): returns a client. It retries reads; the SDK cannot disable that.
 function connect(options = {}) {
   return new TableStore.Client({
     accessKeyId: environment('KEY_ID'),
@@ -27,7 +27,10 @@ function connect(options = {}) {
 const client = connect();
 const IGNORE = new TableStore.Condition(TableStore.RowExistenceExpectation.IGNORE, null);
 const EXIST = new TableStore.Condition(TableStore.RowExistenceExpectation.EXPECT_EXIST, null);
-const NOT_EXIST = new TableStore.Condition(TableStore.RowExistenceExpectation.EXPECT_NOT_EXIST, null);
+const NOT_EXIST = new TableStore.Condition(
+  TableStore.RowExistenceExpectation.EXPECT_NOT_EXIST,
+  null,
+);
 
 const made = [];
 const freshName = () => `js_${randomUUID().replaceAll('-', '').slice(0, 16)}`;
@@ -60,9 +63,10 @@ async function dropTables() {
   }
 }
 
-// plainValue(VALUE): converts an integer of the SDK to bigint, and returns other values unchanged.
+// plainValue(VALUE): converts an SDK integer to a bigint, and returns other values unchanged.
 function plainValue(value) {
-  const isInteger = value !== null && typeof value === 'object' && typeof value.toNumber === 'function';
+  const isInteger =
+    value !== null && typeof value === 'object' && typeof value.toNumber === 'function';
   return isInteger ? BigInt(value.toString()) : value;
 }
 
@@ -74,7 +78,8 @@ const cells = (row) =>
     timestamp.toNumber(),
   ]);
 const columns = (row) => Object.fromEntries(cells(row).map(([name, value]) => [name, value]));
-const keyOf = (row) => (row.primaryKey ?? []).map(({ name, value }) => ({ [name]: plainValue(value) }));
+const keyOf = (row) =>
+  (row.primaryKey ?? []).map(({ name, value }) => ({ [name]: plainValue(value) }));
 const isThere = (row) => (row.primaryKey ?? []).length > 0;
 
 const put = (tableName, primaryKey, attributeColumns, more = {}) =>
@@ -96,17 +101,44 @@ async function read(tableName, primaryKey, more = {}) {
 async function refused(promise, status, ...texts) {
   await assert.rejects(promise, (error) => {
     if (status !== null) assert.equal(error.code, status, error.message);
-    for (const text of texts) assert.ok(error.message.includes(text), `${error.message}\nlacks: ${text}`);
+    for (const text of texts)
+      assert.ok(error.message.includes(text), `${error.message}\nlacks: ${text}`);
     assert.match(error.message, / requestId:.+/);
     return true;
   });
 }
 
-const unmet = (promise) => refused(promise, 403, 'OTSConditionCheckFail', 'Condition check failed.');
+const unmet = (promise) =>
+  refused(promise, 403, 'OTSConditionCheckFail', 'Condition check failed.');
 const int = (value) => Long.fromString(String(value));
 
 module.exports = {
-  CONTROL, EXIST, IGNORE, NOT_EXIST, REGION, STS, TXN_TABLE, TableStore,
-  cells, client, columns, connect, dropTables, freshKey, freshName, get, int, isThere, keyOf, made, makeTable,
-  plainValue, put, read, refused, remove, unmet, update,
+  CONTROL,
+  EXIST,
+  IGNORE,
+  NOT_EXIST,
+  REGION,
+  STS,
+  TXN_TABLE,
+  TableStore,
+  cells,
+  client,
+  columns,
+  connect,
+  dropTables,
+  freshKey,
+  freshName,
+  get,
+  int,
+  isThere,
+  keyOf,
+  made,
+  makeTable,
+  plainValue,
+  put,
+  read,
+  refused,
+  remove,
+  unmet,
+  update,
 };

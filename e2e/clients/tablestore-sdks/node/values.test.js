@@ -1,10 +1,24 @@
-// Every type of value, in columns and in keys.
+// All value types in columns and keys.
 'use strict';
 
 const assert = require('node:assert/strict');
 const { after, before, describe, test } = require('node:test');
-const { cells, columns, dropTables, freshKey, get, int, isThere, keyOf, makeTable, plainValue, put, read, refused, update } =
-  require('./support');
+const {
+  cells,
+  columns,
+  dropTables,
+  freshKey,
+  get,
+  int,
+  isThere,
+  keyOf,
+  makeTable,
+  plainValue,
+  put,
+  read,
+  refused,
+  update,
+} = require('./support');
 
 const COLUMNS = {
   'zero': int(0),
@@ -39,19 +53,19 @@ describe('values', () => {
   after(dropTables);
 
   for (const [name, value] of Object.entries(COLUMNS)) {
-    test(`a column comes back as it was put: ${name}`, async () => {
+    test(`a put value round-trips: ${name}`, async () => {
       const key = freshKey();
       await put(table, key, [{ c: value }]);
       assert.deepEqual(columns((await get(table, key)).row), { c: plainValue(value) });
     });
-    test(`a column comes back as it was updated: ${name}`, async () => {
+    test(`an updated value round-trips: ${name}`, async () => {
       const key = freshKey();
       await update(table, key, [{ PUT: [{ c: value }] }]);
       assert.deepEqual(await read(table, key), { c: plainValue(value) });
     });
   }
 
-  test('a number is a double, whatever its value', async () => {
+  test('a JavaScript number is stored as a double even if it is whole', async () => {
     const key = freshKey();
     await put(table, key, [{ c: 7 }]);
     assert.equal(typeof (await read(table, key)).c, 'number');
@@ -59,29 +73,50 @@ describe('values', () => {
     assert.equal(typeof (await read(table, key)).c, 'bigint');
   });
 
-  test('all types in one row, by name', async () => {
+  test('a row with all types round-trips in column order', async () => {
     const key = freshKey();
-    const written = Object.values(COLUMNS).map((value, n) => ({ [`c${String(n).padStart(2, '0')}`]: value }));
+    const written = Object.values(COLUMNS).map((value, n) => ({
+      [`c${String(n).padStart(2, '0')}`]: value,
+    }));
     await put(table, key, written);
     const found = cells((await get(table, key)).row);
-    assert.deepEqual(found.map(([name, value]) => [name, value]), written.map((column) => {
-      const [[name, value]] = Object.entries(column);
-      return [name, plainValue(value)];
-    }));
+    assert.deepEqual(
+      found.map(([name, value]) => [name, value]),
+      written.map((column) => {
+        const [[name, value]] = Object.entries(column);
+        return [name, plainValue(value)];
+      }),
+    );
   });
 
-  test('doubles that are no numbers', async () => {
-    await refused(put(table, freshKey(), [{ c: NaN }]), 400, 'OTSParameterInvalid', "NaN can't be set to double value.");
+  test('NaN and infinity are rejected', async () => {
+    await refused(
+      put(table, freshKey(), [{ c: NaN }]),
+      400,
+      'OTSParameterInvalid',
+      "NaN can't be set to double value.",
+    );
     for (const value of [Infinity, -Infinity]) {
-      await refused(put(table, freshKey(), [{ c: value }]), 400, 'OTSParameterInvalid', "Infinity can't be set to double value.");
+      await refused(
+        put(table, freshKey(), [{ c: value }]),
+        400,
+        'OTSParameterInvalid',
+        "Infinity can't be set to double value.",
+      );
     }
   });
 
   const STRINGS = ['', 'a', '表格存储', '🦊', 'x'.repeat(1024)];
   const INTEGERS = [0n, 1n, -1n, 2n ** 63n - 1n, -(2n ** 63n)];
-  const BLOBS = [Buffer.alloc(0), Buffer.from([0]), Buffer.alloc(1024, 0xff), Buffer.from('text'), Buffer.from('表')];
+  const BLOBS = [
+    Buffer.alloc(0),
+    Buffer.from([0]),
+    Buffer.alloc(1024, 0xff),
+    Buffer.from('text'),
+    Buffer.from('表'),
+  ];
   for (const [n, integer] of INTEGERS.entries()) {
-    test(`a key of every type ${n}`, async () => {
+    test(`keys of every type round-trip: case ${n}`, async () => {
       await put(triple, [{ s: STRINGS[n] }, { i: int(integer) }, { b: BLOBS[n] }], [{ c: int(n) }]);
       const { row } = await get(triple, [{ s: STRINGS[n] }, { i: int(integer) }, { b: BLOBS[n] }]);
       assert.deepEqual(keyOf(row), [{ s: STRINGS[n] }, { i: integer }, { b: BLOBS[n] }]);
@@ -89,7 +124,7 @@ describe('values', () => {
     });
   }
 
-  test('a row of its key only', async () => {
+  test('a key-only row round-trips', async () => {
     const key = freshKey();
     await put(table, key, []);
     const { row } = await get(table, key);
@@ -97,7 +132,7 @@ describe('values', () => {
     assert.deepEqual(columns(row), {});
   });
 
-  test('two megabytes in a column', async () => {
+  test('a two-megabyte value round-trips', async () => {
     const key = freshKey();
     for (const value of [Buffer.alloc(2 * 1024 * 1024, 7), 't'.repeat(2 * 1024 * 1024)]) {
       await put(table, key, [{ c: value }]);
@@ -105,13 +140,17 @@ describe('values', () => {
     }
   });
 
-  test('as many columns as allowed', async () => {
+  test('a row with 1,024 columns is accepted', async () => {
     const key = freshKey();
-    await put(table, key, Array.from({ length: 1024 }, (_, n) => ({ [`c${n}`]: int(n) })));
+    await put(
+      table,
+      key,
+      Array.from({ length: 1024 }, (_, n) => ({ [`c${n}`]: int(n) })),
+    );
     assert.equal(Object.keys(await read(table, key)).length, 1024);
   });
 
-  test('a name that the SDK encodes wrongly is refused, and the server goes on', async () => {
+  test('the server rejects a misencoded column name and keeps serving', async () => {
     // The SDK counts characters, but the format needs bytes.
     const key = freshKey();
     await refused(put(table, key, [{ 列: 1 }]), 400, 'OTSParameterInvalid');

@@ -1,7 +1,7 @@
-"""Helpers for the tests of the official Python SDK: clients, and tables that are deleted later.
+"""Helpers for the tests of the official Python SDK: clients and temporary tables.
 
-The addresses and identities come from the environment (see ../run); every test talks to the server through
-the SDK's public calls only, with its checks of responses on.
+Endpoints and credentials come from the environment (see ../run). The tests call the server through
+the SDK, with response validation enabled.
 """
 
 import os
@@ -27,12 +27,12 @@ KEY_ID = os.environ["TABLESTORE_KEY_ID"]
 KEY_SECRET = os.environ["TABLESTORE_KEY_SECRET"]
 REGION = os.environ.get("TABLESTORE_REGION", "cn-hangzhou")
 TXN_TABLE = os.environ.get("TABLESTORE_TXN_TABLE", "TransactionTable")
-# The largest number of milliseconds that the documentation allows as a cell's timestamp.
+# A timestamp deviation, in seconds, that is wide enough for the tests' explicit timestamps.
 WIDE_DEVIATION = (2**63 - 1) // 1_000_000
 
 
 def connect(key_id=KEY_ID, secret=KEY_SECRET, instance=INSTANCE, **options):
-    """Returns a client. It retries only if the test needs that."""
+    """Returns a client. Retries are off unless the test passes a policy."""
     options.setdefault("retry_policy", NoRetryPolicy())
     return OTSClient(ENDPOINT, key_id, secret, instance, **options)
 
@@ -44,11 +44,13 @@ def client():
 
 @pytest.fixture(scope="session", autouse=True)
 def early_transaction(client):
-    """Starts a transaction before all tests, for the test of its timeout."""
+    """Starts a transaction before all tests, for the timeout test."""
     key = [("PK0", 1), ("PK1", uuid.uuid4().hex)]
     transaction = client.start_local_transaction(TXN_TABLE, key[:1])
     began = time.monotonic()
-    client.put_row(TXN_TABLE, Row(key, [("v", "never committed")]), Condition("IGNORE"), None, transaction)
+    client.put_row(
+        TXN_TABLE, Row(key, [("v", "never committed")]), Condition("IGNORE"), None, transaction
+    )
     return TXN_TABLE, key, transaction, began
 
 
@@ -57,7 +59,9 @@ CASES = os.environ.get("TABLESTORE_CASES")
 
 
 def pytest_runtest_logreport(report):
-    if CASES is None or not (report.when == "call" or (report.when == "setup" and not report.passed)):
+    if CASES is None or not (
+        report.when == "call" or (report.when == "setup" and not report.passed)
+    ):
         return
     outcome = {"passed": "ok", "failed": "FAILED"}.get(report.outcome, report.outcome)
     with open(CASES, "a", encoding="utf-8") as cases:
@@ -117,7 +121,7 @@ def plain(module_tables):
 
 @pytest.fixture(scope="module")
 def pair(module_tables):
-    """Creates a table with a string and an integer as key."""
+    """Creates a table whose key is a string and an integer."""
     return module_tables.make([("pk", "STRING"), ("seq", "INTEGER")])
 
 
@@ -134,13 +138,13 @@ def key():
 
 
 class Caught:
-    """The error of the service, after the block `with refused(...)`."""
+    """Holds the service error after a `with refused(...)` block."""
 
     error = None
 
 
 class refused:  # noqa: N801 - reads as a statement
-    """Expects that the block ends with this error of the service."""
+    """Expects the block to raise the given service error."""
 
     def __init__(self, code, status=None, message=None):
         self.expected = (status, code, message)

@@ -1,4 +1,4 @@
-"""Conditions of writes, on the existence of a row and on its columns."""
+"""Conditional writes: row existence conditions and column conditions."""
 
 import pytest
 from conftest import read, unmet
@@ -24,11 +24,15 @@ def write(client, table, key, how, condition):
 
 
 def expect(client, table, key, how, condition, met):
-    """Expects that the write succeeds if the condition is met, and otherwise changes nothing."""
+    """Expects the write to succeed if the condition is met, and to change nothing otherwise."""
     before = read(client, table, key)
     if met:
         write(client, table, key, how, condition)
-        after = {"put": {"written": True}, "update": {**(before or {}), "written": True}, "delete": None}[how]
+        after = {
+            "put": {"written": True},
+            "update": {**(before or {}), "written": True},
+            "delete": None,
+        }[how]
         assert read(client, table, key) == after
     else:
         with unmet():
@@ -39,14 +43,16 @@ def expect(client, table, key, how, condition, met):
 @pytest.mark.parametrize("how", WRITES)
 @pytest.mark.parametrize("there", [True, False], ids=["row", "no-row"])
 @pytest.mark.parametrize("expectation", ["IGNORE", "EXPECT_EXIST", "EXPECT_NOT_EXIST"])
-def test_existence_of_the_row(client, plain, key, how, there, expectation):
+def test_write_applies_only_if_existence_condition_holds(
+    client, plain, key, how, there, expectation
+):
     if there:
         client.put_row(plain, Row(key, [("a", 1)]))
     met = expectation == "IGNORE" or (expectation == "EXPECT_EXIST") == there
     expect(client, plain, key, how, Condition(expectation), met)
 
 
-def test_a_deleted_row_does_not_exist(client, plain, key):
+def test_deleted_row_counts_as_missing(client, plain, key):
     client.put_row(plain, Row(key, [("a", 1)]))
     client.delete_row(plain, Row(key), Condition("EXPECT_EXIST"))
     with unmet():
@@ -54,7 +60,7 @@ def test_a_deleted_row_does_not_exist(client, plain, key):
     client.put_row(plain, Row(key, [("a", 2)]), Condition("EXPECT_NOT_EXIST"))
 
 
-def test_a_row_of_its_key_only_exists(client, plain, key):
+def test_key_only_row_counts_as_existing(client, plain, key):
     client.put_row(plain, Row(key, []), Condition("EXPECT_NOT_EXIST"))
     with unmet():
         client.put_row(plain, Row(key, []), Condition("EXPECT_NOT_EXIST"))
@@ -80,17 +86,24 @@ ORDERED = {
 
 @pytest.mark.parametrize("kind", ORDERED, ids=lambda name: name.replace(" ", "-"))
 @pytest.mark.parametrize("comparator", COMPARE)
-def test_comparison_of_a_column(client, plain, key, kind, comparator):
+def test_update_applies_only_if_comparison_holds(client, plain, key, kind, comparator):
     stored = ORDERED[kind][1]
     for operand in ORDERED[kind]:
         client.put_row(plain, Row(key, [("c", stored)]))
         condition = SingleColumnCondition("c", operand, getattr(ComparatorType, comparator))
-        expect(client, plain, key, "update", Condition("IGNORE", condition), COMPARE[comparator](stored, operand))
+        expect(
+            client,
+            plain,
+            key,
+            "update",
+            Condition("IGNORE", condition),
+            COMPARE[comparator](stored, operand),
+        )
 
 
 @pytest.mark.parametrize("how", WRITES)
 @pytest.mark.parametrize("met", [True, False])
-def test_every_write_checks_columns(client, plain, key, how, met):
+def test_every_write_checks_its_column_condition(client, plain, key, how, met):
     client.put_row(plain, Row(key, [("c", 1)]))
     condition = SingleColumnCondition("c", 1 if met else 2, ComparatorType.EQUAL)
     expect(client, plain, key, how, Condition("IGNORE", condition), met)
@@ -99,19 +112,21 @@ def test_every_write_checks_columns(client, plain, key, how, met):
 @pytest.mark.parametrize("how", WRITES)
 @pytest.mark.parametrize("pass_if_missing", [True, False])
 @pytest.mark.parametrize("comparator", ["EQUAL", "NOT_EQUAL", "LESS_THAN"])
-def test_a_column_that_is_missing(client, plain, key, how, pass_if_missing, comparator):
+def test_missing_column_follows_pass_if_missing(
+    client, plain, key, how, pass_if_missing, comparator
+):
     client.put_row(plain, Row(key, [("other", 1)]))
     condition = SingleColumnCondition("c", 1, getattr(ComparatorType, comparator), pass_if_missing)
     expect(client, plain, key, how, Condition("IGNORE", condition), pass_if_missing)
 
 
 @pytest.mark.parametrize("pass_if_missing", [True, False])
-def test_a_row_that_is_missing_has_no_columns(client, plain, key, pass_if_missing):
+def test_missing_row_follows_pass_if_missing(client, plain, key, pass_if_missing):
     condition = SingleColumnCondition("c", 1, ComparatorType.EQUAL, pass_if_missing)
     expect(client, plain, key, "update", Condition("IGNORE", condition), pass_if_missing)
 
 
-def test_both_conditions_must_hold(client, plain, key):
+def test_existence_and_column_conditions_must_both_hold(client, plain, key):
     client.put_row(plain, Row(key, [("c", 1)]))
     equal = SingleColumnCondition("c", 1, ComparatorType.EQUAL)
     unequal = SingleColumnCondition("c", 2, ComparatorType.EQUAL)
@@ -120,7 +135,7 @@ def test_both_conditions_must_hold(client, plain, key):
     expect(client, plain, key, "update", Condition("EXPECT_EXIST", equal), True)
 
 
-def test_a_value_of_another_type_is_not_equal(client, plain, key):
+def test_value_of_another_type_is_not_equal(client, plain, key):
     client.put_row(plain, Row(key, [("c", 1)]))
     condition = SingleColumnCondition("c", "1", ComparatorType.EQUAL, False)
     expect(client, plain, key, "update", Condition("IGNORE", condition), False)
@@ -160,39 +175,47 @@ TRUE, FALSE = is_("t", 1), is_("t", 0)
     ],
     ids=lambda value: None if isinstance(value, bool) else "",
 )
-def test_composite_conditions(client, plain, key, condition, met):
+def test_update_applies_only_if_composite_condition_holds(client, plain, key, condition, met):
     client.put_row(plain, Row(key, [("t", 1)]))
     expect(client, plain, key, "update", Condition("IGNORE", condition), met)
 
 
-def test_ten_conditions_are_allowed(client, plain, key):
+def test_ten_conditions_are_accepted(client, plain, key):
     client.put_row(plain, Row(key, [("t", 1)]))
     condition = composite("AND", *[TRUE] * 9)
     expect(client, plain, key, "update", Condition("IGNORE", condition), True)
 
 
-def test_the_newest_version_counts(client, versions, key):
+def test_condition_checks_the_latest_version_by_default(client, versions, key):
     client.put_row(versions, Row(key, [("c", "old", 1000), ("c", "new", 2000)]))
     with unmet():
-        client.update_row(versions, Row(key, {"put": [("d", 1)]}), Condition("IGNORE", is_("c", "old")))
+        client.update_row(
+            versions, Row(key, {"put": [("d", 1)]}), Condition("IGNORE", is_("c", "old"))
+        )
     client.update_row(versions, Row(key, {"put": [("d", 1)]}), Condition("IGNORE", is_("c", "new")))
 
 
-def test_any_version_counts_if_wanted(client, versions, key):
+def test_condition_checks_all_versions_on_request(client, versions, key):
     client.put_row(versions, Row(key, [("c", "old", 1000), ("c", "new", 2000)]))
     for value, met in (("old", True), ("new", True), ("none", False)):
-        condition = SingleColumnCondition("c", value, ComparatorType.EQUAL, False, latest_version_only=False)
+        condition = SingleColumnCondition(
+            "c", value, ComparatorType.EQUAL, False, latest_version_only=False
+        )
         before = read(client, versions, key)
         if met:
-            client.update_row(versions, Row(key, {"put": [("d", value)]}), Condition("IGNORE", condition))
+            client.update_row(
+                versions, Row(key, {"put": [("d", value)]}), Condition("IGNORE", condition)
+            )
         else:
             with unmet():
-                client.update_row(versions, Row(key, {"put": [("d", value)]}), Condition("IGNORE", condition))
+                client.update_row(
+                    versions, Row(key, {"put": [("d", value)]}), Condition("IGNORE", condition)
+                )
             assert read(client, versions, key) == before
 
 
-def test_compare_and_set(client, plain, key):
-    """The base of a lock: only a client that knows the current value may write."""
+def test_compare_and_set_fails_with_a_stale_value(client, plain, key):
+    """Locks rely on this: only a client that knows the current value may write."""
     client.put_row(plain, Row(key, [("holder", "a")]), Condition("EXPECT_NOT_EXIST"))
     for held, wanted, met in (("a", "b", True), ("a", "c", False), ("b", "a", True)):
         condition = Condition("EXPECT_EXIST", is_("holder", held))

@@ -1,4 +1,4 @@
-"""Filters of reads: the service returns only rows that match."""
+"""Read filters: the service returns only matching rows."""
 
 import uuid
 
@@ -54,19 +54,24 @@ FILTERS = [
 
 
 @pytest.mark.parametrize("n", range(len(FILTERS)))
-def test_get_row(client, plain, key, n):
+def test_get_row_returns_the_row_only_if_it_matches(client, plain, key, n):
     condition, passes = FILTERS[n]
     stored = {"n": 5, "s": "some text", "b": bytearray(b"\x00"), "t": True, "d": 2.5}
     client.put_row(plain, Row(key, list(stored.items())))
     assert read(client, plain, key, column_filter=condition) == (stored if passes else None)
 
 
-def test_the_column_of_the_filter_is_among_the_wanted(client, plain, key):
-    """A filter applies to the columns that are read. So the read must include its column."""
+def test_filter_applies_to_a_requested_column(client, plain, key):
+    """A filter sees only the requested columns, so the read must include the filter's column."""
     client.put_row(plain, Row(key, [("a", 1), ("b", 2)]))
     wanted = {"columns_to_get": ["a", "b"]}
-    assert read(client, plain, key, column_filter=single("b", 2, pass_if_missing=False), **wanted) == {"a": 1, "b": 2}
-    assert read(client, plain, key, column_filter=single("b", 3, pass_if_missing=False), **wanted) is None
+    assert read(
+        client, plain, key, column_filter=single("b", 2, pass_if_missing=False), **wanted
+    ) == {"a": 1, "b": 2}
+    assert (
+        read(client, plain, key, column_filter=single("b", 3, pass_if_missing=False), **wanted)
+        is None
+    )
 
 
 @pytest.fixture(scope="module")
@@ -81,25 +86,33 @@ def span(start=INF_MIN, end=INF_MAX):
     return [("pk", "k"), ("seq", start)], [("pk", "k"), ("seq", end)]
 
 
-def test_get_range(client, numbers):
-    _, following, rows, _ = client.get_range(numbers, "FORWARD", *span(), column_filter=single("even", True))
+def test_forward_range_returns_only_matching_rows(client, numbers):
+    _, following, rows, _ = client.get_range(
+        numbers, "FORWARD", *span(), column_filter=single("even", True)
+    )
     assert following is None
     assert [row.primary_key[1][1] for row in rows] == list(range(0, 20, 2))
 
 
-def test_get_range_backward(client, numbers):
-    condition = composite(LogicalOperator.AND, single("n", 3, C.GREATER_THAN), single("n", 8, C.LESS_THAN))
-    _, _, rows, _ = client.get_range(numbers, "BACKWARD", *span(INF_MAX, INF_MIN), column_filter=condition)
+def test_backward_range_returns_only_matching_rows(client, numbers):
+    condition = composite(
+        LogicalOperator.AND, single("n", 3, C.GREATER_THAN), single("n", 8, C.LESS_THAN)
+    )
+    _, _, rows, _ = client.get_range(
+        numbers, "BACKWARD", *span(INF_MAX, INF_MIN), column_filter=condition
+    )
     assert [row.primary_key[1][1] for row in rows] == [7, 6, 5, 4]
 
 
-def test_get_range_where_nothing_passes(client, numbers):
-    _, following, rows, _ = client.get_range(numbers, "FORWARD", *span(), column_filter=single("n", 100))
+def test_range_without_matches_is_empty(client, numbers):
+    _, following, rows, _ = client.get_range(
+        numbers, "FORWARD", *span(), column_filter=single("n", 100)
+    )
     assert rows == []
     assert following is None
 
 
-def test_a_limit_and_a_filter_together_find_all(client, numbers):
+def test_paging_with_a_filter_returns_all_matches(client, numbers):
     """A page may have fewer rows than its limit. The range ends only if there is no next key."""
     found, start = [], span()[0]
     while start:
@@ -111,22 +124,31 @@ def test_a_limit_and_a_filter_together_find_all(client, numbers):
     assert found == list(range(1, 20, 2))
 
 
-def test_batch_get_row(client, numbers):
+def test_batch_get_returns_only_matching_rows(client, numbers):
     request = BatchGetRowRequest()
     keys = [[("pk", "k"), ("seq", n)] for n in range(4)]
-    request.add(TableInBatchGetRowItem(numbers, keys, column_filter=single("even", True), max_version=1))
+    request.add(
+        TableInBatchGetRowItem(numbers, keys, column_filter=single("even", True), max_version=1)
+    )
     rows = client.batch_get_row(request).get_result_by_table(numbers)
     assert all(row.is_ok for row in rows)
     assert [row.row and columns(row.row)[1] for row in rows] == [("n", 0), None, ("n", 2), None]
 
 
-def test_versions_and_filters(client, versions):
+def test_filter_checks_older_versions_only_on_request(client, versions):
     key = [("pk", uuid.uuid4().hex)]
     client.put_row(versions, Row(key, [("c", "old", 1000), ("c", "new", 2000)]))
     newest = single("c", "old", pass_if_missing=False)
     any_of_them = single("c", "old", pass_if_missing=False, latest_version_only=False)
     assert client.get_row(versions, key, column_filter=newest, max_version=5)[1] is None
-    assert len(client.get_row(versions, key, column_filter=any_of_them, max_version=5)[1].attribute_columns) == 2
+    assert (
+        len(
+            client.get_row(versions, key, column_filter=any_of_them, max_version=5)[
+                1
+            ].attribute_columns
+        )
+        == 2
+    )
 
 
 @pytest.mark.parametrize(
@@ -144,7 +166,9 @@ def test_versions_and_filters(client, versions):
         (C.EQUAL, 1, RegexRule("t3=([0-9]+)", CastType.VT_INTEGER), False),
     ],
 )
-def test_parts_of_a_string(client, plain, key, comparator, value, rule, passes):
+def test_regex_filter_compares_the_extracted_value(
+    client, plain, key, comparator, value, rule, passes
+):
     """A rule extracts a part of the string with a regular expression, and converts it to a type."""
     client.put_row(plain, Row(key, [("c", "t1=42;t2=x")]))
     condition = SingleColumnRegexCondition("c", comparator, value, rule)
@@ -152,7 +176,7 @@ def test_parts_of_a_string(client, plain, key, comparator, value, rule, passes):
 
 
 @pytest.mark.parametrize("comparator,passes", [(C.EXIST, False), (C.NOT_EXIST, True)])
-def test_a_column_that_is_not_there(client, plain, key, comparator, passes):
+def test_missing_column_matches_only_not_exist(client, plain, key, comparator, passes):
     client.put_row(plain, Row(key, [("other", 1)]))
     condition = SingleColumnRegexCondition("c", comparator)
     assert (read(client, plain, key, column_filter=condition) is not None) == passes

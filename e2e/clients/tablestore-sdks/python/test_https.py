@@ -19,8 +19,8 @@ def over_https(kind=OTSClient, **options):
 
 
 @pytest.mark.parametrize("version", [None, ssl.PROTOCOL_TLSv1_2], ids=["default", "1.2"])
-def test_who_trusts_the_certificate(monkeypatch, plain, key, client, version):
-    # The SDK trusts the certificates that certifi names.
+def test_calls_succeed_with_a_trusted_certificate(monkeypatch, plain, key, client, version):
+    # The SDK trusts the CA bundle that certifi provides.
     monkeypatch.setattr(certifi, "where", lambda: CA)
     https = over_https(ssl_version=version)
     https.put_row(plain, Row(key, [("a", "x" * 100_000)]), Condition("IGNORE"))
@@ -28,12 +28,12 @@ def test_who_trusts_the_certificate(monkeypatch, plain, key, client, version):
     assert read(client, plain, key) == {"a": "x" * 100_000}
 
 
-def test_who_does_not(plain, key):
+def test_calls_fail_with_an_untrusted_certificate(plain, key):
     with pytest.raises(Exception, match="CERTIFICATE_VERIFY_FAILED"):
         over_https().get_row(plain, key)
 
 
-def test_the_asynchronous_client(monkeypatch, plain, key):
+def test_async_client_works_over_https(monkeypatch, plain, key):
     monkeypatch.setenv("SSL_CERT_FILE", CA)
 
     async def exchange():

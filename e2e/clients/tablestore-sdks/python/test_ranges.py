@@ -1,4 +1,4 @@
-"""Ranges of rows: bounds, directions, pages, and the limits of one answer."""
+"""Range reads: bounds, directions, pagination and response limits."""
 
 import uuid
 
@@ -31,9 +31,13 @@ def fill(client, table, rows):
 
 @pytest.fixture(scope="module")
 def grid(client, module_tables):
-    """Makes three parts of five rows each."""
+    """Creates a table with three partitions of five rows each."""
     table = module_tables.make([("pk", "STRING"), ("seq", "INTEGER")])
-    rows = [Row(at(part, seq), [("a", part), ("b", seq), ("c", 1)]) for part in PARTS for seq in SEQUENCE]
+    rows = [
+        Row(at(part, seq), [("a", part), ("b", seq), ("c", 1)])
+        for part in PARTS
+        for seq in SEQUENCE
+    ]
     fill(client, table, rows)
     return table
 
@@ -72,7 +76,7 @@ BOUNDS = [
 
 @pytest.mark.parametrize("start,end,expected", BOUNDS)
 @pytest.mark.parametrize("limit", [None, 1, 3])
-def test_forward(client, grid, start, end, expected, limit):
+def test_forward_range_returns_rows_in_ascending_order(client, grid, start, end, expected, limit):
     assert found(client, grid, "FORWARD", start, end, limit=limit) == expected
 
 
@@ -88,21 +92,27 @@ BACK = [
 
 @pytest.mark.parametrize("start,end,expected", BACK)
 @pytest.mark.parametrize("limit", [None, 1, 4])
-def test_backward(client, grid, start, end, expected, limit):
+def test_backward_range_returns_rows_in_descending_order(client, grid, start, end, expected, limit):
     assert found(client, grid, "BACKWARD", start, end, limit=limit) == expected
 
 
-def test_the_limit_and_the_next_key(client, grid):
-    _, following, rows, _ = client.get_range(grid, "FORWARD", at("a", INF_MIN), at("c", INF_MAX), limit=4)
+def test_limited_range_returns_the_next_key(client, grid):
+    _, following, rows, _ = client.get_range(
+        grid, "FORWARD", at("a", INF_MIN), at("c", INF_MAX), limit=4
+    )
     assert len(rows) == 4
     assert following == at("a", 2**63 - 1)
-    _, following, rows, _ = client.get_range(grid, "BACKWARD", at("c", INF_MAX), at("a", INF_MIN), limit=4)
+    _, following, rows, _ = client.get_range(
+        grid, "BACKWARD", at("c", INF_MAX), at("a", INF_MIN), limit=4
+    )
     assert [row.primary_key for row in rows] == [at("c", seq) for seq in SEQUENCE[:0:-1]]
     assert following == at("c", -(2**63))
 
 
-def test_no_next_key_at_the_end(client, grid):
-    _, following, rows, _ = client.get_range(grid, "FORWARD", at("c", INF_MIN), at("c", INF_MAX), limit=6)
+def test_last_page_has_no_next_key(client, grid):
+    _, following, rows, _ = client.get_range(
+        grid, "FORWARD", at("c", INF_MIN), at("c", INF_MAX), limit=6
+    )
     assert len(rows) == 5
     assert following is None
 
@@ -119,25 +129,31 @@ def test_no_next_key_at_the_end(client, grid):
         ("BACKWARD", at("a", INF_MIN), at("a", INF_MAX), BACKWARD),
     ],
 )
-def test_bounds_the_wrong_way_round(client, grid, direction, start, end, message):
+def test_reversed_or_equal_bounds_are_rejected(client, grid, direction, start, end, message):
     with refused("OTSParameterInvalid", 400, message):
         client.get_range(grid, direction, start, end)
 
 
 @pytest.mark.parametrize("limit", [0, -1])
-def test_limits_must_be_positive(client, grid, limit):
+def test_limit_below_one_is_rejected(client, grid, limit):
     with refused("OTSParameterInvalid", 400, "The limit must be greater than 0."):
         client.get_range(grid, "FORWARD", at("a", INF_MIN), at("a", INF_MAX), limit=limit)
 
 
-def test_only_the_wanted_columns(client, grid):
-    _, _, rows, _ = client.get_range(grid, "FORWARD", at("b", INF_MIN), at("b", INF_MAX), columns_to_get=["c", "a"])
+def test_range_returns_only_requested_columns(client, grid):
+    _, _, rows, _ = client.get_range(
+        grid, "FORWARD", at("b", INF_MIN), at("b", INF_MAX), columns_to_get=["c", "a"]
+    )
     assert [columns(row) for row in rows] == [[("a", "b"), ("c", 1)]] * 5
 
 
-def test_rows_without_any_wanted_column_are_left_out(client, module_tables):
+def test_rows_without_requested_columns_are_omitted(client, module_tables):
     table = module_tables.make([("pk", "STRING")])
-    fill(client, table, [Row([("pk", str(n))], [("even" if n % 2 == 0 else "odd", n)]) for n in range(6)])
+    fill(
+        client,
+        table,
+        [Row([("pk", str(n))], [("even" if n % 2 == 0 else "odd", n)]) for n in range(6)],
+    )
     everything = [("pk", INF_MIN)], [("pk", INF_MAX)]
     _, _, rows, _ = client.get_range(table, "FORWARD", *everything, columns_to_get=["even"])
     assert [columns(row) for row in rows] == [[("even", n)] for n in (0, 2, 4)]
@@ -145,36 +161,45 @@ def test_rows_without_any_wanted_column_are_left_out(client, module_tables):
     assert rows == [] and following is None
 
 
-def test_columns_between_two_names(client, grid):
+def test_column_range_excludes_its_end(client, grid):
     _, _, rows, _ = client.get_range(
         grid, "FORWARD", at("a", 0), at("a", 1), start_column="b", end_column="c"
     )
     assert [columns(row) for row in rows] == [[("b", 0)]]
 
 
-def test_versions(client, versions):
+def test_range_selects_versions_by_count_or_time(client, versions):
     (key,) = ([("pk", uuid.uuid4().hex)],)
     client.put_row(versions, Row(key, [("c", n, 1000 + n) for n in range(5)]))
     end = [("pk", key[0][1] + "x")]
     _, _, rows, _ = client.get_range(versions, "FORWARD", key, end, max_version=3)
     assert rows[0].attribute_columns == [("c", 4, 1004), ("c", 3, 1003), ("c", 2, 1002)]
-    _, _, rows, _ = client.get_range(versions, "FORWARD", key, end, max_version=None, time_range=1001)
+    _, _, rows, _ = client.get_range(
+        versions, "FORWARD", key, end, max_version=None, time_range=1001
+    )
     assert rows[0].attribute_columns == [("c", 1, 1001)]
-    _, _, rows, _ = client.get_range(versions, "FORWARD", key, end, max_version=None, time_range=(0, 1000))
+    _, _, rows, _ = client.get_range(
+        versions, "FORWARD", key, end, max_version=None, time_range=(0, 1000)
+    )
     assert rows == []
 
 
-def test_an_empty_table(client, module_tables):
+def test_range_of_an_empty_table_returns_no_rows(client, module_tables):
     table = module_tables.make([(f"k{n}", "STRING") for n in range(4)])
     consumed, following, rows, _ = client.get_range(
-        table, "FORWARD", [(f"k{n}", INF_MIN) for n in range(4)], [(f"k{n}", INF_MAX) for n in range(4)]
+        table,
+        "FORWARD",
+        [(f"k{n}", INF_MIN) for n in range(4)],
+        [(f"k{n}", INF_MAX) for n in range(4)],
     )
     assert (rows, following) == ([], None)
     assert (consumed.read, consumed.write) == (1, 0)
 
 
-def test_four_key_columns_of_all_types(client, module_tables):
-    table = module_tables.make([("s", "STRING"), ("i", "INTEGER"), ("b", "BINARY"), ("t", "STRING")])
+def test_rows_are_sorted_by_all_four_key_columns(client, module_tables):
+    table = module_tables.make(
+        [("s", "STRING"), ("i", "INTEGER"), ("b", "BINARY"), ("t", "STRING")]
+    )
     rows = [
         [("s", s), ("i", i), ("b", b), ("t", t)]
         for s in ("", "s", "表")
@@ -183,15 +208,18 @@ def test_four_key_columns_of_all_types(client, module_tables):
         for t in ("", "t")
     ]
     fill(client, table, [Row(key, [("n", n)]) for n, key in reversed(list(enumerate(rows)))])
-    lowest, highest = [(name, INF_MIN) for name, _ in rows[0]], [(name, INF_MAX) for name, _ in rows[0]]
+    lowest, highest = (
+        [(name, INF_MIN) for name, _ in rows[0]],
+        [(name, INF_MAX) for name, _ in rows[0]],
+    )
     _, _, back, _ = client.get_range(table, "FORWARD", lowest, highest)
     assert [row.primary_key for row in back] == rows
     _, _, back, _ = client.get_range(table, "BACKWARD", highest, lowest)
     assert [row.primary_key for row in back] == rows[::-1]
 
 
-def test_iteration_over_more_than_one_answer_holds(client, module_tables):
-    """A response has at most 5,000 rows, also without a limit."""
+def test_range_over_5000_rows_is_paginated(client, module_tables):
+    """A response has at most 5,000 rows, even without a limit."""
     count = 5_600
     table = module_tables.make([("pk", "INTEGER")])
     fill(client, table, [Row([("pk", n)], [("n", n)]) for n in range(count)])
@@ -203,14 +231,19 @@ def test_iteration_over_more_than_one_answer_holds(client, module_tables):
     assert len(rows) == 600
     assert following is None
     consumed = CapacityUnit(0, 0)
-    numbers = [columns(row)[0][1] for row in client.xget_range(table, "FORWARD", lowest, highest, consumed)]
+    numbers = [
+        columns(row)[0][1] for row in client.xget_range(table, "FORWARD", lowest, highest, consumed)
+    ]
     assert numbers == list(range(count))
     assert consumed.read > 1
-    numbers = [columns(row)[0][1] for row in client.xget_range(table, "BACKWARD", highest, lowest, consumed, count=5_100)]
+    numbers = [
+        columns(row)[0][1]
+        for row in client.xget_range(table, "BACKWARD", highest, lowest, consumed, count=5_100)
+    ]
     assert numbers == list(range(count - 1, count - 5_101, -1))
 
 
-def test_one_answer_has_four_megabytes_at_most(client, module_tables):
+def test_range_over_four_megabytes_is_paginated(client, module_tables):
     table = module_tables.make([("pk", "INTEGER")])
     for n in range(7):
         client.put_row(table, Row([("pk", n)], [("c", bytearray(900_000))]))
@@ -223,7 +256,7 @@ def test_one_answer_has_four_megabytes_at_most(client, module_tables):
     assert sum(pages) == 7 * 900_000
 
 
-def test_consumption_is_that_of_all_rows_together(client, module_tables):
+def test_capacity_is_computed_from_the_total_row_size(client, module_tables):
     table = module_tables.make([("pk", "STRING")])
     fill(client, table, [Row([("pk", str(n))], [("c", "v" * 800)]) for n in range(9)])
     consumed, _, rows, _ = client.get_range(table, "FORWARD", [("pk", INF_MIN)], [("pk", INF_MAX)])

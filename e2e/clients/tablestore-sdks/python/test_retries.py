@@ -1,4 +1,4 @@
-"""How the SDK retries when the control API makes the service busy, slow, unreachable or wrong."""
+"""SDK retries under injected faults: throttling, delays, cut connections and corrupt responses."""
 
 import json
 import os
@@ -27,14 +27,16 @@ pytestmark = pytest.mark.skipif(not CONTROL, reason="no control API is configure
 
 def control(method, path, body=None):
     data = None if body is None else json.dumps(body).encode()
-    request = urllib.request.Request(CONTROL + path, data, {"content-type": "application/json"}, method=method)
+    request = urllib.request.Request(
+        CONTROL + path, data, {"content-type": "application/json"}, method=method
+    )
     with urllib.request.urlopen(request, timeout=10) as answer:
         return answer.read()
 
 
 @pytest.fixture
 def faults(plain):
-    """Injects faults for the test's table, and counts the requests since then."""
+    """Injects faults for the test's table, and counts the requests that follow."""
 
     class Faults:
         def set(self, kind, operation, **rule):
@@ -68,7 +70,7 @@ THROTTLED = ["busy", "partitionUnavailable", "notReady", "quotaExhausted", "capa
 
 
 @pytest.mark.parametrize("kind", THROTTLED)
-def test_writes_are_repeated_when_nothing_was_done(plain, key, faults, kind):
+def test_throttled_writes_are_retried(plain, key, faults, kind):
     client = connect(retry_policy=RetryReads())
     faults.set(kind, "PutRow", times=5)
     put(client, plain, key)
@@ -77,21 +79,23 @@ def test_writes_are_repeated_when_nothing_was_done(plain, key, faults, kind):
 
 
 @pytest.mark.parametrize("kind", [*THROTTLED, "unavailable", "timeoutBefore", "timeoutAfter"])
-def test_reads_are_repeated(client, plain, key, faults, kind):
+def test_failed_reads_are_retried(client, plain, key, faults, kind):
     put(client, plain, key)
     faults.set(kind, "GetRow", times=5)
     assert read(connect(retry_policy=RetryReads()), plain, key) == {"a": 1}
     assert faults.requests("GetRow") == 6
 
 
-def test_the_default_pauses(plain, key, faults):
+def test_default_policy_retries_a_busy_write(plain, key, faults):
     faults.set("busy", "PutRow", times=2)
     put(connect(retry_policy=DefaultRetryPolicy()), plain, key)
     assert faults.requests("PutRow") == 3
 
 
-@pytest.mark.parametrize("kind,code", [("timeoutBefore", "OTSTimeout"), ("unavailable", "OTSServerUnavailable")])
-def test_writes_are_not_repeated_when_they_may_have_been_done(plain, key, faults, kind, code):
+@pytest.mark.parametrize(
+    "kind,code", [("timeoutBefore", "OTSTimeout"), ("unavailable", "OTSServerUnavailable")]
+)
+def test_writes_with_unknown_outcome_are_not_retried(plain, key, faults, kind, code):
     client = connect(retry_policy=RetryReads())
     faults.set(kind, "PutRow", times=1)
     with refused(code, 503):
@@ -100,28 +104,28 @@ def test_writes_are_not_repeated_when_they_may_have_been_done(plain, key, faults
     assert read(client, plain, key) is None
 
 
-def test_a_write_may_have_been_done_in_spite_of_the_error(client, plain, key, faults):
+def test_timed_out_write_may_still_be_applied(client, plain, key, faults):
     faults.set("timeoutAfter", "PutRow", times=1)
     with refused("OTSTimeout", 503):
         put(client, plain, key)
     assert read(client, plain, key) == {"a": 1}
 
 
-def test_writes_are_repeated_where_that_is_wanted(plain, key, faults):
+def test_write_retry_policy_retries_timed_out_writes(plain, key, faults):
     client = connect(retry_policy=RetryWrites())
     faults.set("timeoutBefore", "PutRow", times=3)
     put(client, plain, key)
     assert faults.requests("PutRow") == 4
 
 
-def test_it_gives_up_after_twenty_times(plain, key, faults):
+def test_sdk_gives_up_after_twenty_retries(plain, key, faults):
     faults.set("busy", "PutRow")
     with refused("OTSServerBusy", 503):
         put(connect(retry_policy=RetryReads()), plain, key)
     assert faults.requests("PutRow") == 21
 
 
-def test_other_operations_go_on(client, plain, key, faults):
+def test_fault_affects_only_its_operation(client, plain, key, faults):
     faults.set("busy", "GetRow")
     put(client, plain, key)
     with refused("OTSServerBusy", 503):
@@ -129,36 +133,38 @@ def test_other_operations_go_on(client, plain, key, faults):
 
 
 @pytest.mark.parametrize("kind,done", [("cutBefore", False), ("cutAfter", True)])
-def test_a_connection_that_is_cut(client, plain, key, faults, kind, done):
+def test_write_fails_when_the_connection_is_cut(client, plain, key, faults, kind, done):
     faults.set(kind, "PutRow", times=1)
-    with pytest.raises(Exception) as caught:  # noqa: PT011 - the SDK lets the error of its HTTP client through
+    # The SDK propagates the exception of its HTTP client.
+    with pytest.raises(Exception) as caught:  # noqa: PT011
         put(connect(), plain, key)
     assert not isinstance(caught.value, OTSServiceError)
     assert read(client, plain, key) == ({"a": 1} if done else None)
 
 
-def test_an_answer_that_comes_too_late(client, plain, key, faults):
+def test_response_after_the_timeout_fails_the_call(client, plain, key, faults):
     faults.set("slow", "PutRow", times=1, delayMs=3_000)
-    with pytest.raises(Exception) as caught:  # noqa: PT011 - as above
+    # The SDK propagates the exception of its HTTP client.
+    with pytest.raises(Exception) as caught:  # noqa: PT011
         put(connect(socket_timeout=0.5), plain, key)
     assert not isinstance(caught.value, OTSServiceError)
     put(client, plain, key)
 
 
-def test_an_answer_that_comes_late(plain, key, faults):
+def test_slow_response_within_the_timeout_succeeds(plain, key, faults):
     faults.set("slow", "PutRow", times=1, delayMs=300)
     put(connect(socket_timeout=10), plain, key)
 
 
-def test_the_sdk_finds_damaged_answers(client, plain, key, faults):
-    """The SDK checks responses, and so detects a changed byte."""
+def test_sdk_detects_a_corrupt_response(client, plain, key, faults):
+    """The SDK verifies the MD5 checksum of each response."""
     put(client, plain, key)
     faults.set("damagedAnswer", "GetRow", times=1)
     with pytest.raises(OTSClientError, match="MD5 mismatch in response"):
         read(connect(), plain, key)
 
 
-def test_rows_of_a_batch_that_were_busy(client, plain, key, faults):
+def test_busy_batch_rows_succeed_when_resent(client, plain, key, faults):
     keys = [[("pk", f"{key[0][1]}-{n}")] for n in range(20)]
     faults.set("rowBusy", "BatchWriteRow", rate=0.5)
     left = list(keys)
@@ -177,16 +183,18 @@ def test_rows_of_a_batch_that_were_busy(client, plain, key, faults):
     assert faults.requests("BatchWriteRow") > 1
 
 
-def test_rows_of_a_batch_that_were_written_all_the_same(client, plain, key, faults):
+def test_timed_out_batch_row_may_still_be_written(client, plain, key, faults):
     faults.set("rowTimeout", "BatchWriteRow", rate=1.0)
     request = BatchWriteRowRequest()
-    request.add(TableInBatchWriteRowItem(plain, [PutRowItem(Row(key, [("a", 1)]), Condition("IGNORE"))]))
+    request.add(
+        TableInBatchWriteRowItem(plain, [PutRowItem(Row(key, [("a", 1)]), Condition("IGNORE"))])
+    )
     (outcome,) = client.batch_write_row(request).get_put_by_table(plain)
     assert (outcome.is_ok, outcome.error_code) == (False, "OTSTimeout")
     assert read(client, plain, key) == {"a": 1}
 
 
-def test_rows_of_a_batch_that_could_not_be_read(client, plain, key, faults):
+def test_batch_get_reports_a_busy_row(client, plain, key, faults):
     put(client, plain, key)
     faults.set("rowBusy", "BatchGetRow", rate=1.0)
     request = BatchGetRowRequest()

@@ -1,4 +1,4 @@
-"""Local transactions, on the table in the server's configuration: the SDK cannot create one."""
+"""Local transactions. The table is preconfigured, because the SDK cannot enable them."""
 
 import itertools
 import random
@@ -31,13 +31,13 @@ def part():
 
 @pytest.fixture(autouse=True)
 def ended(client):
-    """Aborts transactions that a failed test has left, which would block the next one."""
+    """Aborts transactions that a failed test left open, so they cannot block the next test."""
     started.clear()
     yield
     for transaction in started:
         try:
             client.abort_transaction(transaction)
-        except Exception:  # noqa: BLE001 - it has ended already
+        except Exception:  # noqa: BLE001 - the transaction has already ended
             pass
 
 
@@ -90,7 +90,7 @@ def end(client, transaction, how):
 
 
 @pytest.mark.parametrize("how", ENDS)
-def test_put(client, part, how):
+def test_put_takes_effect_only_on_commit(client, part, how):
     put(client, at(part), "old")
     transaction = start(client, part)
     put(client, at(part), "new", transaction)
@@ -101,18 +101,22 @@ def test_put(client, part, how):
 
 
 @pytest.mark.parametrize("how", ENDS)
-def test_update(client, part, how):
+def test_update_takes_effect_only_on_commit(client, part, how):
     put(client, at(part), "old")
     transaction = start(client, part)
-    client.update_row(TXN_TABLE, Row(at(part), {"put": [("v", "new"), ("w", 1)]}), IGNORE, None, transaction)
+    client.update_row(
+        TXN_TABLE, Row(at(part), {"put": [("v", "new"), ("w", 1)]}), IGNORE, None, transaction
+    )
     assert read(client, TXN_TABLE, at(part), transaction_id=transaction) == {"v": "new", "w": 1}
     assert read(client, TXN_TABLE, at(part)) == {"v": "old"}
     end(client, transaction, how)
-    assert read(client, TXN_TABLE, at(part)) == ({"v": "new", "w": 1} if how == "commit" else {"v": "old"})
+    assert read(client, TXN_TABLE, at(part)) == (
+        {"v": "new", "w": 1} if how == "commit" else {"v": "old"}
+    )
 
 
 @pytest.mark.parametrize("how", ENDS)
-def test_delete(client, part, how):
+def test_delete_takes_effect_only_on_commit(client, part, how):
     put(client, at(part), "old")
     transaction = start(client, part)
     client.delete_row(TXN_TABLE, Row(at(part)), IGNORE, transaction_id=transaction)
@@ -123,7 +127,7 @@ def test_delete(client, part, how):
 
 
 @pytest.mark.parametrize("how", ENDS)
-def test_batch(client, part, how):
+def test_batch_takes_effect_only_on_commit(client, part, how):
     for name in "abc":
         put(client, at(part, name), "old")
     transaction = start(client, part)
@@ -140,16 +144,18 @@ def test_batch(client, part, how):
     assert scan(client, part) == (after if how == "commit" else before)
 
 
-def test_increments_add_up(client, part):
+def test_increments_in_a_transaction_accumulate(client, part):
     transaction = start(client, part)
     for _ in range(3):
-        client.update_row(TXN_TABLE, Row(at(part), {"increment": [("v", 2)]}), IGNORE, None, transaction)
+        client.update_row(
+            TXN_TABLE, Row(at(part), {"increment": [("v", 2)]}), IGNORE, None, transaction
+        )
     assert get(client, at(part), transaction) == 6
     client.commit_transaction(transaction)
     assert get(client, at(part)) == 6
 
 
-def test_conditions_see_the_transactions_own_writes(client, part):
+def test_conditions_see_uncommitted_writes_of_the_transaction(client, part):
     transaction = start(client, part)
     put(client, at(part), 1, transaction, Condition("EXPECT_NOT_EXIST"))
     with unmet():
@@ -159,7 +165,7 @@ def test_conditions_see_the_transactions_own_writes(client, part):
     assert get(client, at(part)) == 3
 
 
-def test_ranges_see_both_sides_in_order(client, part):
+def test_range_merges_committed_and_uncommitted_rows_in_order(client, part):
     for name in ("a", "c", "e"):
         put(client, at(part, name), "old")
     transaction = start(client, part)
@@ -168,13 +174,18 @@ def test_ranges_see_both_sides_in_order(client, part):
     client.delete_row(TXN_TABLE, Row(at(part, "e")), IGNORE, transaction_id=transaction)
     assert scan(client, part, transaction) == [("a", "old"), ("b", "new"), ("c", "new")]
     _, following, rows, _ = client.get_range(
-        TXN_TABLE, "BACKWARD", at(part, INF_MAX), at(part, INF_MIN), limit=2, transaction_id=transaction
+        TXN_TABLE,
+        "BACKWARD",
+        at(part, INF_MAX),
+        at(part, INF_MIN),
+        limit=2,
+        transaction_id=transaction,
     )
     assert [row.primary_key[1][1] for row in rows] == ["c", "b"]
     assert following == at(part, "a")
 
 
-def test_others_may_read_but_not_write(client, part):
+def test_other_clients_can_read_but_not_write_a_locked_partition(client, part):
     put(client, at(part), "old")
     transaction = start(client, part)
     put(client, at(part), "new", transaction)
@@ -196,13 +207,13 @@ def test_others_may_read_but_not_write(client, part):
     put(other, at(part), "other")
 
 
-def test_the_lock_is_taken_at_the_start(client, part):
+def test_starting_a_transaction_locks_the_partition(client, part):
     start(client, part)
     with refused("OTSRowOperationConflict", 409):
         put(client, at(part), "other")
 
 
-def test_one_transaction_at_a_time(client, part):
+def test_second_transaction_on_a_partition_conflicts(client, part):
     transaction = start(client, part)
     with refused("OTSRowOperationConflict", 409):
         start(client, part)
@@ -210,7 +221,7 @@ def test_one_transaction_at_a_time(client, part):
     client.abort_transaction(start(client, part))
 
 
-def test_different_parts_are_independent(client, part):
+def test_transactions_on_different_partitions_are_independent(client, part):
     first, second = start(client, part), start(client, next(numbers))
     put(client, at(part), 1, first)
     client.abort_transaction(second)
@@ -220,7 +231,7 @@ def test_different_parts_are_independent(client, part):
 
 @pytest.mark.parametrize("how", ENDS)
 @pytest.mark.parametrize("then", ENDS)
-def test_it_ends_once(client, part, how, then):
+def test_ending_a_transaction_twice_fails(client, part, how, then):
     transaction = start(client, part)
     end(client, transaction, how)
     with refused(*ENDED):
@@ -228,7 +239,7 @@ def test_it_ends_once(client, part, how, then):
 
 
 @pytest.mark.parametrize("how", ENDS)
-def test_nothing_goes_on_after_its_end(client, part, how):
+def test_ended_transaction_rejects_reads_and_writes(client, part, how):
     transaction = start(client, part)
     put(client, at(part), "in time", transaction)
     end(client, transaction, how)
@@ -240,7 +251,7 @@ def test_nothing_goes_on_after_its_end(client, part, how):
 
 
 @pytest.mark.parametrize("name", ["", "nonsense"])
-def test_names_that_are_no_transaction(client, part, name):
+def test_invalid_transaction_id_is_rejected(client, part, name):
     with refused(*NONE):
         client.commit_transaction(name)
     with refused(*NONE):
@@ -252,33 +263,35 @@ def test_names_that_are_no_transaction(client, part, name):
             get(client, at(part), name)
 
 
-def test_the_key_is_the_first_column_only(client, part):
+def test_start_with_a_full_primary_key_is_rejected(client, part):
     with refused("OTSParameterInvalid", 400, "StartLocalTransaction support only one primary key."):
         client.start_local_transaction(TXN_TABLE, at(part))
 
 
-def test_the_keys_column_is_the_tables(client):
+def test_start_with_a_mismatched_partition_key_is_rejected(client):
     with refused("OTSInvalidPK", 400):
         client.start_local_transaction(TXN_TABLE, [("other", 1)])
     with refused("OTSInvalidPK", 400):
         client.start_local_transaction(TXN_TABLE, [("PK0", "text")])
 
 
-def test_tables_without_transactions(client, tables):
+def test_start_fails_if_transactions_are_disabled(client, tables):
     table = tables.make([("PK0", "INTEGER"), ("PK1", "STRING")])
-    message = "Try to call method using explicit transaction on explicit-transaction-disabled table."
+    message = (
+        "Try to call method using explicit transaction on explicit-transaction-disabled table."
+    )
     with refused("OTSParameterInvalid", 400, message):
         client.start_local_transaction(table, [("PK0", 1)])
 
 
-def test_tables_that_are_not_there(client):
+def test_start_fails_for_a_missing_or_unnamed_table(client):
     with refused("OTSObjectNotExist", 404):
         client.start_local_transaction("never_made", [("PK0", 1)])
     with refused("OTSParameterInvalid", 400, "Invalid table name: ''."):
         client.start_local_transaction("", [("PK0", 1)])
 
 
-def test_other_parts_are_out_of_its_range(client, part):
+def test_access_to_another_partition_is_rejected(client, part):
     transaction = start(client, part)
     other = next(numbers)
     outside = f"Data out of scope of transaction. Transaction PartKey:{part}. Data PartKey:{other}"
@@ -292,11 +305,13 @@ def test_other_parts_are_out_of_its_range(client, part):
         )
 
 
-def test_four_megabytes_are_the_limit(client, part):
+def test_transaction_over_four_megabytes_is_rejected(client, part):
     transaction = start(client, part)
     with refused("OTSOutOfTransactionDataSizeLimit"):
         for n in range(6):
             key = at(part, f"row {n}")
-            client.put_row(TXN_TABLE, Row(key, [("v", bytearray(1_000_000))]), IGNORE, None, transaction)
+            client.put_row(
+                TXN_TABLE, Row(key, [("v", bytearray(1_000_000))]), IGNORE, None, transaction
+            )
     client.abort_transaction(transaction)
     assert scan(client, part) == []

@@ -1,4 +1,4 @@
-"""Every type of value, in columns and in keys, with both codecs and both signatures of the SDK."""
+"""All value types in columns and keys, with both SDK codecs and both signature versions."""
 
 import math
 import struct
@@ -46,7 +46,7 @@ def speaker(request):
 
 
 @pytest.mark.parametrize("name", COLUMNS, ids=lambda name: name.replace(" ", "-"))
-def test_column_comes_back_as_it_was_put(speaker, plain, key, name):
+def test_put_value_round_trips(speaker, plain, key, name):
     value = COLUMNS[name]
     speaker.put_row(plain, Row(key, [("c", value)]), Condition("IGNORE"))
     _, row, _ = speaker.get_row(plain, key)
@@ -55,7 +55,7 @@ def test_column_comes_back_as_it_was_put(speaker, plain, key, name):
 
 
 @pytest.mark.parametrize("name", COLUMNS, ids=lambda name: name.replace(" ", "-"))
-def test_column_comes_back_as_it_was_updated(client, plain, key, name):
+def test_updated_value_round_trips(client, plain, key, name):
     value = COLUMNS[name]
     client.update_row(plain, Row(key, {"put": [("c", value)]}), Condition("IGNORE"))
     _, row, _ = client.get_row(plain, key)
@@ -70,7 +70,7 @@ def test_column_comes_back_as_it_was_updated(client, plain, key, name):
         (-math.inf, "Infinity can't be set to double value."),
     ],
 )
-def test_doubles_that_are_no_numbers(client, plain, key, value, message):
+def test_nan_and_infinity_are_rejected(client, plain, key, value, message):
     with refused("OTSParameterInvalid", 400, message):
         client.put_row(plain, Row(key, [("c", value)]))
     with refused("OTSParameterInvalid", 400, message):
@@ -78,33 +78,54 @@ def test_doubles_that_are_no_numbers(client, plain, key, value, message):
     assert client.get_row(plain, key)[1] is None
 
 
-def test_a_negative_zero_keeps_its_sign(client, plain, key):
+def test_negative_zero_keeps_its_sign(client, plain, key):
     client.put_row(plain, Row(key, [("c", -0.0)]))
     assert math.copysign(1, columns(client.get_row(plain, key)[1])[0][1]) == -1
 
 
-def test_all_types_in_one_row(speaker, plain, key):
+def test_row_with_all_types_round_trips(speaker, plain, key):
     written = [(f"c{n:03}", value) for n, value in enumerate(COLUMNS.values())]
     speaker.put_row(plain, Row(key, written))
     _, row, _ = speaker.get_row(plain, key)
     assert columns(row) == written
 
 
-def test_columns_come_back_by_name(client, plain, key):
+def test_columns_are_returned_sorted_by_name(client, plain, key):
     names = ["b", "a", "C", "_", "a b", "10", "9"]
     client.put_row(plain, Row(key, [(name, name) for name in names]))
     _, row, _ = client.get_row(plain, key)
     assert [name for name, _ in columns(row)] == sorted(names)
 
 
-@pytest.mark.parametrize("name", ["a", "a" * 255, ".", ":", "'", '"', "$", "&", "*", "(", ")", "/", "\\", "\n", " ", "a b", "x.y"])
-def test_names_of_columns(client, plain, key, name):
+@pytest.mark.parametrize(
+    "name",
+    [
+        "a",
+        "a" * 255,
+        ".",
+        ":",
+        "'",
+        '"',
+        "$",
+        "&",
+        "*",
+        "(",
+        ")",
+        "/",
+        "\\",
+        "\n",
+        " ",
+        "a b",
+        "x.y",
+    ],
+)
+def test_unusual_column_names_are_accepted(client, plain, key, name):
     client.put_row(plain, Row(key, [(name, 1)]))
     _, row, _ = client.get_row(plain, key, columns_to_get=[name])
     assert columns(row) == [(name, 1)]
 
 
-def test_a_column_changes_its_type(client, plain, key):
+def test_update_can_change_the_type_of_a_column(client, plain, key):
     for value in (1, 1.5, "1", True, bytearray(b"1"), 1):
         client.update_row(plain, Row(key, {"put": [("c", value)]}), Condition("IGNORE"))
         _, row, _ = client.get_row(plain, key)
@@ -122,7 +143,7 @@ def triple(module_tables):
 
 
 @pytest.mark.parametrize("n", range(6))
-def test_keys_of_every_type(speaker, triple, n):
+def test_keys_of_every_type_round_trip(speaker, triple, n):
     key = [("s", STRINGS[n]), ("i", INTEGERS[n % 5]), ("b", BLOBS[n % 4])]
     speaker.put_row(triple, Row(key, [("c", n)]))
     _, row, _ = speaker.get_row(triple, key)
@@ -132,23 +153,25 @@ def test_keys_of_every_type(speaker, triple, n):
     assert speaker.get_row(triple, key)[1] is None
 
 
-@pytest.mark.parametrize("kind,value", [("STRING", "k"), ("INTEGER", 7), ("BINARY", bytearray(b"k"))])
+@pytest.mark.parametrize(
+    "kind,value", [("STRING", "k"), ("INTEGER", 7), ("BINARY", bytearray(b"k"))]
+)
 @pytest.mark.parametrize("count", [1, 2, 3, 4])
-def test_one_to_four_key_columns(client, tables, kind, value, count):
+def test_keys_of_one_to_four_columns_round_trip(client, tables, kind, value, count):
     key = [(f"k{n}", value) for n in range(count)]
     table = tables.make([(name, kind) for name, _ in key])
     client.put_row(table, Row(key, [("c", 1)]))
     assert client.get_row(table, key)[1].primary_key == key
 
 
-def test_a_row_of_its_key_only(client, plain, key):
+def test_key_only_row_round_trips(client, plain, key):
     client.put_row(plain, Row(key, []))
     _, row, _ = client.get_row(plain, key)
     assert row.primary_key == key
     assert columns(row) == []
 
 
-def test_sizes_up_to_the_limit(client, plain, key):
+def test_two_megabyte_value_round_trips(client, plain, key):
     largest = 2 * 1024 * 1024
     for value in (bytearray(largest), "t" * largest):
         client.put_row(plain, Row(key, [("c", value)]))
@@ -156,18 +179,18 @@ def test_sizes_up_to_the_limit(client, plain, key):
         assert columns(row) == [("c", value)]
 
 
-def test_as_many_columns_as_allowed(client, plain, key):
+def test_row_with_1024_columns_round_trips(client, plain, key):
     written = [(f"c{n:04}", n) for n in range(1024)]
     client.put_row(plain, Row(key, written))
     _, row, _ = client.get_row(plain, key)
     assert columns(row) == written
 
 
-def test_the_sdk_refuses_integers_beyond_64_bits(client, plain, key):
+def test_sdk_rejects_integers_beyond_64_bits(client, plain, key):
     with pytest.raises((OTSClientError, OverflowError, struct.error)):
         client.put_row(plain, Row(key, [("c", 2**63)]))
     assert client.get_row(plain, key)[1] is None
 
 
-def test_requests_carry_who_asks(client):
+def test_client_uses_the_configured_key_id(client):
     assert client.credentials_provider.get_credentials().get_access_key_id() == KEY_ID

@@ -1,4 +1,4 @@
-"""The timeout of transactions, which takes a minute. Runs last, when most of this time is over."""
+"""The one-minute transaction timeout. Runs last, when most of that minute has passed."""
 
 import time
 
@@ -9,7 +9,7 @@ from tablestore import Condition, Row
 LIFE = 60
 
 
-def test_a_transaction_ends_by_itself(client, early_transaction):
+def test_idle_transaction_times_out(client, early_transaction):
     table, key, transaction, began = early_transaction
     assert read(client, table, key) is None
     # Only a call can show that the transaction has ended, and each call extends it.

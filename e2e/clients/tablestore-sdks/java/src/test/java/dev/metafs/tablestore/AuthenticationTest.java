@@ -25,7 +25,7 @@ import java.util.stream.IntStream;
 import org.junit.BeforeClass;
 import org.junit.Test;
 
-/** Authentication: signatures of both versions, security tokens, and errors. */
+/** Authentication: v2 and v4 signatures, security tokens, and errors. */
 public class AuthenticationTest extends Sdk {
   private static final String STS_KEY_ID = environment("STS_KEY_ID", null);
   private static final String STS_KEY_SECRET = environment("STS_KEY_SECRET", null);
@@ -38,7 +38,8 @@ public class AuthenticationTest extends Sdk {
   }
 
   private static void works(ServiceCredentials credentials, String instance) {
-    SyncClient as = new SyncClient(ENDPOINT, new DefaultCredentialProvider(credentials), instance, configuration(), null);
+    SyncClient as = new SyncClient(
+        ENDPOINT, new DefaultCredentialProvider(credentials), instance, configuration(), null);
     try {
       PrimaryKey key = freshKey();
       as.putRow(new PutRowRequest(putOf(table, key, "a", 1)));
@@ -49,52 +50,57 @@ public class AuthenticationTest extends Sdk {
   }
 
   private static List<ServiceCredentials> both(String id, String secret, String token) {
-    ServiceCredentials plain = token == null ? new DefaultCredentials(id, secret) : new DefaultCredentials(id, secret, token);
+    ServiceCredentials plain = token == null ? new DefaultCredentials(id, secret)
+                                             : new DefaultCredentials(id, secret, token);
     return List.of(plain, V4Credentials.createByServiceCredentials(plain, REGION));
   }
 
   private static void denied(String message, List<ServiceCredentials> all) {
     for (ServiceCredentials credentials : all) {
-      TableStoreException error = refused(ErrorCode.AUTHORIZATION_FAILURE, 403, null, () -> works(credentials, INSTANCE));
+      TableStoreException error =
+          refused(ErrorCode.AUTHORIZATION_FAILURE, 403, null, () -> works(credentials, INSTANCE));
       if (message != null) assertTrue(error.getMessage(), error.getMessage().contains(message));
     }
   }
 
   @Test
-  public void theRightSecret() {
+  public void correctSecretIsAccepted() {
     both(KEY_ID, KEY_SECRET, null).forEach(credentials -> works(credentials, INSTANCE));
   }
 
   @Test
-  public void theWrongSecret() {
+  public void wrongSecretIsRejected() {
     denied("Signature mismatch.", both(KEY_ID, "wrong", null));
   }
 
   @Test
-  public void anUnknownKeyId() {
+  public void unknownKeyIdIsRejected() {
     denied("does not exist", both("nobody", KEY_SECRET, null));
   }
 
   @Test
-  public void anUnknownInstance() {
-    refused(ErrorCode.AUTHORIZATION_FAILURE, 403, null, () -> works(new DefaultCredentials(KEY_ID, KEY_SECRET), "another"));
+  public void unknownInstanceIsRejected() {
+    refused(
+        ErrorCode.AUTHORIZATION_FAILURE, 403, null,
+        () -> works(new DefaultCredentials(KEY_ID, KEY_SECRET), "another"));
   }
 
   @Test
-  public void aSecurityToken() {
+  public void validSecurityTokenIsAccepted() {
     assumeNotNull(STS_KEY_ID, STS_KEY_SECRET, STS_TOKEN);
-    both(STS_KEY_ID, STS_KEY_SECRET, STS_TOKEN).forEach(credentials -> works(credentials, INSTANCE));
+    both(STS_KEY_ID, STS_KEY_SECRET, STS_TOKEN)
+        .forEach(credentials -> works(credentials, INSTANCE));
   }
 
   @Test
-  public void withoutTheSecurityTokenOrWithAnother() {
+  public void missingOrWrongSecurityTokenIsRejected() {
     assumeNotNull(STS_KEY_ID, STS_KEY_SECRET, STS_TOKEN);
     denied(null, both(STS_KEY_ID, STS_KEY_SECRET, null));
     denied(null, both(STS_KEY_ID, STS_KEY_SECRET, STS_TOKEN + "x"));
   }
 
   @Test
-  public void manyAtOnce() throws Exception {
+  public void concurrentIncrementsAreAllApplied() throws Exception {
     ExecutorService threads = Executors.newFixedThreadPool(16);
     try {
       PrimaryKey counter = freshKey();

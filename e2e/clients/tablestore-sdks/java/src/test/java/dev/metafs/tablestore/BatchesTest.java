@@ -27,7 +27,7 @@ import java.util.List;
 import org.junit.BeforeClass;
 import org.junit.Test;
 
-/** Several rows in one request, and the result for each. */
+/** Batch reads and writes, and their per-row results. */
 public class BatchesTest extends Sdk {
   private static String plain;
   private static String other;
@@ -69,13 +69,14 @@ public class BatchesTest extends Sdk {
   }
 
   @Test
-  public void allKindsAtOnce() {
+  public void batchAppliesPutUpdateAndDelete() {
     PrimaryKey a = freshKey(), b = freshKey(), c = freshKey();
     put(plain, b, "kept", 1, "gone", 2, "n", 3);
     put(plain, c, "x", 1);
     RowUpdateChange change = updateOf(plain, b, "fresh", 4).deleteColumns("gone");
     change.increment(new Column("n", ColumnValue.fromLong(10)));
-    BatchWriteRowResponse response = write(putOf(plain, a, "x", 1), change, new RowDeleteChange(plain, c));
+    BatchWriteRowResponse response =
+        write(putOf(plain, a, "x", 1), change, new RowDeleteChange(plain, c));
     assertTrue(response.isAllSucceed());
     for (BatchWriteRowResponse.RowResult row : response.getRowStatus(plain)) {
       assertTrue(row.getConsumedCapacity().getCapacityUnit().getWriteCapacityUnit() >= 1);
@@ -86,7 +87,7 @@ public class BatchesTest extends Sdk {
   }
 
   @Test
-  public void eachRowHasItsOwnOutcome() {
+  public void failedConditionFailsOnlyItsRow() {
     PrimaryKey there = freshKey(), absent = freshKey(), fresh = freshKey();
     put(plain, there, "x", 1);
     BatchWriteRowResponse response = write(
@@ -95,7 +96,9 @@ public class BatchesTest extends Sdk {
         on(RowExistenceExpectation.EXPECT_EXIST, updateOf(plain, absent, "x", 4)));
     assertFalse(response.isAllSucceed());
     List<BatchWriteRowResponse.RowResult> outcomes = response.getRowStatus(plain);
-    assertEquals(List.of(false, true, false), outcomes.stream().map(BatchWriteRowResponse.RowResult::isSucceed).toList());
+    assertEquals(
+        List.of(false, true, false),
+        outcomes.stream().map(BatchWriteRowResponse.RowResult::isSucceed).toList());
     assertEquals(ErrorCode.CONDITION_CHECK_FAIL, outcomes.get(0).getError().getCode());
     assertEquals("Condition check failed.", outcomes.get(0).getError().getMessage());
     assertEquals(of("x", 1), read(plain, there));
@@ -104,36 +107,41 @@ public class BatchesTest extends Sdk {
   }
 
   @Test
-  public void severalTablesOneOfThemMissing() {
+  public void missingTableFailsOnlyItsRows() {
     PrimaryKey key = freshKey();
     String missing = freshName();
-    BatchWriteRowResponse response = write(putOf(plain, key, "x", 1), putOf(other, key("id", 1), "y", 2), putOf(missing, key, "z", 3));
+    BatchWriteRowResponse response = write(
+        putOf(plain, key, "x", 1), putOf(other, key("id", 1), "y", 2), putOf(missing, key, "z", 3));
     assertEquals(1, response.getFailedRows().size());
     assertEquals(missing, response.getFailedRows().get(0).getTableName());
     assertEquals(ErrorCode.OBJECT_NOT_EXIST, response.getFailedRows().get(0).getError().getCode());
-    BatchGetRowResponse found = get(rows(plain, key), rows(other, key("id", 1), key("id", 2)), rows(missing, key));
+    BatchGetRowResponse found =
+        get(rows(plain, key), rows(other, key("id", 1), key("id", 2)), rows(missing, key));
     assertEquals(of("x", 1), columns(found.getBatchGetRowResult(plain).get(0).getRow()));
     assertEquals(of("y", 2), columns(found.getBatchGetRowResult(other).get(0).getRow()));
     assertTrue(found.getBatchGetRowResult(other).get(1).isSucceed());
     assertNull(found.getBatchGetRowResult(other).get(1).getRow());
-    assertEquals(ErrorCode.OBJECT_NOT_EXIST, found.getBatchGetRowResult(missing).get(0).getError().getCode());
+    assertEquals(
+        ErrorCode.OBJECT_NOT_EXIST,
+        found.getBatchGetRowResult(missing).get(0).getError().getCode());
   }
 
   @Test
-  public void aWrongKeyIsItsRowsFailure() {
+  public void invalidKeyFailsOnlyItsRow() {
     PrimaryKey wrong = key("other", "x"), good = freshKey();
     String message = "Validate PK name fail. Input: other, Meta: pk.";
     BatchWriteRowResponse response = write(putOf(plain, wrong, "x", 1), putOf(plain, good, "x", 1));
     assertEquals(message, response.getRowStatus(plain).get(0).getError().getMessage());
     assertTrue(response.getRowStatus(plain).get(1).isSucceed());
-    List<BatchGetRowResponse.RowResult> found = get(rows(plain, wrong, good)).getBatchGetRowResult(plain);
+    List<BatchGetRowResponse.RowResult> found =
+        get(rows(plain, wrong, good)).getBatchGetRowResult(plain);
     assertEquals(ErrorCode.INVALID_PK, found.get(0).getError().getCode());
     assertEquals(message, found.get(0).getError().getMessage());
     assertEquals(of("x", 1), columns(found.get(1).getRow()));
   }
 
   @Test
-  public void oneKeySeveralTimesIsAppliedInOrder() {
+  public void writesToTheSameKeyApplyInOrder() {
     PrimaryKey key = freshKey();
     assertTrue(write(putOf(plain, key, "a", 1), updateOf(plain, key, "b", 2)).isAllSucceed());
     assertEquals(of("a", 1, "b", 2), read(plain, key));
@@ -141,18 +149,23 @@ public class BatchesTest extends Sdk {
     assertEquals(of("c", 3), read(plain, key));
     assertTrue(write(updateOf(plain, key, "d", 4), new RowDeleteChange(plain, key)).isAllSucceed());
     assertNull(read(plain, key));
-    List<BatchGetRowResponse.RowResult> found = get(rows(plain, key, key)).getBatchGetRowResult(plain);
+    List<BatchGetRowResponse.RowResult> found =
+        get(rows(plain, key, key)).getBatchGetRowResult(plain);
     assertEquals(2, found.size());
   }
 
   @Test
-  public void oneKeySeveralTimesWithACondition() {
+  public void duplicateKeyWithConditionIsRejected() {
     PrimaryKey key = freshKey();
-    invalid(null, () -> write(on(RowExistenceExpectation.EXPECT_NOT_EXIST, putOf(plain, key, "a", 1)), putOf(plain, key, "a", 2)));
+    invalid(
+        null,
+        () -> write(
+            on(RowExistenceExpectation.EXPECT_NOT_EXIST, putOf(plain, key, "a", 1)),
+            putOf(plain, key, "a", 2)));
   }
 
   @Test
-  public void whatComesBack() {
+  public void batchReturnsKeysAndIncrementedValuesOnRequest() {
     PrimaryKey a = freshKey(), b = freshKey();
     RowUpdateChange change = new RowUpdateChange(plain, a);
     change.increment(new Column("n", ColumnValue.fromLong(7)));
@@ -166,9 +179,10 @@ public class BatchesTest extends Sdk {
   }
 
   @Test
-  public void atomicBatchesOfOnePartition() {
+  public void atomicBatchWithinOnePartitionSucceeds() {
     String part = freshName();
-    BatchWriteRowRequest request = batch(putOf(pair, key("pk", part, "n", 1), "x", 1), putOf(pair, key("pk", part, "n", 2), "x", 2));
+    BatchWriteRowRequest request = batch(
+        putOf(pair, key("pk", part, "n", 1), "x", 1), putOf(pair, key("pk", part, "n", 2), "x", 2));
     request.setAtomic(true);
     assertTrue(client.batchWriteRow(request).isAllSucceed());
     assertEquals(of("x", 2), read(pair, key("pk", part, "n", 2)));
@@ -188,19 +202,22 @@ public class BatchesTest extends Sdk {
   }
 
   @Test
-  public void atomicBatchesAcrossPartitions() {
-    BatchWriteRowRequest request = batch(putOf(plain, key("pk", "0"), "x", 1), putOf(plain, key("pk", "1"), "x", 1));
+  public void atomicBatchAcrossPartitionsFails() {
+    BatchWriteRowRequest request =
+        batch(putOf(plain, key("pk", "0"), "x", 1), putOf(plain, key("pk", "1"), "x", 1));
     request.setAtomic(true);
     BatchWriteRowResponse response = client.batchWriteRow(request);
     assertEquals(2, response.getFailedRows().size());
     for (BatchWriteRowResponse.RowResult row : response.getFailedRows()) {
       assertEquals("OTSDataOutOfRange", row.getError().getCode());
-      assertEquals("Data out of scope of atomic. Atomic PartKey:0. Data PartKey:1", row.getError().getMessage());
+      assertEquals(
+          "Data out of scope of atomic. Atomic PartKey:0. Data PartKey:1",
+          row.getError().getMessage());
     }
   }
 
   @Test
-  public void howManyRowsThereMayBe() {
+  public void batchIsLimitedTo200WritesOr100Reads() {
     BatchWriteRowRequest request = new BatchWriteRowRequest();
     MultiRowQueryCriteria criteria = rows(plain);
     List<PrimaryKey> keys = new ArrayList<>();
@@ -219,7 +236,7 @@ public class BatchesTest extends Sdk {
   }
 
   @Test
-  public void whatIsReadMayBeNarrowed() {
+  public void batchGetReturnsOnlyRequestedColumns() {
     PrimaryKey a = freshKey(), b = freshKey();
     put(plain, a, "x", 1, "y", 2);
     put(plain, b, "y", 3);
@@ -231,7 +248,7 @@ public class BatchesTest extends Sdk {
   }
 
   @Test
-  public void versions() {
+  public void batchGetRequiresAndAppliesVersionCondition() {
     String versions = makeVersions();
     PrimaryKey key = freshKey();
     RowUpdateChange change = new RowUpdateChange(versions, key);

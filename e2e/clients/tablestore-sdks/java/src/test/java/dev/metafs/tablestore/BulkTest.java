@@ -29,7 +29,7 @@ import java.util.Iterator;
 import java.util.List;
 import org.junit.Test;
 
-/** The SDK's writer, and its bulk import and export. */
+/** The SDK's buffered writer, bulk import and bulk export. */
 public class BulkTest extends Sdk {
   private static long count(String table) {
     RangeIteratorParameter parameter = new RangeIteratorParameter(table);
@@ -37,7 +37,8 @@ public class BulkTest extends Sdk {
     parameter.setExclusiveEndPrimaryKey(key("pk", PrimaryKeyValue.INF_MAX));
     parameter.setMaxVersions(1);
     long rows = 0;
-    for (Iterator<Row> all = client.createRangeIterator(parameter); all.hasNext(); all.next()) rows++;
+    for (Iterator<Row> all = client.createRangeIterator(parameter); all.hasNext(); all.next())
+      rows++;
     return rows;
   }
 
@@ -45,10 +46,11 @@ public class BulkTest extends Sdk {
     String table = makePlain();
     WriterConfig configuration = new WriterConfig();
     configuration.setBatchRequestType(type);
-    DefaultTableStoreWriter writer =
-        new DefaultTableStoreWriter(ENDPOINT, new DefaultCredentials(KEY_ID, KEY_SECRET), INSTANCE, table, configuration, null);
+    DefaultTableStoreWriter writer = new DefaultTableStoreWriter(
+        ENDPOINT, new DefaultCredentials(KEY_ID, KEY_SECRET), INSTANCE, table, configuration, null);
     try {
-      for (int n = 0; n < 3_000; n++) writer.addRowChange(putOf(table, key("pk", "row " + n), "n", n));
+      for (int n = 0; n < 3_000; n++)
+        writer.addRowChange(putOf(table, key("pk", "row " + n), "n", n));
       writer.flush();
       assertEquals(3_000, writer.getWriterStatistics().getTotalSucceedRowsCount());
       assertEquals(0, writer.getWriterStatistics().getTotalFailedRowsCount());
@@ -60,17 +62,17 @@ public class BulkTest extends Sdk {
   }
 
   @Test
-  public void theWriterByBatches() {
+  public void writerStoresAllRowsWithBatchWrites() {
     written(BatchRequestType.BATCH_WRITE_ROW);
   }
 
   @Test
-  public void theWriterInBulk() {
+  public void writerStoresAllRowsWithBulkImport() {
     written(BatchRequestType.BULK_IMPORT);
   }
 
   @Test
-  public void bulkImport() {
+  public void bulkImportFailsOnlyInvalidRows() {
     String table = makePlain();
     PrimaryKey gone = freshKey(), changed = freshKey(), fresh = freshKey();
     put(table, gone, "a", 1);
@@ -91,7 +93,7 @@ public class BulkTest extends Sdk {
   }
 
   @Test
-  public void bulkExport() {
+  public void bulkExportReturnsRequestedColumnsOfAllRows() {
     String table = make(new TableOptions(-1, 1), "pk", PrimaryKeyType.INTEGER);
     for (int n = 0; n < 300; n++) put(table, key("pk", n), "n", n, "s", "text " + n, "other", true);
     BulkExportQueryCriteria criteria = new BulkExportQueryCriteria(table);
@@ -110,7 +112,8 @@ public class BulkTest extends Sdk {
         assertEquals(of("n", n, "s", "text " + n), columns(rows.get(n)));
       }
     } else {
-      SimpleRowMatrixBlockRowIterator rows = new SimpleRowMatrixBlockRowIterator(client, criteria, true);
+      SimpleRowMatrixBlockRowIterator rows =
+          new SimpleRowMatrixBlockRowIterator(client, criteria, true);
       for (int n = 0; n < 300; n++) {
         rows.next();
         assertEquals(n, rows.getLong("pk"));

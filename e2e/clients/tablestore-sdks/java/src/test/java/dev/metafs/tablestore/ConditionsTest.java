@@ -1,9 +1,13 @@
 package dev.metafs.tablestore;
 
-import static com.alicloud.openservices.tablestore.model.condition.CompositeColumnValueCondition.LogicOperator.AND;
-import static com.alicloud.openservices.tablestore.model.condition.CompositeColumnValueCondition.LogicOperator.NOT;
-import static com.alicloud.openservices.tablestore.model.condition.CompositeColumnValueCondition.LogicOperator.OR;
-import static com.alicloud.openservices.tablestore.model.condition.SingleColumnValueCondition.CompareOperator.EQUAL;
+import static com.alicloud.openservices.tablestore.model.condition
+    .CompositeColumnValueCondition.LogicOperator.AND;
+import static com.alicloud.openservices.tablestore.model.condition
+    .CompositeColumnValueCondition.LogicOperator.NOT;
+import static com.alicloud.openservices.tablestore.model.condition
+    .CompositeColumnValueCondition.LogicOperator.OR;
+import static com.alicloud.openservices.tablestore.model.condition
+    .SingleColumnValueCondition.CompareOperator.EQUAL;
 import static org.junit.Assert.assertEquals;
 
 import com.alicloud.openservices.tablestore.model.Column;
@@ -21,13 +25,14 @@ import com.alicloud.openservices.tablestore.model.UpdateRowRequest;
 import com.alicloud.openservices.tablestore.model.condition.ColumnCondition;
 import com.alicloud.openservices.tablestore.model.condition.CompositeColumnValueCondition;
 import com.alicloud.openservices.tablestore.model.condition.SingleColumnValueCondition;
-import com.alicloud.openservices.tablestore.model.condition.SingleColumnValueCondition.CompareOperator;
+import com.alicloud.openservices.tablestore.model.condition
+    .SingleColumnValueCondition.CompareOperator;
 import java.util.List;
 import java.util.Map;
 import org.junit.BeforeClass;
 import org.junit.Test;
 
-/** Conditions of writes, on the existence of a row and on its columns. */
+/** Conditional writes: row existence conditions and column conditions. */
 public class ConditionsTest extends Sdk {
   private static String table;
 
@@ -38,15 +43,18 @@ public class ConditionsTest extends Sdk {
 
   private static void write(RowChange change) {
     if (change instanceof RowPutChange put) client.putRow(new PutRowRequest(put));
-    else if (change instanceof RowUpdateChange update) client.updateRow(new UpdateRowRequest(update));
+    else if (change instanceof RowUpdateChange update)
+      client.updateRow(new UpdateRowRequest(update));
     else client.deleteRow(new DeleteRowRequest((RowDeleteChange) change));
   }
 
   private static List<RowChange> writes(PrimaryKey key) {
-    return List.of(putOf(table, key, "written", true), updateOf(table, key, "written", true), new RowDeleteChange(table, key));
+    return List.of(
+        putOf(table, key, "written", true), updateOf(table, key, "written", true),
+        new RowDeleteChange(table, key));
   }
 
-  /** Expects that the write succeeds if the condition is met, and otherwise changes nothing. */
+  /** Expects the write to succeed if the condition is met, and to change nothing otherwise. */
   private static void expect(RowChange change, Condition condition, boolean met) {
     change.setCondition(condition);
     Map<String, ColumnValue> before = read(table, change.getPrimaryKey());
@@ -73,13 +81,14 @@ public class ConditionsTest extends Sdk {
   }
 
   @Test
-  public void existenceOfTheRow() {
+  public void writeAppliesOnlyIfExistenceConditionHolds() {
     for (RowExistenceExpectation expectation : RowExistenceExpectation.values()) {
       for (boolean there : new boolean[] {true, false}) {
         for (int how = 0; how < 3; how++) {
           PrimaryKey key = freshKey();
           if (there) put(table, key, "a", 1);
-          boolean met = expectation == RowExistenceExpectation.IGNORE || (expectation == RowExistenceExpectation.EXPECT_EXIST) == there;
+          boolean met = expectation == RowExistenceExpectation.IGNORE
+              || (expectation == RowExistenceExpectation.EXPECT_EXIST) == there;
           expect(writes(key).get(how), expecting(expectation), met);
         }
       }
@@ -87,7 +96,7 @@ public class ConditionsTest extends Sdk {
   }
 
   @Test
-  public void everyWriteChecksColumns() {
+  public void everyWriteChecksItsColumnCondition() {
     for (int how = 0; how < 3; how++) {
       PrimaryKey key = freshKey();
       put(table, key, "c", 1);
@@ -97,13 +106,15 @@ public class ConditionsTest extends Sdk {
   }
 
   @Test
-  public void columnsThatAreMissing() {
+  public void missingColumnFollowsPassIfMissing() {
     for (boolean pass : new boolean[] {true, false}) {
       for (int how = 0; how < 3; how++) {
         PrimaryKey key = freshKey();
         put(table, key, "other", 1);
         expect(writes(key).get(how), when(is("c", 1).setPassIfMissing(pass)), pass);
-        expect(updateOf(table, freshKey(), "written", true), when(is("c", 1).setPassIfMissing(pass)), pass);
+        expect(
+            updateOf(table, freshKey(), "written", true), when(is("c", 1).setPassIfMissing(pass)),
+            pass);
       }
     }
   }
@@ -124,44 +135,47 @@ public class ConditionsTest extends Sdk {
         };
         PrimaryKey key = freshKey();
         put(table, key, "c", stored);
-        expect(updateOf(table, key, "written", true), when(new SingleColumnValueCondition("c", operator, value(values[n]))), met);
+        expect(
+            updateOf(table, key, "written", true),
+            when(new SingleColumnValueCondition("c", operator, value(values[n]))), met);
       }
     }
   }
 
   @Test
-  public void integersAreCompared() {
+  public void integersCompareNumerically() {
     compared(Long.MIN_VALUE, 3L, Long.MAX_VALUE);
   }
 
   @Test
-  public void doublesAreCompared() {
+  public void doublesCompareNumerically() {
     compared(-0.5, 2.25, Double.MAX_VALUE);
   }
 
   @Test
-  public void stringsAreCompared() {
+  public void stringsCompareLexicographically() {
     compared("", "b", "bb", "ä", "表");
   }
 
   @Test
-  public void blobsAreCompared() {
+  public void blobsCompareAsUnsignedBytes() {
     compared(new byte[0], new byte[] {1}, new byte[] {1, 0}, new byte[] {-1});
   }
 
   @Test
-  public void booleansAreCompared() {
+  public void falseComparesLessThanTrue() {
     compared(false, true);
   }
 
-  private static CompositeColumnValueCondition composite(CompositeColumnValueCondition.LogicOperator operator, ColumnCondition... parts) {
+  private static CompositeColumnValueCondition composite(
+      CompositeColumnValueCondition.LogicOperator operator, ColumnCondition... parts) {
     CompositeColumnValueCondition condition = new CompositeColumnValueCondition(operator);
     for (ColumnCondition part : parts) condition.addCondition(part);
     return condition;
   }
 
   @Test
-  public void compositeConditions() {
+  public void updateAppliesOnlyIfCompositeConditionHolds() {
     ColumnCondition yes = is("t", 1), no = is("t", 0);
     Map<ColumnCondition, Boolean> conditions = Map.of(
         composite(AND, yes, yes), true,
@@ -181,7 +195,7 @@ public class ConditionsTest extends Sdk {
   }
 
   @Test
-  public void bothMustHold() {
+  public void existenceAndColumnConditionsMustBothHold() {
     PrimaryKey key = freshKey();
     put(table, key, "c", 1);
     Condition condition = expecting(RowExistenceExpectation.EXPECT_NOT_EXIST);
@@ -190,7 +204,7 @@ public class ConditionsTest extends Sdk {
   }
 
   @Test
-  public void theNewestVersionCounts() {
+  public void conditionChecksTheLatestVersionByDefault() {
     String versions = makeVersions();
     PrimaryKey key = freshKey();
     RowPutChange change = new RowPutChange(versions, key);

@@ -18,7 +18,7 @@ import java.util.List;
 import org.junit.BeforeClass;
 import org.junit.Test;
 
-/** Errors for wrong keys, names and sizes, with the codes and messages of the real service. */
+/** Errors for invalid keys, names and sizes, with the codes and messages of the real service. */
 public class ErrorsTest extends Sdk {
   private static String plain;
   private static String triple;
@@ -26,7 +26,9 @@ public class ErrorsTest extends Sdk {
   @BeforeClass
   public static void makeTables() {
     plain = makePlain();
-    triple = make(new TableOptions(-1, 1), "s", PrimaryKeyType.STRING, "i", PrimaryKeyType.INTEGER, "b", PrimaryKeyType.BINARY);
+    triple = make(
+        new TableOptions(-1, 1), "s", PrimaryKeyType.STRING, "i", PrimaryKeyType.INTEGER, "b",
+        PrimaryKeyType.BINARY);
   }
 
   private static void range(String table, PrimaryKey start, PrimaryKey end) {
@@ -43,32 +45,41 @@ public class ErrorsTest extends Sdk {
     refused(ErrorCode.INVALID_PK, 400, message, () -> put(triple, key, "a", 1));
     refused(ErrorCode.INVALID_PK, 400, message, () -> update(updateOf(triple, key, "a", 1)));
     refused(ErrorCode.INVALID_PK, 400, message, () -> delete(triple, key));
-    refused(ErrorCode.INVALID_PK, 400, message, () -> range(triple, key, key("s", INF_MAX, "i", INF_MAX, "b", INF_MAX)));
+    refused(
+        ErrorCode.INVALID_PK, 400, message,
+        () -> range(triple, key, key("s", INF_MAX, "i", INF_MAX, "b", INF_MAX)));
   }
 
   @Test
-  public void numbersOfKeyColumns() {
+  public void wrongNumberOfKeyColumnsIsRejected() {
     doesNotFit("Validate PK size fail. Input: 1, Meta: 3.", "s", "x");
-    doesNotFit("Validate PK size fail. Input: 4, Meta: 3.", "s", "x", "i", 1, "b", new byte[] {1}, "t", 1);
+    doesNotFit(
+        "Validate PK size fail. Input: 4, Meta: 3.", "s", "x", "i", 1, "b", new byte[] {1}, "t", 1);
   }
 
   @Test
-  public void namesOfKeyColumns() {
+  public void wrongKeyColumnNameIsRejected() {
     doesNotFit("Validate PK name fail. Input: j, Meta: i.", "s", "x", "j", 1, "b", new byte[] {1});
     doesNotFit("Validate PK name fail. Input: i, Meta: s.", "i", 1, "s", "x", "b", new byte[] {1});
   }
 
   @Test
-  public void typesOfKeyColumns() {
-    doesNotFit("Validate PK type fail. Input: VT_INTEGER, Meta: VT_STRING.", "s", 1, "i", 1, "b", new byte[] {1});
-    doesNotFit("Validate PK type fail. Input: VT_STRING, Meta: VT_INTEGER.", "s", "x", "i", "x", "b", new byte[] {1});
-    doesNotFit("Validate PK type fail. Input: VT_INTEGER, Meta: VT_BLOB.", "s", "x", "i", 1, "b", 1);
+  public void wrongKeyColumnTypeIsRejected() {
+    doesNotFit(
+        "Validate PK type fail. Input: VT_INTEGER, Meta: VT_STRING.", "s", 1, "i", 1, "b",
+        new byte[] {1});
+    doesNotFit(
+        "Validate PK type fail. Input: VT_STRING, Meta: VT_INTEGER.", "s", "x", "i", "x", "b",
+        new byte[] {1});
+    doesNotFit(
+        "Validate PK type fail. Input: VT_INTEGER, Meta: VT_BLOB.", "s", "x", "i", 1, "b", 1);
   }
 
   @Test
-  public void boundsAreNoKeys() {
+  public void infiniteKeyIsRejected() {
     for (boolean least : new boolean[] {true, false}) {
-      String message = (least ? "VT_INF_MIN" : "VT_INF_MAX") + " is an invalid type for the primary key.";
+      String message =
+          (least ? "VT_INF_MIN" : "VT_INF_MAX") + " is an invalid type for the primary key.";
       PrimaryKey key = key("pk", least ? INF_MIN : INF_MAX);
       invalid(message, () -> get(plain, key));
       invalid(message, () -> put(plain, key, "a", 1));
@@ -81,19 +92,21 @@ public class ErrorsTest extends Sdk {
   }
 
   @Test
-  public void keysThatAreTooLong() {
-    String message = "The length of primary key column: 'pk' exceeds the MaxLength:1024 with CurrentLength:1025.";
+  public void oversizedKeyIsRejected() {
+    String message = "The length of primary key column: 'pk' exceeds the MaxLength:1024 with "
+                     + "CurrentLength:1025.";
     PrimaryKey key = key("pk", "x".repeat(1025));
     invalid(message, () -> get(plain, key));
     invalid(message, () -> put(plain, key, "a", 1));
     invalid(message, () -> delete(plain, key));
     invalid(message, () -> range(plain, key, key("pk", INF_MAX)));
-    String blob = "The length of primary key column: 'b' exceeds the MaxLength:1024 with CurrentLength:1025.";
+    String blob =
+        "The length of primary key column: 'b' exceeds the MaxLength:1024 with CurrentLength:1025.";
     invalid(blob, () -> put(triple, key("s", "x", "i", 1, "b", new byte[1025]), "a", 1));
   }
 
   @Test
-  public void namesOfColumnsThatAreNone() {
+  public void invalidColumnNameIsRejected() {
     for (String name : List.of("#", "#abc", "#阿", "a".repeat(256))) {
       String message = "Invalid column name: '" + name + "'.";
       invalid(message, () -> put(plain, freshKey(), name, 1));
@@ -102,13 +115,14 @@ public class ErrorsTest extends Sdk {
       wanted.addColumnsToGet(name);
       invalid(message, () -> get(wanted));
       SingleRowQueryCriteria filtered = newest(plain, freshKey());
-      filtered.setFilter(new SingleColumnValueFilter(name, SingleColumnValueFilter.CompareOperator.EQUAL, value(1)));
+      filtered.setFilter(new SingleColumnValueFilter(
+          name, SingleColumnValueFilter.CompareOperator.EQUAL, value(1)));
       invalid(message, () -> get(filtered));
     }
   }
 
   @Test
-  public void tooManyColumns() {
+  public void tooManyColumnsAreRejected() {
     Object[] columns = new Object[2050];
     SingleRowQueryCriteria wanted = newest(plain, freshKey());
     for (int n = 0; n < 1025; n++) {
@@ -116,25 +130,34 @@ public class ErrorsTest extends Sdk {
       columns[2 * n + 1] = n;
       wanted.addColumnsToGet("c" + n);
     }
-    String message = "The number of attribute columns exceeds the limit, limit count: 1024, column count: 1025.";
+    String message =
+        "The number of attribute columns exceeds the limit, limit count: 1024, column count: 1025.";
     invalid(message, () -> put(plain, freshKey(), columns));
     invalid(message, () -> update(updateOf(plain, freshKey(), columns)));
-    invalid("The number of columns from the request exceeds the limit, limit count: 1024, column count: 1025.", () -> get(wanted));
+    invalid(
+        "The number of columns from the request exceeds the limit, limit count: 1024, column "
+        + "count: 1025.",
+        () -> get(wanted));
   }
 
   @Test
-  public void valuesAndRequestsThatAreTooLarge() {
+  public void oversizedValuesAndRequestsAreRejected() {
     PrimaryKey key = freshKey();
-    invalid("The length of attribute column: 'c' exceeds the MaxLength:2097152 with CurrentLength:2097153.",
+    invalid(
+        "The length of attribute column: 'c' exceeds the MaxLength:2097152 with "
+        + "CurrentLength:2097153.",
         () -> put(plain, key, "c", new byte[2 * 1024 * 1024 + 1]));
     byte[] large = new byte[2 * 1024 * 1024];
-    refused(ErrorCode.REQUEST_TOO_LARGE, 413, null, () -> put(plain, key, "a", large, "b", large, "c", large));
+    refused(
+        ErrorCode.REQUEST_TOO_LARGE, 413, null,
+        () -> put(plain, key, "a", large, "b", large, "c", large));
     assertNull(get(plain, key));
   }
 
   @Test
-  public void theServerGoesOnAfterErrors() {
-    for (int n = 0; n < 50; n++) refused(ErrorCode.INVALID_PK, 400, null, () -> get(plain, key("no", "key")));
+  public void serverKeepsServingAfterErrors() {
+    for (int n = 0; n < 50; n++)
+      refused(ErrorCode.INVALID_PK, 400, null, () -> get(plain, key("no", "key")));
     put(plain, freshKey(), "a", 1);
   }
 }

@@ -30,7 +30,7 @@ import java.util.Set;
 import org.junit.BeforeClass;
 import org.junit.Test;
 
-/** Key columns whose values the server generates. */
+/** Auto-increment key columns. */
 public class GeneratedKeysTest extends Sdk {
   private static String table;
 
@@ -38,11 +38,13 @@ public class GeneratedKeysTest extends Sdk {
   public static void makeTable() {
     TableMeta meta = meta(freshName(), "pk", PrimaryKeyType.STRING);
     meta.addAutoIncrementPrimaryKeyColumn("id");
-    table = make(new CreateTableRequest(meta, new TableOptions(-1, 1), new ReservedThroughput(new CapacityUnit(0, 0))));
+    table = make(new CreateTableRequest(
+        meta, new TableOptions(-1, 1), new ReservedThroughput(new CapacityUnit(0, 0))));
   }
 
   private static RowPutChange change(String part, long n) {
-    RowPutChange change = putOf(table, key("pk", part, "id", PrimaryKeyValue.AUTO_INCREMENT), "n", n);
+    RowPutChange change =
+        putOf(table, key("pk", part, "id", PrimaryKeyValue.AUTO_INCREMENT), "n", n);
     change.setReturnType(ReturnType.RT_PK);
     return change;
   }
@@ -52,13 +54,13 @@ public class GeneratedKeysTest extends Sdk {
   }
 
   @Test
-  public void theOptionIsDescribed() {
+  public void describeReportsTheAutoIncrementOption() {
     TableMeta meta = client.describeTable(new DescribeTableRequest(table)).getTableMeta();
     assertEquals(PrimaryKeyOption.AUTO_INCREMENT, meta.getPrimaryKeyList().get(1).getOption());
   }
 
   @Test
-  public void keysComeBackGrowAndReadTheRow() {
+  public void generatedKeysIncreaseAndIdentifyTheirRows() {
     long last = Long.MIN_VALUE;
     for (int n = 0; n < 20; n++) {
       PrimaryKey key = add("grow", n);
@@ -70,7 +72,7 @@ public class GeneratedKeysTest extends Sdk {
   }
 
   @Test
-  public void rowsAreUpdatedAndDeletedByTheirNumbers() {
+  public void rowsCanBeUpdatedAndDeletedByGeneratedKey() {
     PrimaryKey key = add("later", 1);
     RowUpdateChange change = updateOf(table, key, "n", 2);
     change.setCondition(expecting(RowExistenceExpectation.EXPECT_EXIST));
@@ -83,7 +85,7 @@ public class GeneratedKeysTest extends Sdk {
   }
 
   @Test
-  public void severalOfABatch() {
+  public void batchGeneratesDistinctKeys() {
     BatchWriteRowRequest request = new BatchWriteRowRequest();
     for (int n = 0; n < 5; n++) request.addRowChange(change("batch", n));
     BatchWriteRowResponse response = client.batchWriteRow(request);
@@ -96,9 +98,12 @@ public class GeneratedKeysTest extends Sdk {
   }
 
   @Test
-  public void otherTablesGenerateNothing() {
-    String other = make(new TableOptions(-1, 1), "pk", PrimaryKeyType.STRING, "id", PrimaryKeyType.INTEGER);
-    TableStoreException error = assertThrows(TableStoreException.class, () -> put(other, key("pk", "a", "id", PrimaryKeyValue.AUTO_INCREMENT), "n", 1));
+  public void placeholderKeyIsRejectedWithoutAutoIncrement() {
+    String other =
+        make(new TableOptions(-1, 1), "pk", PrimaryKeyType.STRING, "id", PrimaryKeyType.INTEGER);
+    TableStoreException error = assertThrows(
+        TableStoreException.class,
+        () -> put(other, key("pk", "a", "id", PrimaryKeyValue.AUTO_INCREMENT), "n", 1));
     assertEquals(400, error.getHttpStatus());
   }
 }

@@ -9,12 +9,12 @@ import com.alicloud.openservices.tablestore.model.PrimaryKey;
 import com.alicloud.openservices.tablestore.model.PutRowRequest;
 import org.junit.Test;
 
-/** Calls over HTTPS. ../run names the store with the trusted certificates. */
+/** Calls over HTTPS. ../run configures the trust store. */
 public class HttpsTest extends Sdk {
   private static final String HTTPS = environment("HTTPS_ENDPOINT", null);
 
   @Test
-  public void rowsAreWrittenAndRead() {
+  public void rowRoundTripsOverHttps() {
     assumeNotNull(HTTPS);
     String table = makePlain();
     PrimaryKey key = freshKey();
@@ -22,7 +22,8 @@ public class HttpsTest extends Sdk {
     SyncClient https = new SyncClient(HTTPS, KEY_ID, KEY_SECRET, INSTANCE, configuration());
     try {
       https.putRow(new PutRowRequest(putOf(table, key, "a", value)));
-      assertEquals(of("a", value), columns(https.getRow(new GetRowRequest(newest(table, key))).getRow()));
+      assertEquals(
+          of("a", value), columns(https.getRow(new GetRowRequest(newest(table, key))).getRow()));
     } finally {
       https.shutdown();
     }

@@ -25,7 +25,7 @@ import java.util.List;
 import org.junit.BeforeClass;
 import org.junit.Test;
 
-/** Ranges of rows: bounds, directions, pages, and the limits of one answer. */
+/** Range reads: bounds, directions, pagination and response limits. */
 public class RangesTest extends Sdk {
   private static final int ROWS = 5_300;
   private static String grid;
@@ -57,7 +57,8 @@ public class RangesTest extends Sdk {
     return key("pk", part, "n", n);
   }
 
-  private static RangeRowQueryCriteria range(String table, Direction direction, PrimaryKey start, PrimaryKey end) {
+  private static RangeRowQueryCriteria range(
+      String table, Direction direction, PrimaryKey start, PrimaryKey end) {
     RangeRowQueryCriteria criteria = new RangeRowQueryCriteria(table);
     criteria.setDirection(direction);
     criteria.setInclusiveStartPrimaryKey(start);
@@ -76,13 +77,15 @@ public class RangesTest extends Sdk {
     while (next != null) {
       criteria.setInclusiveStartPrimaryKey(next);
       GetRangeResponse response = page(criteria);
-      for (Row row : response.getRows()) names.add(row.getLatestColumn("name").getValue().asString());
+      for (Row row : response.getRows())
+        names.add(row.getLatestColumn("name").getValue().asString());
       next = response.getNextStartPrimaryKey();
     }
     return names;
   }
 
-  private static void expect(Direction direction, PrimaryKey start, PrimaryKey end, int from, int to) {
+  private static void expect(
+      Direction direction, PrimaryKey start, PrimaryKey end, int from, int to) {
     List<String> expected = new ArrayList<>(ALL.subList(from, to));
     if (direction == Direction.BACKWARD) Collections.reverse(expected);
     assertEquals(expected, found(range(grid, direction, start, end)));
@@ -94,7 +97,7 @@ public class RangesTest extends Sdk {
   }
 
   @Test
-  public void forward() {
+  public void forwardRangeReturnsRowsInAscendingOrder() {
     expect(Direction.FORWARD, at(INF_MIN, INF_MIN), at(INF_MAX, INF_MAX), 0, 12);
     expect(Direction.FORWARD, at("b", INF_MIN), at("b", INF_MAX), 4, 8);
     expect(Direction.FORWARD, at("a", 2), at("c", 1), 2, 9);
@@ -103,7 +106,7 @@ public class RangesTest extends Sdk {
   }
 
   @Test
-  public void backward() {
+  public void backwardRangeReturnsRowsInDescendingOrder() {
     expect(Direction.BACKWARD, at(INF_MAX, INF_MAX), at(INF_MIN, INF_MIN), 0, 12);
     expect(Direction.BACKWARD, at("b", INF_MAX), at("b", INF_MIN), 4, 8);
     expect(Direction.BACKWARD, at("c", 1), at("a", 2), 3, 10);
@@ -111,8 +114,9 @@ public class RangesTest extends Sdk {
   }
 
   @Test
-  public void theNextKeyIsTheFirstThatWasNotGivenOut() {
-    RangeRowQueryCriteria criteria = range(grid, Direction.FORWARD, at("a", INF_MIN), at("c", INF_MAX));
+  public void nextKeyIsTheFirstKeyNotReturned() {
+    RangeRowQueryCriteria criteria =
+        range(grid, Direction.FORWARD, at("a", INF_MIN), at("c", INF_MAX));
     criteria.setLimit(4);
     assertEquals(at("b", 0), page(criteria).getNextStartPrimaryKey());
     criteria.setLimit(12);
@@ -122,15 +126,17 @@ public class RangesTest extends Sdk {
   }
 
   @Test
-  public void filtersAndPagesTogetherFindAll() {
-    RangeRowQueryCriteria criteria = range(grid, Direction.FORWARD, at(INF_MIN, INF_MIN), at(INF_MAX, INF_MAX));
-    criteria.setFilter(new SingleColumnValueFilter("even", SingleColumnValueFilter.CompareOperator.EQUAL, value(true)));
+  public void pagingWithFilterReturnsAllMatches() {
+    RangeRowQueryCriteria criteria =
+        range(grid, Direction.FORWARD, at(INF_MIN, INF_MIN), at(INF_MAX, INF_MAX));
+    criteria.setFilter(new SingleColumnValueFilter(
+        "even", SingleColumnValueFilter.CompareOperator.EQUAL, value(true)));
     criteria.setLimit(2);
     assertEquals(List.of("a0", "a2", "b0", "b2", "c0", "c2"), found(criteria));
   }
 
   @Test
-  public void onlyTheWantedColumns() {
+  public void rangeReturnsOnlyRequestedColumns() {
     RangeRowQueryCriteria criteria = range(grid, Direction.FORWARD, at("a", 0), at("a", 2));
     criteria.addColumnsToGet("even");
     assertEquals(of("even", true), columns(page(criteria).getRows().get(0)));
@@ -143,7 +149,7 @@ public class RangesTest extends Sdk {
   }
 
   @Test
-  public void boundsTheWrongWayRound() {
+  public void reversedOrEqualBoundsAreRejected() {
     String forward = "Begin key must less than end key in FORWARD";
     invalid(forward, () -> page(range(grid, Direction.FORWARD, at("b", 0), at("a", 0))));
     invalid(forward, () -> page(range(grid, Direction.FORWARD, at("a", 0), at("a", 0))));
@@ -152,7 +158,7 @@ public class RangesTest extends Sdk {
   }
 
   @Test
-  public void noVersions() {
+  public void rangeWithoutVersionConditionIsRejected() {
     RangeRowQueryCriteria criteria = new RangeRowQueryCriteria(grid);
     criteria.setInclusiveStartPrimaryKey(at("a", 0));
     criteria.setExclusiveEndPrimaryKey(at("b", 0));
@@ -160,24 +166,27 @@ public class RangesTest extends Sdk {
   }
 
   @Test
-  public void oneAnswerHasFiveThousandRowsAtMost() {
-    GetRangeResponse first = page(range(many, Direction.FORWARD, key("pk", INF_MIN), key("pk", INF_MAX)));
+  public void rangeOver5000RowsIsPaginated() {
+    GetRangeResponse first =
+        page(range(many, Direction.FORWARD, key("pk", INF_MIN), key("pk", INF_MAX)));
     assertEquals(5_000, first.getRows().size());
     assertEquals(key("pk", 5_000), first.getNextStartPrimaryKey());
-    GetRangeResponse second = page(range(many, Direction.FORWARD, first.getNextStartPrimaryKey(), key("pk", INF_MAX)));
+    GetRangeResponse second =
+        page(range(many, Direction.FORWARD, first.getNextStartPrimaryKey(), key("pk", INF_MAX)));
     assertEquals(ROWS - 5_000, second.getRows().size());
     assertNull(second.getNextStartPrimaryKey());
   }
 
   @Test
-  public void theIteratorGoesOnByItself() {
+  public void iteratorFetchesFurtherPagesAutomatically() {
     RangeIteratorParameter parameter = new RangeIteratorParameter(many);
     parameter.setInclusiveStartPrimaryKey(key("pk", INF_MAX));
     parameter.setExclusiveEndPrimaryKey(key("pk", INF_MIN));
     parameter.setDirection(Direction.BACKWARD);
     parameter.setMaxVersions(1);
     Iterator<Row> rows = client.createRangeIterator(parameter);
-    for (int n = ROWS - 1; n >= 0; n--) assertEquals(n, rows.next().getLatestColumn("n").getValue().asLong());
+    for (int n = ROWS - 1; n >= 0; n--)
+      assertEquals(n, rows.next().getLatestColumn("n").getValue().asLong());
     assertTrue(!rows.hasNext());
     parameter.setMaxCount(77);
     parameter.setBufferSize(10);
@@ -188,7 +197,7 @@ public class RangesTest extends Sdk {
   }
 
   @Test
-  public void oneAnswerHasFourMegabytesAtMost() {
+  public void rangeOverFourMegabytesIsPaginated() {
     String table = make(new TableOptions(-1, 1), "pk", PrimaryKeyType.INTEGER);
     for (int n = 0; n < 7; n++) put(table, key("pk", n), "c", new byte[900_000]);
     int pages = 0, rows = 0;
@@ -205,21 +214,24 @@ public class RangesTest extends Sdk {
   }
 
   @Test
-  public void consumptionIsThatOfAllRowsTogether() {
+  public void capacityIsComputedFromTheTotalRowSize() {
     String table = makePlain();
     for (int n = 0; n < 9; n++) put(table, key("pk", "" + n), "c", "v".repeat(800));
-    GetRangeResponse response = page(range(table, Direction.FORWARD, key("pk", INF_MIN), key("pk", INF_MAX)));
+    GetRangeResponse response =
+        page(range(table, Direction.FORWARD, key("pk", INF_MIN), key("pk", INF_MAX)));
     assertEquals(new CapacityUnit(2, 0), response.getConsumedCapacity().getCapacityUnit());
   }
 
   @Test
-  public void fourKeyColumnsOfAllTypes() {
-    String table = make(new TableOptions(-1, 1), "s", PrimaryKeyType.STRING, "i", PrimaryKeyType.INTEGER,
-        "b", PrimaryKeyType.BINARY, "t", PrimaryKeyType.STRING);
+  public void rowsAreSortedByAllFourKeyColumns() {
+    String table = make(
+        new TableOptions(-1, 1), "s", PrimaryKeyType.STRING, "i", PrimaryKeyType.INTEGER, "b",
+        PrimaryKeyType.BINARY, "t", PrimaryKeyType.STRING);
     List<PrimaryKey> keys = new ArrayList<>();
     for (String s : List.of("", "s", "表")) {
       for (long i : new long[] {Long.MIN_VALUE, 0, Long.MAX_VALUE}) {
-        for (byte[] b : new byte[][] {{}, {0}, {127}, {-1}}) keys.add(key("s", s, "i", i, "b", b, "t", "t"));
+        for (byte[] b : new byte[][] {{}, {0}, {127}, {-1}})
+          keys.add(key("s", s, "i", i, "b", b, "t", "t"));
       }
     }
     List<PrimaryKey> shuffled = new ArrayList<>(keys);
@@ -228,7 +240,8 @@ public class RangesTest extends Sdk {
     List<PrimaryKey> back = new ArrayList<>();
     PrimaryKey low = key("s", INF_MIN, "i", INF_MIN, "b", INF_MIN, "t", INF_MIN);
     PrimaryKey high = key("s", INF_MAX, "i", INF_MAX, "b", INF_MAX, "t", INF_MAX);
-    for (Row row : page(range(table, Direction.FORWARD, low, high)).getRows()) back.add(row.getPrimaryKey());
+    for (Row row : page(range(table, Direction.FORWARD, low, high)).getRows())
+      back.add(row.getPrimaryKey());
     assertEquals(keys, back);
   }
 }

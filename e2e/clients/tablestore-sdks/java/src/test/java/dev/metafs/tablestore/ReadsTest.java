@@ -1,9 +1,13 @@
 package dev.metafs.tablestore;
 
-import static com.alicloud.openservices.tablestore.model.filter.SingleColumnValueFilter.CompareOperator.EQUAL;
-import static com.alicloud.openservices.tablestore.model.filter.SingleColumnValueFilter.CompareOperator.GREATER_THAN;
-import static com.alicloud.openservices.tablestore.model.filter.SingleColumnValueFilter.CompareOperator.LESS_EQUAL;
-import static com.alicloud.openservices.tablestore.model.filter.SingleColumnValueFilter.CompareOperator.NOT_EQUAL;
+import static com.alicloud.openservices.tablestore.model.filter
+    .SingleColumnValueFilter.CompareOperator.EQUAL;
+import static com.alicloud.openservices.tablestore.model.filter
+    .SingleColumnValueFilter.CompareOperator.GREATER_THAN;
+import static com.alicloud.openservices.tablestore.model.filter
+    .SingleColumnValueFilter.CompareOperator.LESS_EQUAL;
+import static com.alicloud.openservices.tablestore.model.filter
+    .SingleColumnValueFilter.CompareOperator.NOT_EQUAL;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertNull;
 import static org.junit.Assert.assertTrue;
@@ -43,7 +47,8 @@ public class ReadsTest extends Sdk {
     versions = makeVersions();
   }
 
-  private static SingleColumnValueFilter single(String column, SingleColumnValueFilter.CompareOperator operator, Object value) {
+  private static SingleColumnValueFilter single(
+      String column, SingleColumnValueFilter.CompareOperator operator, Object value) {
     return new SingleColumnValueFilter(column, operator, value(value));
   }
 
@@ -58,7 +63,7 @@ public class ReadsTest extends Sdk {
   }
 
   @Test
-  public void filtersOfOneColumn() {
+  public void singleColumnFilterReturnsOnlyMatchingRows() {
     passes(true, single("n", EQUAL, 5));
     passes(false, single("n", EQUAL, 6));
     passes(false, single("n", NOT_EQUAL, 5));
@@ -72,14 +77,15 @@ public class ReadsTest extends Sdk {
     passes(false, single("none", EQUAL, 1).setPassIfMissing(false));
   }
 
-  private static CompositeColumnValueFilter composite(LogicOperator operator, SingleColumnValueFilter... parts) {
+  private static CompositeColumnValueFilter composite(
+      LogicOperator operator, SingleColumnValueFilter... parts) {
     CompositeColumnValueFilter filter = new CompositeColumnValueFilter(operator);
     for (SingleColumnValueFilter part : parts) filter.addFilter(part);
     return filter;
   }
 
   @Test
-  public void filtersOfSeveralColumns() {
+  public void compositeFilterReturnsOnlyMatchingRows() {
     SingleColumnValueFilter yes = single("n", EQUAL, 5), no = single("t", EQUAL, false);
     passes(false, composite(LogicOperator.AND, yes, no));
     passes(true, composite(LogicOperator.AND, yes, yes));
@@ -91,29 +97,35 @@ public class ReadsTest extends Sdk {
   }
 
   @Test
-  public void partsOfStrings() {
+  public void regexFilterComparesTheExtractedValue() {
     PrimaryKey key = freshKey();
     put(plain, key, "c", "t1=42;t2=x");
     RegexRule number = new RegexRule("t1=([0-9]+);", RegexRule.CastType.VT_INTEGER);
     RegexRule text = new RegexRule("t2=([a-z]+)", RegexRule.CastType.VT_STRING);
     RegexRule missing = new RegexRule("t3=([a-z]+)", RegexRule.CastType.VT_STRING);
     SingleRowQueryCriteria criteria = newest(plain, key);
-    criteria.setFilter(new SingleColumnValueRegexFilter("c", number, SingleColumnValueRegexFilter.CompareOperator.GREATER_THAN, value(41)));
+    criteria.setFilter(new SingleColumnValueRegexFilter(
+        "c", number, SingleColumnValueRegexFilter.CompareOperator.GREATER_THAN, value(41)));
     assertEquals(of("c", "t1=42;t2=x"), columns(get(criteria)));
-    criteria.setFilter(new SingleColumnValueRegexFilter("c", number, SingleColumnValueRegexFilter.CompareOperator.LESS_THAN, value(42)));
+    criteria.setFilter(new SingleColumnValueRegexFilter(
+        "c", number, SingleColumnValueRegexFilter.CompareOperator.LESS_THAN, value(42)));
     assertNull(get(criteria));
-    criteria.setFilter(new SingleColumnValueRegexFilter("c", text, SingleColumnValueRegexFilter.CompareOperator.EQUAL, value("x")));
+    criteria.setFilter(new SingleColumnValueRegexFilter(
+        "c", text, SingleColumnValueRegexFilter.CompareOperator.EQUAL, value("x")));
     assertEquals(of("c", "t1=42;t2=x"), columns(get(criteria)));
-    criteria.setFilter(new SingleColumnValueRegexFilter("c", missing, SingleColumnValueRegexFilter.CompareOperator.EQUAL, value("x")));
+    criteria.setFilter(new SingleColumnValueRegexFilter(
+        "c", missing, SingleColumnValueRegexFilter.CompareOperator.EQUAL, value("x")));
     assertNull(get(criteria));
-    criteria.setFilter(new SingleColumnValueRegexFilter("c", SingleColumnValueRegexFilter.CompareOperator.EXIST));
+    criteria.setFilter(
+        new SingleColumnValueRegexFilter("c", SingleColumnValueRegexFilter.CompareOperator.EXIST));
     assertEquals(of("c", "t1=42;t2=x"), columns(get(criteria)));
-    criteria.setFilter(new SingleColumnValueRegexFilter("c", SingleColumnValueRegexFilter.CompareOperator.NOT_EXIST));
+    criteria.setFilter(new SingleColumnValueRegexFilter(
+        "c", SingleColumnValueRegexFilter.CompareOperator.NOT_EXIST));
     assertNull(get(criteria));
   }
 
   @Test
-  public void pagesOfColumns() {
+  public void columnPaginationAppliesLimitAndOffset() {
     PrimaryKey key = freshKey();
     put(plain, key, "a", 0, "b", 1, "c", 2, "d", 3, "e", 4);
     SingleRowQueryCriteria criteria = newest(plain, key);
@@ -154,7 +166,7 @@ public class ReadsTest extends Sdk {
   }
 
   @Test
-  public void numbersOfVersions() {
+  public void getReturnsTheRequestedNumberOfVersions() {
     PrimaryKey key = five();
     assertEquals(List.of(5L, 4L, 3L, 2L, 1L), numbers(all(key)));
     assertEquals(List.of(5L), numbers(newest(versions, key)));
@@ -164,7 +176,7 @@ public class ReadsTest extends Sdk {
   }
 
   @Test
-  public void rangesOfTime() {
+  public void timeRangeIncludesStartAndExcludesEnd() {
     PrimaryKey key = five();
     SingleRowQueryCriteria criteria = new SingleRowQueryCriteria(versions, key);
     criteria.setTimeRange(new TimeRange(2, 4));
@@ -181,12 +193,14 @@ public class ReadsTest extends Sdk {
   }
 
   @Test
-  public void neitherRangeNorNumber() {
-    invalid("No version condition is specified.", () -> get(new SingleRowQueryCriteria(plain, freshKey())));
+  public void readWithoutVersionConditionIsRejected() {
+    invalid(
+        "No version condition is specified.",
+        () -> get(new SingleRowQueryCriteria(plain, freshKey())));
   }
 
   @Test
-  public void versionsAreDeleted() {
+  public void updateDeletesOneVersionOrAllVersions() {
     PrimaryKey key = five();
     update(new RowUpdateChange(versions, key).deleteColumn("c", 2).deleteColumn("c", 9));
     assertEquals(List.of(5L, 4L, 3L, 1L), numbers(all(key)));
@@ -199,7 +213,7 @@ public class ReadsTest extends Sdk {
   }
 
   @Test
-  public void theTableKeepsNoMoreThanItsNumber() {
+  public void tableKeepsAtMostMaxVersions() {
     PrimaryKey key = freshKey();
     for (int n = 1; n <= 14; n++) {
       RowUpdateChange change = new RowUpdateChange(versions, key);
@@ -212,7 +226,7 @@ public class ReadsTest extends Sdk {
   }
 
   @Test
-  public void oneAfterTheOtherAreVersionsOfTheirOwn() {
+  public void consecutiveWritesCreateSeparateVersions() {
     PrimaryKey key = freshKey();
     for (int n = 0; n < 5; n++) update(updateOf(versions, key, "c", n));
     Column[] cells = get(all(key)).getColumns();
@@ -224,7 +238,7 @@ public class ReadsTest extends Sdk {
   }
 
   @Test
-  public void extremeTimestamps() {
+  public void extremeTimestampsRoundTrip() {
     for (long timestamp : new long[] {0, 1, Long.MAX_VALUE / 1000 - 1}) {
       PrimaryKey key = freshKey();
       RowPutChange change = new RowPutChange(versions, key);
@@ -235,7 +249,7 @@ public class ReadsTest extends Sdk {
   }
 
   @Test
-  public void timestampsTooFarFromNow() {
+  public void timestampTooFarFromNowIsRejected() {
     String table = make(new TableOptions(-1, 1, 3600), "pk", PrimaryKeyType.STRING);
     long now = System.currentTimeMillis();
     for (long timestamp : new long[] {now - 1_800_000, now + 1_800_000}) {
@@ -251,7 +265,7 @@ public class ReadsTest extends Sdk {
   }
 
   @Test
-  public void oldCellsEnd() {
+  public void cellsExpireAfterTheTimeToLive() {
     long day = 86_400_000;
     long now = System.currentTimeMillis();
     String table = make(new TableOptions(-1, 5, 864_000), "pk", PrimaryKeyType.STRING);
@@ -261,7 +275,7 @@ public class ReadsTest extends Sdk {
     change.addColumn("both", ColumnValue.fromLong(1), now - 2 * day);
     change.addColumn("both", ColumnValue.fromLong(2), now);
     client.putRow(new PutRowRequest(change));
-    // The cells are old now. So the table can get a time to live.
+    // Set the time to live only now, because it would have rejected the old cells.
     UpdateTableRequest request = new UpdateTableRequest(table);
     request.setTableOptionsForUpdate(new TableOptions(86_400));
     client.updateTable(request);
@@ -272,7 +286,7 @@ public class ReadsTest extends Sdk {
   }
 
   @Test
-  public void onlyTheNewestVersionPassesUnlessAllAreLookedAt() {
+  public void filterChecksOlderVersionsOnlyOnRequest() {
     PrimaryKey key = five();
     SingleRowQueryCriteria criteria = all(key);
     criteria.setFilter(single("c", EQUAL, 2).setPassIfMissing(false));

@@ -31,7 +31,7 @@ import org.junit.AfterClass;
 import org.junit.BeforeClass;
 import org.junit.Test;
 
-/** How the SDK retries when the control API makes the service busy, unreachable or wrong. */
+/** SDK retries under faults that the tests inject through the control API. */
 public class RetriesTest extends Sdk {
   private static final String CONTROL = environment("CONTROL", null);
   private static final HttpClient HTTP = HttpClient.newHttpClient();
@@ -58,22 +58,27 @@ public class RetriesTest extends Sdk {
     control("DELETE", "/faults", "");
   }
 
-  private static String control(String method, String path, String body) throws IOException, InterruptedException {
-    HttpRequest request = HttpRequest.newBuilder(URI.create(CONTROL + path)).header("content-type", "application/json")
-        .method(method, HttpRequest.BodyPublishers.ofString(body)).build();
+  private static String control(String method, String path, String body)
+      throws IOException, InterruptedException {
+    HttpRequest request = HttpRequest.newBuilder(URI.create(CONTROL + path))
+                              .header("content-type", "application/json")
+                              .method(method, HttpRequest.BodyPublishers.ofString(body))
+                              .build();
     HttpResponse<String> response = HTTP.send(request, HttpResponse.BodyHandlers.ofString());
     assertEquals(method + " " + path, 2, response.statusCode() / 100);
     return response.body();
   }
 
   private static void faults(String kind, String operation, String more) throws Exception {
-    String rule = "{\"kind\":\"%s\",\"operations\":[\"%s\"],\"tables\":[\"%s\"]%s}".formatted(kind, operation, table, more);
+    String rule = "{\"kind\":\"%s\",\"operations\":[\"%s\"],\"tables\":[\"%s\"]%s}".formatted(
+        kind, operation, table, more);
     control("PUT", "/faults", "{\"seed\":1,\"rules\":[" + rule + "]}");
     control("DELETE", "/counters", "");
   }
 
   private static long requests(String operation) throws Exception {
-    Matcher found = Pattern.compile("\"" + operation + "\":\\{[^}]*\"requests\":(\\d+)").matcher(control("GET", "/counters", ""));
+    Matcher found = Pattern.compile("\"" + operation + "\":\\{[^}]*\"requests\":(\\d+)")
+                        .matcher(control("GET", "/counters", ""));
     return found.find() ? Long.parseLong(found.group(1)) : 0;
   }
 
@@ -82,8 +87,9 @@ public class RetriesTest extends Sdk {
   }
 
   @Test
-  public void writesAreRepeatedWhenNothingWasDone() throws Exception {
-    for (String kind : List.of("busy", "partitionUnavailable", "notReady", "quotaExhausted", "capacityExhausted")) {
+  public void throttledWritesAreRetried() throws Exception {
+    for (String kind : List.of(
+             "busy", "partitionUnavailable", "notReady", "quotaExhausted", "capacityExhausted")) {
       PrimaryKey key = freshKey();
       faults(kind, "PutRow", ",\"times\":5");
       putBy(retrying, key);
@@ -93,18 +99,22 @@ public class RetriesTest extends Sdk {
   }
 
   @Test
-  public void readsAreRepeated() throws Exception {
+  public void failedReadsAreRetried() throws Exception {
     PrimaryKey key = freshKey();
     put(table, key, "a", 1);
-    for (String kind : List.of("busy", "unavailable", "partitionUnavailable", "timeoutBefore", "timeoutAfter", "cutBefore")) {
+    for (String kind : List.of(
+             "busy", "unavailable", "partitionUnavailable", "timeoutBefore", "timeoutAfter",
+             "cutBefore")) {
       faults(kind, "GetRow", ",\"times\":3");
-      assertEquals(kind, of("a", 1), columns(retrying.getRow(new GetRowRequest(newest(table, key))).getRow()));
+      assertEquals(
+          kind, of("a", 1),
+          columns(retrying.getRow(new GetRowRequest(newest(table, key))).getRow()));
       assertEquals(kind, 4, requests("GetRow"));
     }
   }
 
   @Test
-  public void writesAreNotRepeatedWhenTheyMayHaveBeenDone() throws Exception {
+  public void writesWithUnknownOutcomeAreNotRetried() throws Exception {
     PrimaryKey key = freshKey();
     faults("timeoutBefore", "PutRow", ",\"times\":1");
     refused("OTSTimeout", 503, null, () -> putBy(retrying, key));
@@ -116,7 +126,7 @@ public class RetriesTest extends Sdk {
   }
 
   @Test
-  public void connectionsThatAreCut() throws Exception {
+  public void writeFailsWhenTheConnectionIsCut() throws Exception {
     PrimaryKey lost = freshKey(), kept = freshKey();
     faults("cutBefore", "PutRow", ",\"times\":1");
     assertThrows(ClientException.class, () -> putBy(client, lost));
@@ -127,7 +137,7 @@ public class RetriesTest extends Sdk {
   }
 
   @Test
-  public void damagedAnswersAreFound() throws Exception {
+  public void sdkDetectsCorruptResponses() throws Exception {
     PrimaryKey key = freshKey();
     put(table, key, "a", 1);
     faults("damagedAnswer", "GetRow", ",\"times\":1");
@@ -135,7 +145,7 @@ public class RetriesTest extends Sdk {
   }
 
   @Test
-  public void onlyTheRowsOfABatchThatFailedAreWrittenAgain() throws Exception {
+  public void failedRowsOfBatchWriteAreRetried() throws Exception {
     BatchWriteRowRequest request = new BatchWriteRowRequest();
     List<PrimaryKey> keys = new ArrayList<>();
     for (int n = 0; n < 30; n++) {
@@ -149,7 +159,7 @@ public class RetriesTest extends Sdk {
   }
 
   @Test
-  public void onlyTheRowsOfABatchThatFailedAreReadAgain() throws Exception {
+  public void failedRowsOfBatchGetAreRetried() throws Exception {
     MultiRowQueryCriteria criteria = new MultiRowQueryCriteria(table);
     criteria.setMaxVersions(1);
     for (int n = 0; n < 30; n++) {
@@ -163,16 +173,18 @@ public class RetriesTest extends Sdk {
     BatchGetRowResponse response = retrying.batchGetRow(request);
     assertTrue(response.isAllSucceed());
     assertTrue(requests("BatchGetRow") > 1);
-    for (int n = 0; n < 30; n++) assertEquals(of("n", n), columns(response.getBatchGetRowResult(table).get(n).getRow()));
+    for (int n = 0; n < 30; n++)
+      assertEquals(of("n", n), columns(response.getBatchGetRowResult(table).get(n).getRow()));
   }
 
   @Test
-  public void theRowsOfABatchAreToldWithoutRetries() throws Exception {
+  public void busyBatchRowIsReportedWhenRetriesAreOff() throws Exception {
     BatchWriteRowRequest request = new BatchWriteRowRequest();
     PrimaryKey key = freshKey();
     request.addRowChange(putOf(table, key, "a", 1));
     faults("rowBusy", "BatchWriteRow", "");
-    assertEquals("OTSServerBusy", client.batchWriteRow(request).getFailedRows().get(0).getError().getCode());
+    assertEquals(
+        "OTSServerBusy", client.batchWriteRow(request).getFailedRows().get(0).getError().getCode());
     assertNull(read(table, key));
   }
 }

@@ -21,7 +21,7 @@ import com.alicloud.openservices.tablestore.model.WideColumnIterator;
 import org.junit.BeforeClass;
 import org.junit.Test;
 
-/** Put, update, delete and get of single rows: their results and their cost. */
+/** Single-row put, update, delete and get, and the capacity they consume. */
 public class RowsTest extends Sdk {
   private static String table;
 
@@ -37,7 +37,7 @@ public class RowsTest extends Sdk {
   }
 
   @Test
-  public void noRowIsNoRow() {
+  public void getOfMissingRowReturnsNull() {
     GetRowResponse response = client.getRow(new GetRowRequest(newest(table, freshKey())));
     assertNull(response.getRow());
     assertEquals(new CapacityUnit(1, 0), response.getConsumedCapacity().getCapacityUnit());
@@ -53,7 +53,7 @@ public class RowsTest extends Sdk {
   }
 
   @Test
-  public void updateOfAllKinds() {
+  public void updateCombinesPutDeleteAndIncrement() {
     PrimaryKey key = freshKey();
     put(table, key, "gone", 1, "kept", 2, "n", 10);
     RowUpdateChange change = updateOf(table, key, "fresh", "x");
@@ -65,7 +65,7 @@ public class RowsTest extends Sdk {
   }
 
   @Test
-  public void deletingColumnsMakesNoRow() {
+  public void deletingColumnsDoesNotCreateTheRow() {
     PrimaryKey key = freshKey();
     update(new RowUpdateChange(table, key).deleteColumns("a"));
     assertNull(get(table, key));
@@ -81,7 +81,7 @@ public class RowsTest extends Sdk {
   }
 
   @Test
-  public void incrementsTellTheirNewValues() {
+  public void incrementReturnsTheNewValue() {
     PrimaryKey key = freshKey();
     for (int n = 1; n <= 3; n++) {
       RowUpdateChange change = increment(key, "n", 10);
@@ -95,7 +95,7 @@ public class RowsTest extends Sdk {
   }
 
   @Test
-  public void severalIncrementsTellTheirNewValues() {
+  public void severalIncrementsReturnTheirNewValues() {
     PrimaryKey key = freshKey();
     RowUpdateChange change = increment(key, "a", 1);
     change.increment(new Column("b", ColumnValue.fromLong(Long.MIN_VALUE)));
@@ -106,7 +106,7 @@ public class RowsTest extends Sdk {
   }
 
   @Test
-  public void onlyIncrementedColumnsComeBack() {
+  public void returningColumnsThatWereNotIncrementedIsRejected() {
     PrimaryKey key = freshKey();
     for (String column : new String[] {"put", "not named"}) {
       RowUpdateChange change = increment(key, "n", 1);
@@ -124,7 +124,7 @@ public class RowsTest extends Sdk {
   }
 
   @Test
-  public void onlyIntegersAreIncremented() {
+  public void incrementOfNonIntegerColumnIsRejected() {
     PrimaryKey key = freshKey();
     put(table, key, "n", "text");
     invalid(null, () -> update(increment(key, "n", 1)));
@@ -132,7 +132,7 @@ public class RowsTest extends Sdk {
   }
 
   @Test
-  public void keysComeBackWhenAskedFor() {
+  public void writeReturnsTheKeyOnRequest() {
     PrimaryKey key = freshKey();
     RowPutChange change = putOf(table, key, "a", 1);
     change.setReturnType(ReturnType.RT_PK);
@@ -143,7 +143,7 @@ public class RowsTest extends Sdk {
   }
 
   @Test
-  public void onlyTheWantedColumns() {
+  public void getReturnsOnlyRequestedColumns() {
     PrimaryKey key = freshKey();
     put(table, key, "a", 1, "b", 2, "c", 3);
     SingleRowQueryCriteria criteria = newest(table, key);
@@ -159,7 +159,7 @@ public class RowsTest extends Sdk {
   }
 
   @Test
-  public void aWideRowColumnByColumn() {
+  public void wideColumnIteratorReturnsEveryColumn() {
     PrimaryKey key = freshKey();
     Object[] written = new Object[600];
     for (int n = 0; n < 300; n++) {
@@ -167,7 +167,8 @@ public class RowsTest extends Sdk {
       written[2 * n + 1] = n;
     }
     put(table, key, written);
-    WideColumnIterator columns = client.createWideColumnIterator(new GetRowRequest(newest(table, key)));
+    WideColumnIterator columns =
+        client.createWideColumnIterator(new GetRowRequest(newest(table, key)));
     for (int n = 0; n < 300; n++) {
       assertTrue(columns.hasNextColumn());
       assertEquals(n, columns.nextColumn().getValue().asLong());
@@ -177,18 +178,26 @@ public class RowsTest extends Sdk {
   }
 
   @Test
-  public void capacityUnits() {
+  public void consumedCapacityFollowsTheRowSize() {
     for (int length : new int[] {10, 4096, 9000}) {
       PrimaryKey key = freshKey();
       RowPutChange change = putOf(table, key, "c", "x".repeat(length));
       int units = (change.getDataSize() + 4095) / 4096;
-      assertEquals(new CapacityUnit(0, units), client.putRow(new PutRowRequest(change)).getConsumedCapacity().getCapacityUnit());
-      assertEquals(new CapacityUnit(units, 0), client.getRow(new GetRowRequest(newest(table, key))).getConsumedCapacity().getCapacityUnit());
+      assertEquals(
+          new CapacityUnit(0, units),
+          client.putRow(new PutRowRequest(change)).getConsumedCapacity().getCapacityUnit());
+      assertEquals(
+          new CapacityUnit(units, 0),
+          client.getRow(new GetRowRequest(newest(table, key)))
+              .getConsumedCapacity()
+              .getCapacityUnit());
     }
   }
 
   @Test
-  public void tableMissing() {
-    refused(ErrorCode.OBJECT_NOT_EXIST, 404, "Requested table does not exist.", () -> put(freshName(), freshKey(), "a", 1));
+  public void putIntoMissingTableFails() {
+    refused(
+        ErrorCode.OBJECT_NOT_EXIST, 404, "Requested table does not exist.",
+        () -> put(freshName(), freshKey(), "a", 1));
   }
 }

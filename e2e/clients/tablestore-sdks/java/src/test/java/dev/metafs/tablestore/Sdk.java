@@ -41,7 +41,7 @@ import org.junit.AfterClass;
 import org.junit.BeforeClass;
 import org.junit.function.ThrowingRunnable;
 
-/** Helpers for the tests: a client that checks responses, and tables that are deleted later. */
+/** Helpers for the tests: a client that validates responses, and temporary tables. */
 public abstract class Sdk {
   static final String ENDPOINT = environment("ENDPOINT", "http://127.0.0.1:1");
   static final String INSTANCE = environment("INSTANCE", "local");
@@ -49,7 +49,7 @@ public abstract class Sdk {
   static final String KEY_SECRET = environment("KEY_SECRET", "testsecret");
   static final String REGION = environment("REGION", "cn-hangzhou");
 
-  /** The largest deviation of a timestamp that the service takes, in seconds. */
+  /** The largest timestamp deviation that the service accepts, in seconds. */
   static final long WIDE = Long.MAX_VALUE / 1_000_000;
 
   static SyncClient client;
@@ -78,7 +78,7 @@ public abstract class Sdk {
     client.shutdown();
   }
 
-  /** Returns a configuration that checks responses. It retries only if a test needs that. */
+  /** Returns a configuration that validates responses and disables retries. */
   static ClientConfiguration configuration() {
     ClientConfiguration configuration = new ClientConfiguration();
     configuration.setEnableResponseValidation(true);
@@ -223,7 +223,7 @@ public abstract class Sdk {
     return columns;
   }
 
-  /** The same shape as {@link #columns}: name, value, name, value ... */
+  /** Builds a map like that of {@link #columns} from name, value, name, value ... */
   static Map<String, ColumnValue> of(Object... columns) {
     Map<String, ColumnValue> expected = new LinkedHashMap<>();
     for (int n = 0; n < columns.length; n += 2) {
@@ -236,8 +236,9 @@ public abstract class Sdk {
     return new Condition(expectation);
   }
 
-  /** Expects an error of the service. A status of 0 and a null message match any. */
-  static TableStoreException refused(String code, int status, String message, ThrowingRunnable call) {
+  /** Expects a service error. A status of 0 or a null message matches anything. */
+  static TableStoreException refused(
+      String code, int status, String message, ThrowingRunnable call) {
     TableStoreException error = assertThrows(TableStoreException.class, call);
     assertEquals(error.toString(), code, error.getErrorCode());
     if (status != 0) assertEquals(status, error.getHttpStatus());

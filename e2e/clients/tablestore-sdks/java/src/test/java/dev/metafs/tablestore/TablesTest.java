@@ -49,12 +49,16 @@ public class TablesTest extends Sdk {
   }
 
   @Test
-  public void describeTellsWhatWasMade() {
-    TableMeta meta = meta(freshName(), "s", PrimaryKeyType.STRING, "i", PrimaryKeyType.INTEGER, "b", PrimaryKeyType.BINARY);
+  public void describeReturnsTheSchemaAndOptions() {
+    TableMeta meta = meta(
+        freshName(), "s", PrimaryKeyType.STRING, "i", PrimaryKeyType.INTEGER, "b",
+        PrimaryKeyType.BINARY);
     meta.addDefinedColumn("d", DefinedColumnType.DOUBLE);
     meta.addDefinedColumn("t", DefinedColumnType.BOOLEAN);
     long before = System.currentTimeMillis();
-    String table = make(new CreateTableRequest(meta, new TableOptions(1_200_000, 2, 86_401), new ReservedThroughput(new CapacityUnit(1, 2))));
+    String table = make(new CreateTableRequest(
+        meta, new TableOptions(1_200_000, 2, 86_401),
+        new ReservedThroughput(new CapacityUnit(1, 2))));
     DescribeTableResponse response = describe(table);
     assertEquals(table, response.getTableMeta().getTableName());
     assertEquals(meta.getPrimaryKeyList(), response.getTableMeta().getPrimaryKeyList());
@@ -68,26 +72,33 @@ public class TablesTest extends Sdk {
   }
 
   @Test
-  public void theListOfTables() {
+  public void tableIsListedUntilItIsDeleted() {
     String table = makePlain();
     assertEquals(1, client.listTable().getTableNames().stream().filter(table::equals).count());
     client.deleteTable(new DeleteTableRequest(table));
     assertFalse(client.listTable().getTableNames().contains(table));
-    refused(ErrorCode.OBJECT_NOT_EXIST, 404, "Requested table does not exist.", () -> describe(table));
-    refused(ErrorCode.OBJECT_NOT_EXIST, 404, "Requested table does not exist.", () -> client.deleteTable(new DeleteTableRequest(table)));
+    refused(
+        ErrorCode.OBJECT_NOT_EXIST, 404, "Requested table does not exist.", () -> describe(table));
+    refused(
+        ErrorCode.OBJECT_NOT_EXIST, 404, "Requested table does not exist.",
+        () -> client.deleteTable(new DeleteTableRequest(table)));
   }
 
   @Test
-  public void aTableThereAlready() {
-    CreateTableRequest request = new CreateTableRequest(meta(makePlain(), "other", PrimaryKeyType.INTEGER), new TableOptions(-1, 1), NONE);
-    refused(ErrorCode.OBJECT_ALREADY_EXIST, 409, "Requested table already exists.", () -> client.createTable(request));
+  public void creatingAnExistingTableFails() {
+    CreateTableRequest request = new CreateTableRequest(
+        meta(makePlain(), "other", PrimaryKeyType.INTEGER), new TableOptions(-1, 1), NONE);
+    refused(
+        ErrorCode.OBJECT_ALREADY_EXIST, 409, "Requested table already exists.",
+        () -> client.createTable(request));
   }
 
   @Test
-  public void namesThatAreNone() {
+  public void invalidTableNameIsRejected() {
     for (String name : List.of("0", "#", "中文", "T#", "3t", "-")) {
       String message = "Invalid table name: '" + name + "'.";
-      CreateTableRequest request = new CreateTableRequest(meta(name, "pk", PrimaryKeyType.STRING), new TableOptions(-1, 1), NONE);
+      CreateTableRequest request = new CreateTableRequest(
+          meta(name, "pk", PrimaryKeyType.STRING), new TableOptions(-1, 1), NONE);
       invalid(message, () -> client.createTable(request));
       invalid(message, () -> describe(name));
       invalid(message, () -> client.deleteTable(new DeleteTableRequest(name)));
@@ -97,10 +108,18 @@ public class TablesTest extends Sdk {
   }
 
   @Test
-  public void keysThatAreNone() {
-    invalid("Duplicated primary key name: 'pk'.", () -> make(new TableOptions(-1, 1), "pk", PrimaryKeyType.STRING, "pk", PrimaryKeyType.INTEGER));
-    invalid(null, () -> make(new TableOptions(-1, 1), "a", PrimaryKeyType.STRING, "b", PrimaryKeyType.STRING, "c", PrimaryKeyType.STRING,
-        "d", PrimaryKeyType.STRING, "e", PrimaryKeyType.STRING));
+  public void invalidKeySchemaIsRejected() {
+    invalid(
+        "Duplicated primary key name: 'pk'.",
+        () -> make(
+            new TableOptions(-1, 1), "pk", PrimaryKeyType.STRING, "pk",
+            PrimaryKeyType.INTEGER));
+    invalid(
+        null,
+        () -> make(
+            new TableOptions(-1, 1), "a", PrimaryKeyType.STRING, "b", PrimaryKeyType.STRING,
+            "c", PrimaryKeyType.STRING, "d", PrimaryKeyType.STRING, "e",
+            PrimaryKeyType.STRING));
   }
 
   @Test
@@ -114,7 +133,7 @@ public class TablesTest extends Sdk {
   }
 
   @Test
-  public void updateChangesOneOption() {
+  public void updatingOneOptionKeepsTheOthers() {
     String table = makePlain();
     UpdateTableRequest request = new UpdateTableRequest(table);
     TableOptions options = new TableOptions();
@@ -129,39 +148,48 @@ public class TablesTest extends Sdk {
     String table = makePlain();
     UpdateTableRequest request = new UpdateTableRequest(table);
     request.setReservedThroughputForUpdate(new ReservedThroughput(new CapacityUnit(3, 4)));
-    assertEquals(new CapacityUnit(3, 4), client.updateTable(request).getReservedThroughputDetails().getCapacityUnit());
-    assertEquals(new CapacityUnit(3, 4), describe(table).getReservedThroughputDetails().getCapacityUnit());
+    assertEquals(
+        new CapacityUnit(3, 4),
+        client.updateTable(request).getReservedThroughputDetails().getCapacityUnit());
+    assertEquals(
+        new CapacityUnit(3, 4), describe(table).getReservedThroughputDetails().getCapacityUnit());
   }
 
   @Test
-  public void aTableThatIsMadeAgainIsEmpty() {
+  public void recreatedTableIsEmpty() {
     PrimaryKey key = freshKey();
     String table = makePlain();
     put(table, key, "a", 1);
     client.deleteTable(new DeleteTableRequest(table));
-    make(new CreateTableRequest(meta(table, "pk", PrimaryKeyType.STRING), new TableOptions(-1, 1), NONE));
+    make(new CreateTableRequest(
+        meta(table, "pk", PrimaryKeyType.STRING), new TableOptions(-1, 1), NONE));
     assertNull(get(table, key));
   }
 
   @Test
-  public void definedColumnsComeAndGo() {
+  public void definedColumnsCanBeAddedAndDeleted() {
     String table = makePlain();
     AddDefinedColumnRequest add = new AddDefinedColumnRequest();
     add.setTableName(table);
     add.addDefinedColumn("a", DefinedColumnType.INTEGER);
     add.addDefinedColumn("b", DefinedColumnType.STRING);
     client.addDefinedColumn(add);
-    assertEquals(List.of(new DefinedColumnSchema("a", DefinedColumnType.INTEGER), new DefinedColumnSchema("b", DefinedColumnType.STRING)),
+    assertEquals(
+        List.of(
+            new DefinedColumnSchema("a", DefinedColumnType.INTEGER),
+            new DefinedColumnSchema("b", DefinedColumnType.STRING)),
         describe(table).getTableMeta().getDefinedColumnsList());
     DeleteDefinedColumnRequest delete = new DeleteDefinedColumnRequest();
     delete.setTableName(table);
     delete.addDefinedColumn("a");
     client.deleteDefinedColumn(delete);
-    assertEquals(List.of(new DefinedColumnSchema("b", DefinedColumnType.STRING)), describe(table).getTableMeta().getDefinedColumnsList());
+    assertEquals(
+        List.of(new DefinedColumnSchema("b", DefinedColumnType.STRING)),
+        describe(table).getTableMeta().getDefinedColumnsList());
   }
 
   @Test
-  public void indexesAreDescribed() {
+  public void indexIsDescribedUntilItIsDeleted() {
     TableMeta meta = meta(freshName(), "pk", PrimaryKeyType.STRING);
     meta.addDefinedColumn("a", DefinedColumnType.INTEGER);
     String table = make(new CreateTableRequest(meta, new TableOptions(-1, 1), NONE));
@@ -171,19 +199,19 @@ public class TablesTest extends Sdk {
     List<IndexMeta> found = describe(table).getIndexMeta();
     assertEquals(1, found.size());
     assertEquals(index.getIndexName(), found.get(0).getIndexName());
-    // The service appends the key of the table.
+    // The service appends the table's primary key to the index key.
     assertEquals("a", found.get(0).getPrimaryKeyList().get(0));
     client.deleteIndex(new DeleteIndexRequest(table, index.getIndexName()));
     assertTrue(describe(table).getIndexMeta().isEmpty());
   }
 
   @Test
-  public void noStreams() {
+  public void streamListIsEmpty() {
     assertTrue(client.listStream(new ListStreamRequest(makePlain())).getStreams().isEmpty());
   }
 
   @Test
-  public void updatesWhereTheyAreNotAllowed() {
+  public void rowUpdateIsRejectedIfTheTableForbidsIt() {
     TableOptions options = new TableOptions(-1, 1);
     options.setAllowUpdate(false);
     String table = make(options, "pk", PrimaryKeyType.STRING);
@@ -197,24 +225,32 @@ public class TablesTest extends Sdk {
   }
 
   @Test
-  public void aSmallTableIsOneSplit() {
-    String table = make(new TableOptions(-1, 1), "s", PrimaryKeyType.STRING, "i", PrimaryKeyType.INTEGER);
+  public void smallTableHasOneSplit() {
+    String table =
+        make(new TableOptions(-1, 1), "s", PrimaryKeyType.STRING, "i", PrimaryKeyType.INTEGER);
     for (boolean filled : new boolean[] {false, true}) {
       if (filled) put(table, key("s", "k", "i", 1), "a", 1);
-      ComputeSplitsBySizeResponse response = client.computeSplitsBySize(new ComputeSplitsBySizeRequest(table, 1));
+      ComputeSplitsBySizeResponse response =
+          client.computeSplitsBySize(new ComputeSplitsBySizeRequest(table, 1));
       assertEquals(1, response.getSplits().size());
       Split split = response.getSplits().get(0);
-      assertEquals(key("s", PrimaryKeyValue.INF_MIN, "i", PrimaryKeyValue.INF_MIN), split.getLowerBound());
-      assertEquals(key("s", PrimaryKeyValue.INF_MAX, "i", PrimaryKeyValue.INF_MAX), split.getUpperBound());
+      assertEquals(
+          key("s", PrimaryKeyValue.INF_MIN, "i", PrimaryKeyValue.INF_MIN), split.getLowerBound());
+      assertEquals(
+          key("s", PrimaryKeyValue.INF_MAX, "i", PrimaryKeyValue.INF_MAX), split.getUpperBound());
       assertEquals(new CapacityUnit(1, 0), response.getConsumedCapacity().getCapacityUnit());
-      assertEquals(List.of(new PrimaryKeySchema("s", PrimaryKeyType.STRING), new PrimaryKeySchema("i", PrimaryKeyType.INTEGER)),
+      assertEquals(
+          List.of(
+              new PrimaryKeySchema("s", PrimaryKeyType.STRING),
+              new PrimaryKeySchema("i", PrimaryKeyType.INTEGER)),
           response.getPrimaryKeySchema());
     }
   }
 
   @Test
-  public void aLargerTableIsSeveralSplits() {
-    String table = make(new TableOptions(-1, 1), "n", PrimaryKeyType.INTEGER, "t", PrimaryKeyType.STRING);
+  public void largeTableHasSeveralContiguousSplits() {
+    String table =
+        make(new TableOptions(-1, 1), "n", PrimaryKeyType.INTEGER, "t", PrimaryKeyType.STRING);
     for (int n = 0; n < 12; n++) put(table, key("n", n, "t", "t"), "c", new byte[500_000]);
     List<Split> splits = splits(table, 2, 1024 * 1024).getSplits();
     assertTrue("splits: " + splits.size(), splits.size() >= 2 && splits.size() <= 6);
@@ -228,11 +264,15 @@ public class TablesTest extends Sdk {
   }
 
   @Test
-  public void splitsOfNoSize() {
+  public void invalidSplitRequestIsRejected() {
     String table = makePlain();
-    invalid("The split_size should be greater than 0.", () -> client.computeSplitsBySize(new ComputeSplitsBySizeRequest(table, 0)));
+    invalid(
+        "The split_size should be greater than 0.",
+        () -> client.computeSplitsBySize(new ComputeSplitsBySizeRequest(table, 0)));
     invalid("The split_size should be greater than 0.", () -> splits(table, 0, 100 * 1024 * 1024));
-    invalid("The split_size_unit_in_byte should be greater equal than: 1048576", () -> splits(table, 1000, 0));
+    invalid(
+        "The split_size_unit_in_byte should be greater equal than: 1048576",
+        () -> splits(table, 1000, 0));
     refused(ErrorCode.OBJECT_NOT_EXIST, 404, null, () -> splits(freshName(), 1, 1024 * 1024));
   }
 }

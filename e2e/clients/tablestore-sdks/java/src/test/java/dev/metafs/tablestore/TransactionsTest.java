@@ -48,7 +48,8 @@ public class TransactionsTest extends Sdk {
   }
 
   private static CreateTableRequest request(boolean transactions) {
-    CreateTableRequest request = new CreateTableRequest(meta(freshName(), "pk", PrimaryKeyType.STRING, "n", PrimaryKeyType.INTEGER),
+    CreateTableRequest request = new CreateTableRequest(
+        meta(freshName(), "pk", PrimaryKeyType.STRING, "n", PrimaryKeyType.INTEGER),
         new TableOptions(-1, 1), new ReservedThroughput(new CapacityUnit(0, 0)));
     request.setLocalTxnEnabled(transactions);
     return request;
@@ -60,13 +61,15 @@ public class TransactionsTest extends Sdk {
       try {
         abort(transaction);
       } catch (TableStoreException ended) {
-        // The expected result.
+        // The transaction has already ended.
       }
     }
   }
 
   private String start(String part) {
-    String transaction = client.startLocalTransaction(new StartLocalTransactionRequest(table, key("pk", part))).getTransactionID();
+    String transaction =
+        client.startLocalTransaction(new StartLocalTransactionRequest(table, key("pk", part)))
+            .getTransactionID();
     assertFalse(transaction.isEmpty());
     started.add(transaction);
     return transaction;
@@ -104,7 +107,8 @@ public class TransactionsTest extends Sdk {
     GetRangeRequest request = new GetRangeRequest(criteria);
     if (transaction != null) request.setTransactionId(transaction);
     List<Long> numbers = new ArrayList<>();
-    for (Row row : client.getRange(request).getRows()) numbers.add(row.getPrimaryKey().getPrimaryKeyColumn("n").getValue().asLong());
+    for (Row row : client.getRange(request).getRows())
+      numbers.add(row.getPrimaryKey().getPrimaryKeyColumn("n").getValue().asLong());
     return numbers;
   }
 
@@ -137,17 +141,17 @@ public class TransactionsTest extends Sdk {
   }
 
   @Test
-  public void commitKeepsAll() {
+  public void commitAppliesAllWrites() {
     change(true);
   }
 
   @Test
-  public void abortKeepsNothing() {
+  public void abortDiscardsAllWrites() {
     change(false);
   }
 
   @Test
-  public void conditionsSeeTheTransactionsOwnWrites() {
+  public void conditionsSeeUncommittedWritesOfTheTransaction() {
     String part = freshName();
     String transaction = start(part);
     RowPutChange change = putOf(table, at(part, 1), "v", 1);
@@ -159,7 +163,7 @@ public class TransactionsTest extends Sdk {
   }
 
   @Test
-  public void othersMayReadButNotWrite() {
+  public void lockedPartitionAllowsOutsideReadsButNotWrites() {
     String part = freshName();
     put(table, at(part, 1), "v", "old");
     String transaction = start(part);
@@ -181,7 +185,7 @@ public class TransactionsTest extends Sdk {
   }
 
   @Test
-  public void itEndsOnce() {
+  public void endedTransactionRejectsFurtherCalls() {
     for (boolean commits : new boolean[] {true, false}) {
       String part = freshName();
       String transaction = start(part);
@@ -190,13 +194,15 @@ public class TransactionsTest extends Sdk {
       String message = "Session not exist or may be timeout.";
       refused("OTSSessionNotExist", 0, message, () -> commit(transaction));
       refused("OTSSessionNotExist", 0, message, () -> abort(transaction));
-      refused("OTSSessionNotExist", 0, message, () -> putIn(transaction, putOf(table, at(part, 1), "v", "late")));
+      refused(
+          "OTSSessionNotExist", 0, message,
+          () -> putIn(transaction, putOf(table, at(part, 1), "v", "late")));
       assertNull(read(table, at(part, 1)));
     }
   }
 
   @Test
-  public void namesThatAreNoTransaction() {
+  public void invalidTransactionIdIsRejected() {
     for (String name : List.of("", "nonsense")) {
       invalid("TransactionID is invalid.", () -> commit(name));
       invalid("TransactionID is invalid.", () -> abort(name));
@@ -205,23 +211,29 @@ public class TransactionsTest extends Sdk {
   }
 
   @Test
-  public void theKeyIsTheFirstColumnOnly() {
+  public void startWithFullKeyOrEmptyTableNameIsRejected() {
     invalid("StartLocalTransaction support only one primary key.",
         () -> client.startLocalTransaction(new StartLocalTransactionRequest(table, at("p", 1))));
-    invalid("Invalid table name: ''.", () -> client.startLocalTransaction(new StartLocalTransactionRequest("", key("pk", "p"))));
+    invalid(
+        "Invalid table name: ''.",
+        () -> client.startLocalTransaction(new StartLocalTransactionRequest("", key("pk", "p"))));
   }
 
   @Test
-  public void tablesWithoutTransactions() {
+  public void startFailsIfTransactionsAreDisabled() {
     String other = make(request(false));
-    invalid("Try to call method using explicit transaction on explicit-transaction-disabled table.",
-        () -> client.startLocalTransaction(new StartLocalTransactionRequest(other, key("pk", "p"))));
+    invalid(
+        "Try to call method using explicit transaction on explicit-transaction-disabled table.",
+        () -> client.startLocalTransaction(
+            new StartLocalTransactionRequest(other, key("pk", "p"))));
   }
 
   @Test
-  public void otherPartsAreOutOfItsRange() {
+  public void writeToAnotherPartitionIsRejected() {
     String transaction = start("inside");
-    refused("OTSDataOutOfRange", 0, "Data out of scope of transaction. Transaction PartKey:inside. Data PartKey:outside",
+    refused(
+        "OTSDataOutOfRange", 0,
+        "Data out of scope of transaction. Transaction PartKey:inside. Data PartKey:outside",
         () -> putIn(transaction, putOf(table, at("outside", 1), "v", 1)));
   }
 }

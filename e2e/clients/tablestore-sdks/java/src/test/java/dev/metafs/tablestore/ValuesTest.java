@@ -26,7 +26,7 @@ import org.junit.Test;
 import org.junit.runner.RunWith;
 import org.junit.runners.Parameterized;
 
-/** Every type of value, in columns and in keys, with both signatures and both encodings. */
+/** All value types in columns and keys, with both signature versions and with compression. */
 @RunWith(Parameterized.class)
 public class ValuesTest extends Sdk {
   private static String plain;
@@ -43,7 +43,9 @@ public class ValuesTest extends Sdk {
   @BeforeClass
   public static void makeTables() {
     plain = makePlain();
-    triple = make(new TableOptions(-1, 1), "s", PrimaryKeyType.STRING, "i", PrimaryKeyType.INTEGER, "b", PrimaryKeyType.BINARY);
+    triple = make(
+        new TableOptions(-1, 1), "s", PrimaryKeyType.STRING, "i", PrimaryKeyType.INTEGER, "b",
+        PrimaryKeyType.BINARY);
   }
 
   @AfterClass
@@ -56,8 +58,10 @@ public class ValuesTest extends Sdk {
     ClientConfiguration configuration = configuration();
     SyncClient speaker;
     if (way.equals("v4")) {
-      V4Credentials credentials = V4Credentials.createByServiceCredentials(new DefaultCredentials(KEY_ID, KEY_SECRET), REGION);
-      speaker = new SyncClient(ENDPOINT, new DefaultCredentialProvider(credentials), INSTANCE, configuration, null);
+      V4Credentials credentials = V4Credentials.createByServiceCredentials(
+          new DefaultCredentials(KEY_ID, KEY_SECRET), REGION);
+      speaker = new SyncClient(
+          ENDPOINT, new DefaultCredentialProvider(credentials), INSTANCE, configuration, null);
     } else {
       configuration.setEnableRequestCompression(way.equals("compressed"));
       configuration.setEnableResponseCompression(way.equals("compressed"));
@@ -80,17 +84,17 @@ public class ValuesTest extends Sdk {
   }
 
   @Test
-  public void integers() {
+  public void integersRoundTrip() {
     comesBack(0L, 1L, -1L, Long.MAX_VALUE, Long.MIN_VALUE, 1L << 53);
   }
 
   @Test
-  public void doubles() {
+  public void doublesRoundTrip() {
     comesBack(0.5, -0.0, 3.141592653589793, Double.MIN_VALUE, Double.MAX_VALUE);
   }
 
   @Test
-  public void doublesThatAreNoNumbers() {
+  public void nanAndInfinityAreRejected() {
     invalid("NaN can't be set to double value.", () -> put(plain, freshKey(), "c", Double.NaN));
     for (double value : new double[] {Double.POSITIVE_INFINITY, Double.NEGATIVE_INFINITY}) {
       invalid("Infinity can't be set to double value.", () -> put(plain, freshKey(), "c", value));
@@ -98,39 +102,40 @@ public class ValuesTest extends Sdk {
   }
 
   @Test
-  public void booleans() {
+  public void booleansRoundTrip() {
     comesBack(true, false);
   }
 
   @Test
-  public void strings() {
+  public void stringsRoundTrip() {
     comesBack("value", "", "表格存储 Größe Δx 🦊 \u0000 end", "a\r\nb\tc\\", "x".repeat(100_000));
   }
 
   @Test
-  public void blobs() {
+  public void blobsRoundTrip() {
     byte[] all = new byte[256];
     for (int n = 0; n < all.length; n++) all[n] = (byte) n;
     comesBack(all, new byte[0], new byte[100_000]);
   }
 
   @Test
-  public void allTypesInOneRowByName() {
+  public void columnsOfAllTypesAreReturnedSortedByName() {
     PrimaryKey key = freshKey();
     put(plain, key, "f", "s", "b", 2.5, "a", 1, "d", true, "c", new byte[] {1}, "e", "");
-    Map<String, ColumnValue> expected = of("a", 1, "b", 2.5, "c", new byte[] {1}, "d", true, "e", "", "f", "s");
+    Map<String, ColumnValue> expected =
+        of("a", 1, "b", 2.5, "c", new byte[] {1}, "d", true, "e", "", "f", "s");
     assertEquals(List.copyOf(expected.entrySet()), List.copyOf(read(plain, key).entrySet()));
   }
 
   @Test
-  public void columnsBeyondAscii() {
+  public void nonAsciiColumnNamesRoundTrip() {
     PrimaryKey key = freshKey();
     put(plain, key, "列名", 1, "Größe", 2, "🦊", 3);
     assertEquals(of("列名", 1, "Größe", 2, "🦊", 3), read(plain, key));
   }
 
   @Test
-  public void keysOfEveryType() {
+  public void keysOfEveryTypeRoundTrip() {
     String[] strings = {"", "a", "表格存储", "🦊", "x".repeat(1024)};
     long[] integers = {0, 1, -1, Long.MAX_VALUE, Long.MIN_VALUE};
     byte[][] blobs = {new byte[0], {0}, new byte[1024], "text".getBytes(), {-1}};
@@ -145,7 +150,7 @@ public class ValuesTest extends Sdk {
   }
 
   @Test
-  public void aRowOfItsKeyOnly() {
+  public void keyOnlyRowRoundTrips() {
     PrimaryKey key = freshKey();
     put(plain, key);
     assertNotNull(get(plain, key));
@@ -154,7 +159,7 @@ public class ValuesTest extends Sdk {
   }
 
   @Test
-  public void twoMegabytes() {
+  public void twoMegabyteValueRoundTrips() {
     byte[] largest = new byte[2 * 1024 * 1024];
     largest[largest.length - 1] = 7;
     PrimaryKey key = freshKey();
@@ -164,7 +169,7 @@ public class ValuesTest extends Sdk {
   }
 
   @Test
-  public void asManyColumnsAsAllowed() {
+  public void rowWith1024ColumnsRoundTrips() {
     Object[] columns = new Object[2048];
     for (int n = 0; n < 1024; n++) {
       columns[2 * n] = String.format("c%04d", n);
