@@ -15,6 +15,7 @@ concurrency:
 
 jobs:
   kind:
+    # The pods request more than two CPUs. A private repository needs a larger runner for this.
     runs-on: ubuntu-latest
     timeout-minutes: 180
     steps:
@@ -45,6 +46,8 @@ jobs:
       - name: Show the state
         if: failure()
         run: |
-          kubectl get pods,mdc --all-namespaces -o wide
+          set +e # The cluster or the operator may be missing.
+          kubectl get pods --all-namespaces -o wide
+          kubectl get events --all-namespaces --sort-by=.lastTimestamp
           kubectl describe mdc --all-namespaces
           kubectl -n metafs-system logs deployment/metafs-operator --tail=200

@@ -20,14 +20,22 @@ jobs:
     container:
       image: rust:1.95-bookworm
       # Some tests disconnect networks and mount file systems.
-      options: --privileged
+      # --init reaps the daemons that the tests stop.
+      options: --privileged --init
+      volumes:
+        - /usr/local/lib/android:/unused/android
     env:
       # The toolchain of the image. Otherwise rust-toolchain.toml installs the newest one.
       RUSTUP_TOOLCHAIN: 1.95.0
+      # The image sets no locale. Java would then use ASCII for names of files and for arguments.
+      LANG: C.UTF-8
     defaults:
       run:
         shell: bash
     steps:
+      # The builds of Kubernetes and of all tests need more space than a runner guarantees.
+      - name: Free disk space
+        run: find /unused/android -mindepth 1 -delete
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
