@@ -4,7 +4,7 @@
 //! 2. The settings declare the rack of each pod, and decommission the surplus pods.
 //! 3. A pod that serves no block and has an older template is restarted at once.
 //! 4. The StatefulSet shrinks when no block needs its last pods. Then their volumes are deleted.
-//! 5. Any other pod is restarted only while all the rest have reported to all servers.
+//! 5. Any other pod is restarted only while all the rest have reported to each server that uses it.
 //! 6. A rollout of the servers waits until they have the reports of the DataNodes again.
 
 use std::collections::BTreeSet;
@@ -12,19 +12,15 @@ use std::collections::BTreeSet;
 use metafs_admin_api::{AdminState, BlocksStatus, DatanodesStatus};
 use metafs_namespace::settings::{DatanodeSettings, HostSettings, Service};
 
-use super::view::{DataNodeView, DataNodesView, Rack, is_reporting};
+use super::view::{DataNodeView, DataNodesView, REPORT_TIMEOUT_SECONDS, Rack, is_reporting};
 use crate::decide::{DataNodeStep, Decision, Housekeeping, Reason, Step};
 use crate::view::{PodView, STARTING, View};
-
-/// Seconds after the start of a server in which a rollout waits for reports to it. A DataNode that
-/// runs elsewhere may never learn of a new server.
-const REPORT_TIMEOUT_SECONDS: u64 = 300;
 
 /// Combines the decision about the servers with that about the DataNodes.
 pub fn combine(view: &View, datanodes: &DataNodesView, mut servers: Decision) -> Decision {
     servers.housekeeping.extend(housekeeping(datanodes));
     let backup = view.latest_status().and_then(|status| status.backup.as_ref());
-    // DataNodes cannot register with a closed cluster, and its conditions say why it is closed.
+    // DataNodes cannot register with a closed cluster, and its conditions explain why.
     if backup.is_some_and(|backup| backup.closed) {
         return servers;
     }
@@ -142,18 +138,36 @@ fn restart_broken(view: &DataNodesView) -> Option<Decision> {
 fn roll(view: &DataNodesView) -> Option<Decision> {
     let count = Some(outdated(view).count()).filter(|count| *count > 0)?;
     let progress = format!("{count} of {} DataNodes have an older template", view.pods);
-    let (unready, reasons): (Vec<u32>, Vec<String>) = view
+    let (unready, reasons): (Vec<&DataNodeView>, Vec<String>) = view
         .nodes_in_set()
         .filter(|node| !fails_only_its_probe(view, node))
-        .filter_map(|node| Some((node.ordinal, view.why_unready(node)?)))
+        .filter_map(|node| Some((node, view.why_unready(node)?)))
         .unzip();
-    let next = outdated(view).find(|(node, _)| unready.iter().all(|other| *other == node.ordinal));
+    let next = outdated(view).find(|(node, _)| {
+        unready.iter().all(|other| other.ordinal == node.ordinal || shares_gaps(view, node, other))
+    });
     Some(match next {
         Some((node, pod)) => restart(node, pod, &progress),
         None => {
             Decision::wait(Reason::Rolling, format!("{progress}. Waiting: {}", reasons.join("; ")))
         }
     })
+}
+
+/// Whether `other` runs, and lacks reports only at servers that do not use `node` either.
+///
+/// A restart of `node` then takes no replica from these servers, and the rest still have `other`.
+/// Without this exception, two such DataNodes would wait for each other for ever.
+fn shares_gaps(view: &DataNodesView, node: &DataNodeView, other: &DataNodeView) -> bool {
+    let has_started = |pod: &PodView| pod.ready && !pod.terminating && pod.ready_for >= STARTING;
+    let mut gaps = view.servers.iter().filter(|(_, known)| !other.reports_to(known));
+    view.leader.is_some()
+        && other.pod.as_ref().is_some_and(has_started)
+        && gaps.all(|(server, known)| {
+            // A server still sends readers to a stale DataNode.
+            let is_used = node.registrations(known).any(|status| status.live && status.reported);
+            view.settled_servers.contains(server) && !is_used
+        })
 }
 
 /// Whether a DataNode serves although its older template keeps its pod from becoming ready. If the

@@ -14,7 +14,7 @@ use tracing::debug;
 use super::fetch::FetchedDataNodes;
 use super::names::{self, HostNames};
 use super::spec::MAX_REPLICAS;
-use super::view::{DataNodeView, DataNodesView, Rack};
+use super::view::{DataNodeView, DataNodesView, REPORT_TIMEOUT_SECONDS, Rack};
 use crate::error::{Error, ErrorContext};
 use crate::observe::{AdminClients, STATUS_TIMEOUT, StatefulSetView, pod_view};
 use crate::validate::ValidatedCluster;
@@ -52,6 +52,16 @@ pub async fn observe(
         Some(declared) => fetch_racks(client, &declared.spec.rack_labels).await?,
         None => BTreeMap::new(),
     };
+    let settled_servers = view
+        .members
+        .iter()
+        .filter(|member| matches!(answers.get(&member.name), Some(Some(_))))
+        .filter(|member| {
+            let server = member.server.as_ref();
+            server.is_some_and(|server| server.uptime_seconds >= REPORT_TIMEOUT_SECONDS)
+        })
+        .map(|member| member.name.clone())
+        .collect();
     let set = StatefulSetView::new(set);
     let pods = fetched.pod_count(cluster);
     Ok(Some(DataNodesView {
@@ -66,6 +76,7 @@ pub async fn observe(
             .into_iter()
             .map(|(name, answer)| (name, answer.unwrap_or_default()))
             .collect(),
+        settled_servers,
         servers_annotation: format!("{}+{}", view.voter_pods, view.read_replica_pods),
         authoritative: leader.is_some_and(|leader| {
             let backup = leader.status.backup.as_ref();

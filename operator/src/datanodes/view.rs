@@ -1,6 +1,6 @@
 //! The observed state of the DataNodes: the input of all decisions about them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use metafs_admin_api::{BlocksStatus, DatanodeStatus, DatanodesStatus};
 
@@ -9,6 +9,10 @@ use crate::view::PodView;
 
 /// A DataNode without a heartbeat for this long is stale, as in HDFS.
 const STALE_MS: u64 = 30_000;
+
+/// Seconds after the start of a server in which a rollout waits for reports to it. A DataNode that
+/// runs elsewhere may never learn of a new server.
+pub const REPORT_TIMEOUT_SECONDS: u64 = 300;
 
 #[derive(Clone, Debug)]
 pub struct DataNodesView {
@@ -27,6 +31,8 @@ pub struct DataNodesView {
     pub leader: Option<String>,
     /// The answer of each ready server by its name. It is empty if the request failed.
     pub servers: BTreeMap<String, DatanodesStatus>,
+    /// The servers that have answered, and have run for [`REPORT_TIMEOUT_SECONDS`].
+    pub settled_servers: BTreeSet<String>,
     /// The wanted value of the annotation [`super::names::SERVERS`].
     pub servers_annotation: String,
     /// A majority follows the leader, and its namespace accepts writes. Otherwise the leader may

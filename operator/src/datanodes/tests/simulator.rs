@@ -127,6 +127,7 @@ impl Simulator {
             nodes: nodes.map(|(ordinal, node)| self.node_view(*ordinal, node)).collect(),
             leader: Some(LEADER.into()),
             servers: (0..3).map(|server| (format!("demo-{server}"), self.answer(server))).collect(),
+            settled_servers: (0..3).map(|server| format!("demo-{server}")).collect(),
             servers_annotation: "3+0".into(),
             authoritative: true,
         }

@@ -1,6 +1,8 @@
+use std::time::Duration;
+
 use metafs_namespace::settings::{HostSettings, Service};
 
-use super::simulator::{Simulator, blocks, host, leader, name};
+use super::simulator::{Simulator, blocks, host, leader, name, ordinal};
 use crate::datanodes::decide::{new_settings, next};
 use crate::datanodes::view::DataNodesView;
 use crate::decide::{DataNodeStep, Reason, Step, decide};
@@ -135,6 +137,73 @@ fn pods_that_serve_but_fail_their_probe_get_the_next_template_one_by_one() {
         (pod.ready, pod.unready_for, pod.outdated) = (false, crate::view::STARTING, true);
     }
     assert_prevented(&view, &[|view| view.nodes[2].pod = None]);
+}
+
+/// Three outdated pods that started long ago. `lacking` has the ordinal and the server of each
+/// report that is missing.
+fn outdated_without_reports(lacking: &[(u32, usize)]) -> DataNodesView {
+    let mut simulator = Simulator::ready(3);
+    simulator.template += 1;
+    for &(ordinal, server) in lacking {
+        simulator.node(ordinal).reports[server] = None;
+    }
+    let mut view = simulator.view();
+    for pod in view.nodes.iter_mut().filter_map(|node| node.pod.as_mut()) {
+        pod.ready_for = crate::view::STARTING;
+    }
+    view
+}
+
+fn restarted(view: &DataNodesView) -> Option<u32> {
+    match next(view).step? {
+        Step::DataNodes(DataNodeStep::Restart { pod, .. }) => Some(ordinal(&pod)),
+        step => panic!("{step:?} is no restart"),
+    }
+}
+
+#[test]
+fn ready_pods_that_do_not_report_to_the_same_server_are_restarted_first() {
+    for server in 0..3 {
+        let view = outdated_without_reports(&[(0, server), (1, server)]);
+        assert_eq!(restarted(&view), Some(1), "server {server}");
+    }
+}
+
+#[test]
+fn a_rollout_waits_for_reports_that_may_still_come() {
+    assert_prevented(
+        &outdated_without_reports(&[(0, 2), (1, 2)]),
+        &[
+            |view| view.leader = None,
+            |view| view.settled_servers.retain(|server| server != "demo-2"),
+            |view| view.nodes[1].pod = None,
+            |view| view.nodes[1].pod.as_mut().unwrap().terminating = true,
+            |view| {
+                let pod = view.nodes[1].pod.as_mut().unwrap();
+                (pod.outdated, pod.ready_for) = (false, Duration::ZERO);
+            },
+        ],
+    );
+}
+
+#[test]
+fn stale_datanodes_are_not_restarted_while_a_server_sends_readers_to_them() {
+    let mut view = outdated_without_reports(&[]);
+    leader(&mut view).datanodes[..2].iter_mut().for_each(|known| known.last_contact_ms = 60_000);
+    assert_eq!(restarted(&view), None);
+    leader(&mut view).datanodes[..2].iter_mut().for_each(|known| known.live = false);
+    assert_eq!(restarted(&view), Some(1));
+}
+
+#[test]
+fn no_restart_takes_a_second_datanode_from_a_server() {
+    for bits in 0..512_u32 {
+        let missing = (0..9_u32).filter(|&bit| (bits >> bit) & 1 == 1);
+        let lacking: Vec<(u32, usize)> = missing.map(|bit| (bit / 3, bit as usize % 3)).collect();
+        let Some(node) = restarted(&outdated_without_reports(&lacking)) else { continue };
+        let loses_nothing = |&(_, server): &(u32, usize)| lacking.contains(&(node, server));
+        assert!(lacking.iter().all(loses_nothing), "{node} restarts without {lacking:?}");
+    }
 }
 
 #[test]
