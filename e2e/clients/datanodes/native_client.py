@@ -2,6 +2,7 @@
 
 usage: native_client.py NAMESERVICE HOST,... read PATH                     prints the file
        native_client.py NAMESERVICE HOST,... write PATH                    writes standard input
+       native_client.py NAMESERVICE HOST,... append PATH                   appends standard input
        native_client.py NAMESERVICE HOST,... write-and-read PATH COUNT     see below
 
 write-and-read writes files, and reads each one right after it is closed. Reads go to an observer.
@@ -38,6 +39,12 @@ def write(client, path):
             file.write(part)
 
 
+def append(client, path):
+    with client.append(path) as file:
+        while part := sys.stdin.buffer.read(MIB):
+            file.write(part)
+
+
 def write_and_read(client, path, count):
     for i in range(int(count)):
         written = os.urandom(MIB + i)
@@ -51,6 +58,6 @@ def write_and_read(client, path, count):
 if __name__ == "__main__":
     if len(sys.argv) < 5:
         sys.exit(__doc__)
-    actions = {"read": read, "write": write, "write-and-read": write_and_read}
+    actions = {"read": read, "write": write, "append": append, "write-and-read": write_and_read}
     client = connect(sys.argv[1], sys.argv[2].split(","))
     actions[sys.argv[3]](client, *sys.argv[4:])

@@ -48,6 +48,8 @@ pub(crate) struct Datanode {
     pub is_reported: bool,
     /// It has sent any full report.
     pub is_known: bool,
+    /// The time of the heartbeat that preceded the end of its last full report.
+    pub last_report: Option<Instant>,
     /// Another DataNode has registered with its name and port. It is dead until its next heartbeat.
     pub is_replaced: bool,
     pub rack: Arc<str>,
@@ -77,6 +79,7 @@ impl Datanode {
             registered: now,
             is_reported: false,
             is_known: false,
+            last_report: None,
             is_replaced: false,
             rack: DEFAULT_RACK.into(),
             service: Service::InService,

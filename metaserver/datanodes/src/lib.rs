@@ -136,6 +136,15 @@ pub struct BlockHealth {
     pub is_misplaced: bool,
 }
 
+/// Counts of blocks that `hdfs dfsadmin -report` shows besides those of [`BlocksStatus`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BlockRisks {
+    /// Missing blocks of files with the replication factor 1.
+    pub missing_unreplicated: u64,
+    /// Under-replicated blocks with at most one replica in service. They are copied first.
+    pub last_replica: u64,
+}
+
 /// The DataNode is not registered with this server. It has to register again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the DataNode is not registered")]
@@ -179,6 +188,8 @@ pub struct Location {
     pub datanode: DatanodeInfo,
     pub storage: String,
     pub kind: StorageKind,
+    /// Set by [`Datanodes::locations`] if the block has only corrupt replicas.
+    pub is_corrupt: bool,
 }
 
 /// A DataNode with its totals.
@@ -197,6 +208,8 @@ pub struct DatanodeInfo {
     pub registered_ms: u64,
     /// Whether it has sent a full report since then.
     pub is_reported: bool,
+    /// Time since its last full report, ms. `None`: it has sent none.
+    pub reported_ms: Option<u64>,
     pub rack: String,
     pub admin_state: AdminState,
 }

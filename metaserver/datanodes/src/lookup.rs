@@ -89,6 +89,7 @@ impl State {
             registered_ms: ms(now.saturating_duration_since(datanode.registered)),
             is_live: datanode.is_live(now),
             is_reported: datanode.is_reported,
+            reported_ms: datanode.last_report.map(|time| ms(now.saturating_duration_since(time))),
             replicas: self.count_replicas(datanode),
             rack: datanode.rack.to_string(),
             admin_state: datanode.admin_state(),
@@ -100,6 +101,7 @@ impl State {
             datanode: self.info(datanode, now),
             storage: storage.storage.clone(),
             kind: storage.kind,
+            is_corrupt: false,
         }
     }
 
@@ -116,6 +118,7 @@ impl State {
             datanode: self.info(datanode, now),
             storage: target.storage.clone(),
             kind: storage.map(|storage| storage.report.kind).unwrap_or_default(),
+            is_corrupt: false,
         })
     }
 

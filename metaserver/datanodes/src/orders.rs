@@ -7,7 +7,7 @@ use metafs_namespace::blocks::Block;
 
 use crate::block_set::BlockSet;
 use crate::replicas::StorageNumber;
-use crate::{BlocksStatus, CopyCommand, RecoveryCommand, Replica};
+use crate::{BlockRisks, BlocksStatus, CopyCommand, RecoveryCommand, Replica};
 
 /// What the manager shares with the calls of DataNodes and clients, while this server leads.
 #[derive(Debug, Default)]
@@ -23,6 +23,8 @@ pub(crate) struct Leadership {
     /// By block id. The first participant that sends a heartbeat gets the command.
     pub recoveries: BTreeMap<u64, RecoveryCommand>,
     pub status: Option<BlocksStatus>,
+    /// Valid only with a status.
+    pub risks: BlockRisks,
     /// The ids of the first orphans.
     pub orphans: Vec<u64>,
     /// How far the newest block is ahead of the namespace.

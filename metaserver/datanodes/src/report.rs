@@ -21,7 +21,7 @@ const DELIMITER: [u64; 3] = [u64::MAX; 3];
 pub enum ReportError {
     #[error("the block report ends before its last replica")]
     Truncated,
-    #[error("the block report goes on after its last replica")]
+    #[error("the block report has data after its last replica")]
     TrailingData,
     #[error("the block report has a number of more than 64 bits")]
     NumberTooLong,

@@ -27,6 +27,11 @@ pub fn locate(datanodes: &Datanodes, block: &FileBlock, now: Instant) -> Vec<Loc
     }
 }
 
+/// Whether a finished block has only corrupt replicas. `locations` is the result of [`locate`].
+pub fn is_corrupt(block: &FileBlock, locations: &[Location]) -> bool {
+    !block.is_being_written() && locations.iter().any(|location| location.is_corrupt)
+}
+
 /// Makes a client retry that needs a DataNode which this server may not know yet.
 ///
 /// # Errors

@@ -28,7 +28,7 @@ pub use connections::{
     Capacity, Client, Connection, Connections, MAX_REQUEST_COPIES, MemoryReservation, RequestGuard,
     UNRESERVED_MEMORY,
 };
-pub use datanodes::{check_reported, has_datanodes, locate};
+pub use datanodes::{check_reported, has_datanodes, is_corrupt, locate};
 pub use ha::{HaError, HaService};
 pub use metafs_admin_api::{Role, SafeMode};
 pub use metrics::{GaugeGuard, PortMetrics};

@@ -18,10 +18,19 @@ pub fn check(
     path: &str,
     policy: &str,
 ) -> Result<(), Failure> {
-    if !policy.eq_ignore_ascii_case(HOT) {
-        let message =
-            format!("Storage policy {policy:.64} is not supported: the only storage policy is HOT");
-        return Err(FsError::new(ErrorKind::Unsupported, message).into());
-    }
+    check_name(policy)?;
     view.check_access(caller, path, Access::WRITE.bits())
+}
+
+/// Checks that a policy is supported.
+///
+/// # Errors
+/// Unsupported for other policies than HOT.
+pub fn check_name(policy: &str) -> Result<(), FsError> {
+    if policy.eq_ignore_ascii_case(HOT) {
+        return Ok(());
+    }
+    let message =
+        format!("Storage policy {policy:.64} is not supported: the only storage policy is HOT");
+    Err(FsError::new(ErrorKind::Unsupported, message))
 }

@@ -123,13 +123,15 @@ pub(crate) fn datanode_info(datanode: DatanodeInfo) -> DatanodeInfoProto {
         AdminState::EnteringMaintenance => AdminStateProto::EnteringMaintenance,
         AdminState::InMaintenance => AdminStateProto::InMaintenance,
     };
+    let now = now_ms();
     DatanodeInfoProto {
         capacity: sum(|storage| storage.capacity),
         dfs_used: sum(|storage| storage.used),
         remaining: sum(|storage| storage.remaining),
         block_pool_used: sum(|storage| storage.block_pool_used),
         non_dfs_used: sum(|storage| storage.non_dfs_used),
-        last_update: Some(now_ms().saturating_sub(datanode.silent_ms)),
+        last_update: Some(now.saturating_sub(datanode.silent_ms)),
+        last_block_report_time: datanode.reported_ms.map(|age| now.saturating_sub(age)),
         xceiver_count: Some(datanode.transfers),
         location: Some(datanode.rack),
         admin_state: Some(admin_state.into()),
@@ -178,7 +180,7 @@ pub(crate) fn located_block(
 
 /// Adds DataNodes to a block. Each one needs a storage type and a storage id, which writers use.
 pub(crate) fn add_locations(block: &mut LocatedBlockProto, locations: Vec<Location>) {
-    for Location { datanode, storage, kind } in locations {
+    for Location { datanode, storage, kind, .. } in locations {
         block.locs.push(datanode_info(datanode));
         block.storage_types.push(storage_type(kind).into());
         block.storage_ids.push(storage);

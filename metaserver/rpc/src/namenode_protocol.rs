@@ -65,7 +65,7 @@ async fn blocks<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResul
 
 fn with_locations(block: Block, locations: Vec<Location>) -> BlockWithLocationsProto {
     let mut proto = BlockWithLocationsProto { block: block_to_proto(block), ..Default::default() };
-    for Location { datanode, storage, kind } in locations {
+    for Location { datanode, storage, kind, .. } in locations {
         proto.datanode_uuids.push(datanode.registration.uuid);
         proto.storage_uuids.push(storage);
         proto.storage_types.push(storage_type(kind).into());

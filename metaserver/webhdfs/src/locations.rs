@@ -40,13 +40,15 @@ pub(crate) async fn run<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHd
     }
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
     let locate = |(offset, block): (u64, FileBlock)| {
-        let hosts = match pool {
+        let (hosts, is_corrupt) = match pool {
             Some(_) => {
-                metafs_frontend::locate(datanodes, &block, now).into_iter().map(host).collect()
+                let locations = metafs_frontend::locate(datanodes, &block, now);
+                let is_corrupt = metafs_frontend::is_corrupt(&block, &locations);
+                (locations.into_iter().map(host).collect(), is_corrupt)
             }
-            None => vec![own_host(&server)],
+            None => (vec![own_host(&server)], false),
         };
-        LocatedBlock { offset, block: block.block, hosts }
+        LocatedBlock { offset, block: block.block, hosts, is_corrupt }
     };
     let located = LocatedFile {
         pool: pool.as_deref().unwrap_or(INLINE_POOL),

@@ -161,6 +161,25 @@ fn requests_for_blocks_go_to_a_replica_that_is_not_excluded() {
 }
 
 #[test]
+fn a_block_is_corrupt_when_all_its_replicas_are() {
+    let server = start_with_datanodes(&["a", "b"]);
+    write(&server, "/f", &[&["a", "b"]]);
+    let located = || {
+        let json = server.get("/f?op=GET_BLOCK_LOCATIONS").json();
+        json["LocatedBlocks"]["lastLocatedBlock"].clone()
+    };
+    let number = |name: &str| located()["block"][name].as_u64().unwrap();
+    let (id, generation_stamp) = (number("blockId"), number("generationStamp"));
+    let block = Block { id, generation_stamp, length: BLOCK_SIZE };
+    for (name, is_corrupt) in [("a", false), ("b", true)] {
+        assert!(server.backend.datanodes().mark_damaged(name, &block, Instant::now()));
+        assert_eq!(located()["isCorrupt"], is_corrupt);
+        let json = server.get("/f?op=GETFILEBLOCKLOCATIONS").json();
+        assert_eq!(json["BlockLocations"]["BlockLocation"][0]["corrupt"], is_corrupt);
+    }
+}
+
+#[test]
 fn only_the_storage_policy_hot_is_accepted() {
     let server = start();
     server.create_file("/f", "");

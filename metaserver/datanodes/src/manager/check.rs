@@ -5,7 +5,7 @@ use metafs_namespace::blocks::StoredBlock;
 use super::copies::Attempt;
 use super::round::Round;
 use super::{Findings, Manager, deletions};
-use crate::rules::{self, Holder, Origin, Surplus};
+use crate::rules::{self, Holder, Origin, Priority, Surplus};
 use crate::state::State;
 
 /// Limit of blocks that are remembered as newer than the namespace.
@@ -57,6 +57,9 @@ impl Manager {
             (_, Some(stored)) if stored.block.is_being_written() => {}
             (_, Some(stored)) => self.check_committed(state, round, stored, &holders, may_copy),
         }
+        if stored.is_some_and(|own| own.replication == 1) && self.findings.missing.contains(id) {
+            self.findings.missing_unreplicated.insert(id);
+        }
     }
 
     fn check_removed(&mut self, state: &mut State, round: &Round, id: u64, holders: &[Holder]) {
@@ -99,6 +102,7 @@ impl Manager {
         let mut needs_room = false;
         if let Some(shortage) = rules::shortage(block, replication, holders, round.has_racks) {
             self.findings.under_replicated.insert(id);
+            self.findings.last_replica.set(id, shortage.1 == Priority::LastReplica);
             match self.copies.request(state, round, block, holders, shortage, may_copy) {
                 Attempt::Accepted => {}
                 Attempt::NotNow => self.findings.postponed.insert(id),
@@ -134,11 +138,22 @@ impl Manager {
 
 impl Findings {
     fn forget(&mut self, id: u64) {
-        let Self { under_replicated, missing, corrupt, orphaned, future, postponed, throttled } =
-            self;
+        let Self {
+            under_replicated,
+            last_replica,
+            missing,
+            missing_unreplicated,
+            corrupt,
+            orphaned,
+            future,
+            postponed,
+            throttled,
+        } = self;
         for set in [under_replicated, missing, corrupt, orphaned, postponed] {
             set.remove(id);
         }
+        last_replica.remove(id);
+        missing_unreplicated.remove(id);
         throttled.blocks.remove(id);
         future.remove(&id);
     }

@@ -40,8 +40,8 @@ pub(super) fn order(
     true
 }
 
-/// Repeats the orders that are not confirmed in time, and ends those that cannot be sent. Returns the
-/// blocks of the latter.
+/// Repeats the orders that are not confirmed in time, and ends those that cannot be sent. Returns
+/// the blocks of the latter.
 pub(super) fn expire(state: &mut State, now: Instant) -> Vec<u64> {
     let mut ended = Vec::new();
     for datanode in state.datanodes.values_mut() {

@@ -1,6 +1,6 @@
-//! The leader's work on blocks: compares the reported replicas with the namespace, and gives orders.
+//! Manages blocks on the leader: compares reported replicas with the namespace, and gives orders.
 //!
-//! It works like a controller of Kubernetes. Events only say which blocks to check. A check reads
+//! It works like a Kubernetes controller. Events only select which blocks to check. A check reads
 //! the whole state of a block and applies [`crate::rules`]. So lost and repeated messages need no
 //! handling of their own, and a new leader simply checks all blocks.
 //!
@@ -26,7 +26,7 @@ use metafs_namespace::{Rows, RowsError, View};
 use parking_lot::RwLockWriteGuard;
 
 use crate::block_set::{BlockQueue, BlockSet};
-use crate::{BlocksStatus, Datanodes, rules};
+use crate::{BlockRisks, BlocksStatus, Datanodes, rules};
 use copies::Copies;
 use recoveries::Recoveries;
 use removals::Removals;
@@ -90,7 +90,11 @@ pub struct Manager {
 #[derive(Debug, Default)]
 struct Findings {
     under_replicated: BlockSet,
+    /// Those of `under_replicated` with at most one replica in service.
+    last_replica: BlockSet,
     missing: BlockSet,
+    /// Those of `missing` with the replication factor 1.
+    missing_unreplicated: BlockSet,
     corrupt: BlockSet,
     orphaned: BlockSet,
     /// Blocks that seem newer than the namespace, with their generation stamps.
@@ -278,6 +282,10 @@ impl Manager {
             // After a start, blocks seem to be missing until their DataNodes have reported.
             let is_reliable = self.is_complete && (missing.is_empty() || !round.awaits_reports);
             leadership.status = is_reliable.then_some(status);
+            leadership.risks = BlockRisks {
+                missing_unreplicated: self.findings.missing_unreplicated.len(),
+                last_replica: self.findings.last_replica.len(),
+            };
             leadership.orphans = orphans;
             if future_lead.is_some() && leadership.future_lead.is_none() {
                 tracing::error!(

@@ -8,7 +8,7 @@ use metafs_namespace::blocks::{Block, FileBlock};
 use super::Datanodes;
 use crate::rules::{self, Holder};
 use crate::state::block;
-use crate::{BlockHealth, BlocksStatus, Replica, ReplicaState};
+use crate::{BlockHealth, BlockRisks, BlocksStatus, Replica, ReplicaState};
 
 impl Datanodes {
     /// Whether this server has just started, so that it may not know all replicas yet.
@@ -33,6 +33,13 @@ impl Datanodes {
     /// Returns the counts of blocks; `None` unless this server leads and has checked all blocks.
     pub fn blocks_status(&self) -> Option<BlocksStatus> {
         self.state.read().leadership.as_ref()?.status
+    }
+
+    /// Returns more counts of blocks; `None` like [`Self::blocks_status`].
+    pub fn block_risks(&self) -> Option<BlockRisks> {
+        let state = self.state.read();
+        let leadership = state.leadership.as_ref()?;
+        leadership.status.and(Some(leadership.risks))
     }
 
     /// Returns by how many ids or generation stamps the DataNodes are ahead of the namespace.
@@ -81,7 +88,7 @@ impl Datanodes {
         }
     }
 
-    /// Whether a recovery that has found only `length` bytes of a block has missed a better replica.
+    /// Whether a recovery that found only `length` bytes of a block missed a better replica.
     pub fn has_more_data(&self, stored: &FileBlock, length: u64, now: Instant) -> bool {
         rules::has_more_data(&stored.block, length, &self.state.read().holders_of(stored, now))
     }

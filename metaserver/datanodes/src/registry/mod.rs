@@ -15,6 +15,7 @@ use crate::datanode::STALE_AFTER;
 use crate::placement;
 use crate::replicas::StorageNumber;
 use crate::report::ReportError;
+use crate::rules::Condition;
 use crate::state::{FullReport, FullReportError, RegistrationError, State, block};
 use crate::{
     AdminState, Capacity, Commands, DatanodeInfo, Heartbeat, HeartbeatReply, Location,
@@ -104,7 +105,7 @@ impl Datanodes {
     /// Replaces what is known about a storage by a full report.
     ///
     /// Incremental reports that arrive meanwhile are newer, and stay valid. A large report takes
-    /// some time, in which other calls go on. So call this on a thread that may block.
+    /// some time, during which other calls proceed. So call this on a thread that may block.
     ///
     /// # Errors
     /// The report is invalid, outdated, or of a DataNode that has to register first. Then nothing
@@ -160,6 +161,7 @@ impl Datanodes {
         state.leases.end(uuid, lease);
         let Some(datanode) = state.datanodes.get_mut(uuid) else { return };
         (datanode.is_reported, datanode.is_known) = (true, true);
+        datanode.last_report = Some(datanode.last_seen);
         let orders = &mut datanode.orders;
         if orders.verifying_lease == Some(lease) {
             (orders.is_verified, orders.needs_report) = (true, false);
@@ -196,7 +198,9 @@ impl Datanodes {
         holders.retain(|holder| best.is_some() && holder.rank(block) == best);
         holders.shuffle(&mut rand::rng());
         holders.sort_by_key(|holder| (holder.standing.is_stale, !holder.standing.is_in_service()));
-        holders.iter().filter_map(|holder| state.locate(holder, now)).collect()
+        let is_corrupt = holders.iter().all(|holder| holder.condition(block) == Condition::Corrupt);
+        let locations = holders.iter().filter_map(|holder| state.locate(holder, now));
+        locations.map(|location| Location { is_corrupt, ..location }).collect()
     }
 
     /// Puts the replicas first that are on the client's machine, and then those in its rack. Stale

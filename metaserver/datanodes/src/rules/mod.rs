@@ -32,8 +32,8 @@ pub(crate) struct Holder {
     pub is_moved: bool,
     /// Of equal replicas, those with the lowest lots are deleted.
     ///
-    /// All servers draw the same lot. So a new leader does not delete what its predecessor has kept,
-    /// even if a slow DataNode still reports the replica that it is about to delete.
+    /// All servers draw the same lot. So a new leader does not delete what its predecessor has
+    /// kept, even if a slow DataNode still reports the replica that it is about to delete.
     pub lot: u64,
 }
 
@@ -331,7 +331,7 @@ pub(crate) fn recoverable<'a>(block: &Block, holders: &'a [Holder]) -> Vec<&'a H
 /// Whether a live DataNode has more of a block than the `length` that its recovery has found, and
 /// this length lacks data that was acknowledged.
 ///
-/// A recovery goes on without the DataNodes that do not answer.
+/// A recovery proceeds without the DataNodes that do not answer.
 pub(crate) fn has_more_data(block: &Block, length: u64, holders: &[Holder]) -> bool {
     let has_more = |holder: &Holder| match holder.replica.state {
         _ if !holder.standing.is_live || holder.condition(block) == Condition::Outdated => false,

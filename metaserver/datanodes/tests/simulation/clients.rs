@@ -26,8 +26,8 @@ impl Cluster {
         uuids.map(|uuid| Target { datanode: uuid.clone(), storage: uuid.clone() }).collect()
     }
 
-    /// Writes a file of 100 bytes to these DataNodes, and returns the id of its block. If the writer
-    /// `crashes`, another client recovers the lease.
+    /// Writes a file of 100 bytes to these DataNodes, and returns the id of its block. If the
+    /// writer `crashes`, another client recovers the lease.
     pub fn write(&mut self, replication: u16, datanodes: &[usize], crashes: bool) -> u64 {
         let id = self.view().block_pool().unwrap().unwrap().last_block + 1;
         let options = CreateOptions {

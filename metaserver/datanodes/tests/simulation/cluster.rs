@@ -113,7 +113,7 @@ impl Cluster {
         self.manage(BlockOp::SetSettings(settings));
     }
 
-    /// Makes a server the leader. The former one goes on as if it still led.
+    /// Makes a server the leader. The former one continues as if it still led.
     pub fn elect(&mut self, leader: usize) {
         self.servers[self.leader].outdated = Some((self.rows.clone(), self.index));
         (self.leader, self.term, self.changes) = (leader, self.term + 1, BlockChanges::default());

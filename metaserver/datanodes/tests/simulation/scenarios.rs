@@ -1,6 +1,6 @@
 //! One history for each rule.
 
-use metafs_datanodes::AdminState;
+use metafs_datanodes::{AdminState, BlockRisks};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::Service;
 
@@ -37,6 +37,24 @@ fn replicas_are_replaced_when_their_datanode_is_dead_and_not_before() {
     cluster.datanodes[0].is_down = false;
     cluster.run(5);
     assert_eq!(cluster.holders(id).len(), 2);
+}
+
+#[test]
+fn blocks_at_risk_are_counted_while_their_datanode_is_dead() {
+    let mut cluster = Cluster::new(3);
+    cluster.write(1, &[0], false);
+    cluster.write(2, &[0, 1], false);
+    cluster.write(3, &[0, 1, 2], false);
+    cluster.run(5);
+    cluster.datanodes[0].kill();
+    cluster.datanodes[1].kill();
+    cluster.run(DEAD_AFTER + 5);
+    assert_eq!(cluster.status().missing, 2);
+    let risks = BlockRisks { missing_unreplicated: 1, last_replica: 1 };
+    assert_eq!(cluster.known().block_risks(), Some(risks));
+    cluster.datanodes[0].is_down = false;
+    cluster.run(60);
+    assert_eq!(cluster.known().block_risks(), Some(BlockRisks::default()));
 }
 
 #[test]

@@ -170,7 +170,7 @@ pub fn check_component(parent_path: &str, name: &str) -> Result<(), FsError> {
 }
 
 /// Whether a normal path is `/.reserved` or lies below it.
-fn is_reserved(path: &str) -> bool {
+pub fn is_reserved(path: &str) -> bool {
     path.strip_prefix("/.reserved").is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 

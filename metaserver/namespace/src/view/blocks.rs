@@ -68,6 +68,20 @@ impl<R: Rows + ?Sized> View<'_, R> {
         self.ids(&keys::lease_file_prefix(RECOVERY_HOLDER), Bound::Unbounded, limit)
     }
 
+    /// Lists the inode ids of open files in order, after the id `after`. Deleted trees may still
+    /// have some.
+    ///
+    /// The rows are sorted by holder, so it reads the keys of all open files.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn open_files(&self, after: u64) -> Result<Vec<u64>, RowsError> {
+        let mut ids = self.ids(&[keys::table::LEASE_FILE], Bound::Unbounded, usize::MAX)?;
+        ids.retain(|id| *id > after);
+        ids.sort_unstable();
+        Ok(ids)
+    }
+
     fn ids(&self, prefix: &[u8], from: Bound<&[u8]>, limit: usize) -> Result<Vec<u64>, RowsError> {
         let mut ids = Vec::new();
         self.rows.scan(prefix, from, &mut |key, _| {
@@ -149,7 +163,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
             };
             let start = position;
             position = position.saturating_add(block.block.length);
-            // Empty blocks have no data to read. The end of a block that is being written is unknown.
+            // Empty blocks have no data to read. The end of a block being written is unknown.
             if start < end && (position > offset.max(start) || block.is_being_written()) {
                 found.blocks.push((start, block.clone()));
             }

@@ -73,7 +73,8 @@ impl<R: Rows + ?Sized> View<'_, R> {
         start_after: Option<&[u8]>,
         limit: usize,
     ) -> Result<Option<Page>, Failure> {
-        let resolved = self.resolve(caller, path)?;
+        let real = self.real_path(path)?;
+        let resolved = self.resolve(caller, &real)?;
         let Some(inode) = resolved.target() else {
             return Ok(None);
         };

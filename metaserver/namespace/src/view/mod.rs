@@ -1,6 +1,7 @@
 //! Answers queries from committed rows, with HDFS's permission checks.
 //!
-//! Queries change nothing, not even access times.
+//! Queries change nothing, not even access times. Unlike commands, they accept paths that start
+//! with `/.reserved/.inodes/ID`. An unknown id in such a path is the error FileNotFound.
 
 mod blocks;
 mod inodes;
@@ -204,7 +205,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         }
     }
 
-    /// Resolves a path, and checks that the caller may traverse it.
+    /// Resolves a result of [`View::real_path`], and checks that the caller may traverse it.
     fn resolve<'p>(&self, caller: &Caller, path: &'p str) -> Result<ResolvedPath<'p>, Failure> {
         let effective = self.effective_caller(caller)?;
         resolve_path(&mut Committed(self.rows), &effective, path, false)
@@ -241,7 +242,8 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// AccessControl.
     pub fn find(&self, caller: &Caller, path: &str) -> Result<Option<Arc<Inode>>, Failure> {
-        match self.resolve(caller, path) {
+        let real = self.real_path(path)?;
+        match self.resolve(caller, &real) {
             Ok(resolved) => Ok(resolved.target().cloned()),
             Err(Failure::Fs(e)) if e.kind == ErrorKind::AccessControl && caller.superuser => {
                 Ok(None)
@@ -258,7 +260,8 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// FileNotFound; AccessControl.
     pub fn content_summary(&self, caller: &Caller, path: &str) -> Result<ContentSummary, Failure> {
-        let resolved = self.resolve(caller, path)?;
+        let real = self.real_path(path)?;
+        let resolved = self.resolve(caller, &real)?;
         let Some(inode) = resolved.target() else {
             return Err(not_found("File", path).into());
         };
@@ -295,7 +298,8 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// FileNotFound; AccessControl.
     pub fn acl_status(&self, caller: &Caller, path: &str) -> Result<AclStatus, Failure> {
-        let resolved = self.resolve(caller, path)?;
+        let real = self.real_path(path)?;
+        let resolved = self.resolve(caller, &real)?;
         Ok(AclStatus::of(resolved.existing()?))
     }
 
@@ -313,7 +317,8 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         for name in names.unwrap_or_default() {
             xattr::check_name(caller, name)?;
         }
-        let resolved = self.resolve(caller, path)?;
+        let real = self.real_path(path)?;
+        let resolved = self.resolve(caller, &real)?;
         self.check_target(caller, &resolved, Access::READ)?;
         let inode = resolved.existing()?;
         let Some(names) = names else {
@@ -343,7 +348,8 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// FileNotFound; AccessControl.
     pub fn list_xattrs(&self, caller: &Caller, path: &str) -> Result<Vec<XAttrName>, Failure> {
         let traverse = Checks { parent: Some(Access::EXECUTE), ..Checks::default() };
-        let resolved = self.resolve(caller, path)?;
+        let real = self.real_path(path)?;
+        let resolved = self.resolve(caller, &real)?;
         check_access(&*self.effective_caller(caller)?, &resolved, traverse)?;
         let mut names = Vec::new();
         self.visit_xattrs(caller, resolved.existing()?, |name, _| names.push(name))?;
@@ -383,7 +389,8 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// FileNotFound; AccessControl.
     pub fn check_access(&self, caller: &Caller, path: &str, rwx: u8) -> Result<(), Failure> {
-        let resolved = self.resolve(caller, path)?;
+        let real = self.real_path(path)?;
+        let resolved = self.resolve(caller, &real)?;
         if resolved.target().is_none() {
             let message = format!("Path not found: {path}");
             return Err(FsError::new(ErrorKind::FileNotFound, message).into());
@@ -422,7 +429,8 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
 
     /// Finds a file, and checks that the caller may read its content.
     fn readable_file(&self, caller: &Caller, path: &str) -> Result<Arc<Inode>, Failure> {
-        let resolved = self.resolve(caller, path)?;
+        let real = self.real_path(path)?;
+        let resolved = self.resolve(caller, &real)?;
         let inode = resolved.file()?.clone();
         self.check_target(caller, &resolved, Access::READ)?;
         if caller.superuser && inode.xattrs > 0 {

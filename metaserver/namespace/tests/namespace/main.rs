@@ -7,6 +7,7 @@ mod blocks;
 mod check;
 mod files;
 mod fs;
+mod inode_paths;
 mod limits;
 mod model;
 mod random;

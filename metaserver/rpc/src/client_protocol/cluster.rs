@@ -137,12 +137,13 @@ async fn blocks_status<B: Backend>(call: &Call<'_, B>) -> Result<BlocksStatus, R
 /// Returns the space of the DataNodes, or that of this server's volume if there are none.
 pub(super) async fn stats<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
     let blocks = blocks_status(call).await?;
+    let risks = call.backend().datanodes().block_risks().unwrap_or_default();
     let Space { capacity, used, remaining } = Space::for_files(call.backend());
     encode(&GetFsStatsResponseProto {
         capacity,
         used,
         remaining,
-        missing_repl_one_blocks: Some(0),
+        missing_repl_one_blocks: Some(risks.missing_unreplicated),
         under_replicated: blocks.under_replicated,
         corrupt_blocks: blocks.corrupt,
         missing_blocks: blocks.missing,
@@ -156,14 +157,15 @@ pub(super) async fn replicated_block_stats<B: Backend>(
     _request: &[u8],
 ) -> CallResult {
     let blocks = blocks_status(call).await?;
+    let risks = call.backend().datanodes().block_risks().unwrap_or_default();
     encode(&GetFsReplicatedBlockStatsResponseProto {
         low_redundancy: blocks.under_replicated,
         corrupt_blocks: blocks.corrupt,
         missing_blocks: blocks.missing,
         blocks_in_future: blocks.from_future,
         pending_deletion_blocks: blocks.pending_deletions,
-        highest_prio_low_redundancy_blocks: Some(0),
-        ..GetFsReplicatedBlockStatsResponseProto::default()
+        missing_repl_one_blocks: risks.missing_unreplicated,
+        highest_prio_low_redundancy_blocks: Some(risks.last_replica),
     })
 }
 

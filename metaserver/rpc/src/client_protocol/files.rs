@@ -1,6 +1,6 @@
 //! Creating, opening and closing files. [`super::blocks`] has what comes in between.
 
-use metafs_frontend::Backend;
+use metafs_frontend::{Backend, storage_policy};
 use metafs_namespace::blocks::{Block, FileBlocks};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation};
 use metafs_namespace::reply::{FileEnd, FileStatus};
@@ -35,6 +35,7 @@ pub(super) async fn create<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
         block_size,
         unmasked,
         ec_policy_name,
+        storage_policy: policy,
         ..
     } = decode(request)?;
     path::check_length("create", &src)?;
@@ -43,6 +44,9 @@ pub(super) async fn create<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     call.audit.status_of = Some(path.clone());
     if ec_policy_name.is_some_and(|name| !name.is_empty()) {
         return Err(RpcError::unsupported("Erasure coding is not supported by this file system"));
+    }
+    if let Some(policy) = policy.filter(|name| !name.is_empty()) {
+        storage_policy::check_name(&policy)?;
     }
     if create_flag & CREATE == 0 {
         let found = call.read_active(|view, caller| view.file_status(caller, &path)).await?;

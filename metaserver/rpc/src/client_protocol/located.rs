@@ -51,7 +51,8 @@ impl<'a> Locator<'a> {
     pub(super) fn block(&self, offset: u64, block: &FileBlock) -> LocatedBlockProto {
         let mut locations = metafs_frontend::locate(self.datanodes, block, self.now);
         self.datanodes.sort_for(self.client, &mut locations);
-        self.block_at(offset, block.block, locations)
+        let corrupt = metafs_frontend::is_corrupt(block, &locations);
+        LocatedBlockProto { corrupt, ..self.block_at(offset, block.block, locations) }
     }
 
     pub(super) fn block_at(

@@ -1,6 +1,6 @@
 //! `ClientProtocol`, which HDFS clients use.
 //!
-//! Handlers use [`Call`] as the annotations in HDFS 3.4 say:
+//! Handlers use [`Call`] according to the annotations in HDFS 3.4:
 //!
 //! - `@ReadOnly(isCoordinated = true)`: [`Call::read`]. An observer may answer.
 //! - `@AtMostOnce`: [`Call::write_at_most_once`]. A retry gets the first reply. `truncate` uses it
@@ -14,6 +14,7 @@ mod corrupt_files;
 mod encoded;
 mod files;
 mod located;
+mod open_files;
 mod read;
 mod storage_policies;
 mod write;
@@ -64,7 +65,7 @@ method_table! {
         "fsync" audit "fsync" => files::fsync,
         "renewLease" => files::renew_lease,
         "recoverLease" audit "recoverLease" => files::recover_lease,
-        "listOpenFiles" => unsupported(NOT_IN_METAFS),
+        "listOpenFiles" audit "listOpenFiles" => open_files::list,
         "updateBlockForPipeline" => blocks::update_block_for_pipeline,
         "updatePipeline" => blocks::update_pipeline,
         "getAdditionalDatanode" => blocks::additional_datanode,

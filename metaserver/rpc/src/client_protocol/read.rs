@@ -267,7 +267,9 @@ fn list_several(
                 }),
             }),
         }
-        components = components.saturating_sub(path::components(src).count());
+        // An inode id may stand for a path of any depth.
+        let depth = if path::is_reserved(src) { usize::MAX } else { path::components(src).count() };
+        components = components.saturating_sub(depth);
         if (left == 0 || components == 0) && index + 1 < paths.len() {
             response.has_more = true;
             response.start_after = (parent_idx + 1).to_be_bytes().to_vec();

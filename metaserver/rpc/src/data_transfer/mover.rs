@@ -48,6 +48,10 @@ struct File {
 impl File {
     /// `None`: the operation will fail, or is a retry. The namespace then has the answer.
     fn find(view: &CommittedView<'_>, caller: &Caller, path: &str, access: Access) -> Option<Self> {
+        // Queries find files by their inode id, but mutations do not.
+        if path::is_reserved(path) {
+            return None;
+        }
         view.check_access(caller, path, access.bits()).ok()?;
         let status = view.file_status(caller, path).ok()??;
         let has_blocks = view.file_end(status.inode).ok()??.last.is_some();

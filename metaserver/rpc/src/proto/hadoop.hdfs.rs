@@ -1250,6 +1250,35 @@ pub struct RecoverLeaseResponseProto {
     #[prost(bool, required, tag = "1")]
     pub result: bool,
 }
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListOpenFilesRequestProto {
+    #[prost(int64, required, tag = "1")]
+    pub id: i64,
+    #[prost(enumeration = "OpenFilesTypeProto", repeated, packed = "false", tag = "2")]
+    pub types: ::prost::alloc::vec::Vec<i32>,
+    #[prost(string, optional, tag = "3")]
+    pub path: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct OpenFilesBatchResponseProto {
+    #[prost(int64, required, tag = "1")]
+    pub id: i64,
+    #[prost(string, required, tag = "2")]
+    pub path: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "3")]
+    pub client_name: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "4")]
+    pub client_machine: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListOpenFilesResponseProto {
+    #[prost(message, repeated, tag = "1")]
+    pub entries: ::prost::alloc::vec::Vec<OpenFilesBatchResponseProto>,
+    #[prost(bool, required, tag = "2")]
+    pub has_more: bool,
+    #[prost(enumeration = "OpenFilesTypeProto", repeated, packed = "false", tag = "3")]
+    pub types: ::prost::alloc::vec::Vec<i32>,
+}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetFsStatsResponseProto {
     #[prost(uint64, required, tag = "1")]
@@ -1627,6 +1656,32 @@ impl AddBlockFlagProto {
         match value {
             "NO_LOCAL_WRITE" => Some(Self::NoLocalWrite),
             "IGNORE_CLIENT_LOCALITY" => Some(Self::IgnoreClientLocality),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum OpenFilesTypeProto {
+    AllOpenFiles = 1,
+    BlockingDecommission = 2,
+}
+impl OpenFilesTypeProto {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::AllOpenFiles => "ALL_OPEN_FILES",
+            Self::BlockingDecommission => "BLOCKING_DECOMMISSION",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "ALL_OPEN_FILES" => Some(Self::AllOpenFiles),
+            "BLOCKING_DECOMMISSION" => Some(Self::BlockingDecommission),
             _ => None,
         }
     }

@@ -9,9 +9,9 @@ use metafs_rpc::proto::hdfs::{
     GetBlockLocationsRequestProto, GetBlockLocationsResponseProto, GetContentSummaryRequestProto,
     GetContentSummaryResponseProto, GetFileInfoRequestProto, GetFileInfoResponseProto,
     GetListingRequestProto, GetListingResponseProto, GetServerDefaultsResponseProto,
-    GetXAttrsRequestProto, GetXAttrsResponseProto, HdfsFileStatusProto, RenameRequestProto,
-    RenameResponseProto, SetQuotaRequestProto, SetTimesRequestProto, SetXAttrRequestProto,
-    XAttrProto,
+    GetXAttrsRequestProto, GetXAttrsResponseProto, HdfsFileStatusProto, ListOpenFilesRequestProto,
+    ListOpenFilesResponseProto, OpenFilesTypeProto, RenameRequestProto, RenameResponseProto,
+    SetQuotaRequestProto, SetTimesRequestProto, SetXAttrRequestProto, XAttrProto,
 };
 use metafs_rpc::wire;
 
@@ -117,6 +117,52 @@ fn long_listings_are_returned_in_pages() {
 }
 
 #[test]
+fn create_accepts_only_the_storage_policy_hot() {
+    let server = start();
+    let mut client = Client::new(&server, "hdfs");
+    let with =
+        |name: &str| CreateRequestProto { storage_policy: Some(name.into()), ..create("/f", 1) };
+    let (class, message) = client.call("create", &with("COLD")).exception();
+    assert_eq!(class, "UnsupportedOperationException");
+    assert!(message.contains("COLD"), "{message}");
+    assert_eq!(file_info(&mut client, "/f"), None);
+    client.call("create", &with("HOT")).message::<CreateResponseProto>();
+}
+
+#[test]
+fn open_files_are_listed_in_pages_for_superusers() {
+    let server = start();
+    let mut client = Client::new(&server, "hdfs");
+    put_file(&server, "/d/closed", b"");
+    for n in 0..1001 {
+        client.call("create", &create(&format!("/d/{n}"), 1)).message::<CreateResponseProto>();
+    }
+    for src in ["/deleted/f", "/dd"] {
+        client.call("create", &create(src, 1)).message::<CreateResponseProto>();
+    }
+    let delete = DeleteRequestProto { src: "/deleted".into(), recursive: true };
+    assert!(client.call("delete", &delete).message::<DeleteResponseProto>().result);
+    let request = |id: i64, top: &str| ListOpenFilesRequestProto {
+        id,
+        types: vec![OpenFilesTypeProto::AllOpenFiles.into()],
+        path: Some(top.into()),
+    };
+    let first: ListOpenFilesResponseProto =
+        client.call("listOpenFiles", &request(0, "/")).message();
+    assert_eq!((first.entries.len(), first.has_more), (1000, true));
+    assert_eq!(first.entries[0].client_name, "holder");
+    for (top, expected) in [("/", "/d/1000 /dd"), ("/d", "/d/1000")] {
+        let next = request(first.entries[999].id, top);
+        let next: ListOpenFilesResponseProto = client.call("listOpenFiles", &next).message();
+        let paths: Vec<_> = next.entries.iter().map(|entry| entry.path.as_str()).collect();
+        assert_eq!(paths.join(" "), expected);
+        assert!(!next.has_more);
+    }
+    let denied = Client::new(&server, "joe").call("listOpenFiles", &request(0, "/"));
+    assert_eq!(denied.exception().0, "AccessControlException");
+}
+
+#[test]
 fn a_retried_call_is_applied_once() {
     let server = start();
     put_file(&server, "/a", b"");
@@ -198,8 +244,7 @@ fn xattrs_are_returned_with_namespace_and_value() {
 fn unsupported_methods_return_unsupported_operation() {
     let server = start();
     let mut client = Client::new(&server, "hdfs");
-    for method in ["createSymlink", "createSnapshot", "rollEdits", "addCachePool", "listOpenFiles"]
-    {
+    for method in ["createSymlink", "createSnapshot", "rollEdits", "addCachePool"] {
         let (class, _) = client.call(method, &()).exception();
         assert_eq!(class, "UnsupportedOperationException", "{method}");
     }

@@ -20,6 +20,8 @@ pub(crate) struct LocatedBlock {
     pub(crate) offset: u64,
     pub(crate) block: Block,
     pub(crate) hosts: Vec<Host>,
+    /// All hosts have corrupt replicas.
+    pub(crate) is_corrupt: bool,
 }
 
 /// A DataNode, or this server for an inline file.
@@ -50,11 +52,11 @@ impl Serialize for List<'_> {
 
 /// GETFILEBLOCKLOCATIONS.
 pub(crate) fn block_locations(file: &LocatedFile<'_>) -> Vec<u8> {
-    let location = |LocatedBlock { offset, block, hosts }: &LocatedBlock| {
+    let location = |LocatedBlock { offset, block, hosts, is_corrupt }: &LocatedBlock| {
         let each = |text: fn(&Host) -> String| hosts.iter().map(text).collect::<Vec<_>>();
         json!({
             "cachedHosts": [],
-            "corrupt": false,
+            "corrupt": is_corrupt,
             "hosts": each(|host| host.name.clone()),
             "length": block.length,
             "names": each(Host::address),
@@ -77,7 +79,7 @@ pub(crate) fn located_blocks(file: &LocatedFile<'_>) -> Vec<u8> {
         last_located_block: Option<Value>,
         located_blocks: List<'a>,
     }
-    let located = |LocatedBlock { offset, block, hosts }: &LocatedBlock| {
+    let located = |LocatedBlock { offset, block, hosts, is_corrupt }: &LocatedBlock| {
         json!({
             "block": {
                 "blockId": block.id,
@@ -87,7 +89,7 @@ pub(crate) fn located_blocks(file: &LocatedFile<'_>) -> Vec<u8> {
             },
             "blockToken": {"urlString": "AAAAAA"},
             "cachedLocations": [],
-            "isCorrupt": false,
+            "isCorrupt": is_corrupt,
             "locations": hosts.iter().map(datanode).collect::<Vec<_>>(),
             "startOffset": offset,
             "storageTypes": vec!["DISK"; hosts.len()],

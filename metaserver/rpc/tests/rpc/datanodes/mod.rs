@@ -492,7 +492,7 @@ fn only_a_datanode_of_another_cluster_is_rejected() {
 }
 
 #[test]
-fn only_the_active_server_says_so_to_datanodes() {
+fn only_the_active_server_reports_itself_as_active_to_datanodes() {
     let server = start();
     let mut datanode = Datanode::start(&server, "a");
     let status = datanode.heartbeat().ha_status;
@@ -522,6 +522,23 @@ fn an_observer_sends_clients_to_the_active_server_if_it_knows_no_replica() {
 }
 
 #[test]
+fn a_block_is_corrupt_when_all_its_replicas_are() {
+    let server = start();
+    let [mut first, mut second] = ["a", "b"].map(|name| Datanode::start(&server, name));
+    let block = write_file(&server, &mut first, "/f", 5);
+    let mut reader = Client::new(&server, "hdfs");
+    let mut located = || {
+        let found = locations(&mut reader, "/f", 0, 5).blocks.remove(0);
+        (found.corrupt, found.locs.len())
+    };
+    let short = ExtendedBlockProto { num_bytes: Some(4), ..block.clone() };
+    second.has_received(&short);
+    assert_eq!(located(), (false, 1));
+    first.report(&block, BlockStatus::Deleted);
+    assert_eq!(located(), (true, 1));
+}
+
+#[test]
 fn datanodes_and_their_space_are_reported_to_superusers() {
     let server = start();
     let _datanodes = ["a", "b"].map(|name| Datanode::start(&server, name));
@@ -535,6 +552,7 @@ fn datanodes_and_their_space_are_reported_to_superusers() {
     let live = report(DatanodeReportTypeProto::Live);
     assert_eq!(live.len(), 2);
     assert_eq!(live[0].id.host_name, "a.example");
+    assert!(live[0].last_update().abs_diff(live[0].last_block_report_time()) < 60_000);
     assert_eq!((live[0].capacity(), live[0].remaining()), (100 << 30, 90 << 30));
 
     let request =

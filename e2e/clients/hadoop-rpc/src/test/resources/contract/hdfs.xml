@@ -17,6 +17,7 @@
   <property><name>fs.contract.rename-returns-false-if-source-missing</name><value>true</value></property>
   <property><name>fs.contract.supports-settimes</name><value>true</value></property>
   <property><name>fs.contract.supports-getfilestatus</name><value>true</value></property>
+  <property><name>fs.contract.supports-file-reference</name><value>true</value></property>
   <property><name>fs.contract.supports-content-check</name><value>true</value></property>
   <property><name>fs.contract.supports-unbuffer</name><value>true</value></property>
   <property><name>fs.contract.supports-hflush</name><value>true</value></property>

@@ -13,8 +13,11 @@ import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FSDataInputStream;
 import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileSystem;
+import org.apache.hadoop.fs.Options.HandleOpt;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.contract.AbstractContractCopyFromLocalTest;
+import org.apache.hadoop.fs.contract.AbstractContractMultipartUploaderTest;
+import org.apache.hadoop.fs.contract.AbstractContractPathHandleTest;
 import org.apache.hadoop.fs.contract.AbstractContractSeekTest;
 import org.apache.hadoop.fs.contract.AbstractContractUnbufferTest;
 import org.apache.hadoop.fs.contract.AbstractContractVectoredReadTest;
@@ -38,6 +41,39 @@ public class ContentsTest {
   }
 
   public static class CopyFromLocal extends AbstractContractCopyFromLocalTest {
+    @Override
+    protected AbstractFSContract createContract(Configuration conf) {
+      return new HdfsContract(conf);
+    }
+  }
+
+  public static class MultipartUploader extends AbstractContractMultipartUploaderTest {
+    @Override
+    protected AbstractFSContract createContract(Configuration conf) {
+      return new HdfsContract(conf);
+    }
+
+    @Override
+    protected int partSizeInBytes() {
+      return 1024;
+    }
+
+    @Override
+    protected boolean finalizeConsumesUploadIdImmediately() {
+      return true;
+    }
+
+    @Override
+    protected boolean supportsConcurrentUploadsToSamePath() {
+      return true;
+    }
+  }
+
+  public static class PathHandle extends AbstractContractPathHandleTest {
+    public PathHandle(String name, HandleOpt[] options, boolean serialized) {
+      super(name, options, serialized);
+    }
+
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
       return new HdfsContract(conf);

@@ -2,6 +2,7 @@ package dev.metafs.rpc;
 
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FileSystem;
+import org.apache.hadoop.fs.SafeModeAction;
 import org.apache.hadoop.fs.contract.AbstractContractAppendTest;
 import org.apache.hadoop.fs.contract.AbstractContractBulkDeleteTest;
 import org.apache.hadoop.fs.contract.AbstractContractConcatTest;
@@ -9,12 +10,16 @@ import org.apache.hadoop.fs.contract.AbstractContractContentSummaryTest;
 import org.apache.hadoop.fs.contract.AbstractContractCreateTest;
 import org.apache.hadoop.fs.contract.AbstractContractDeleteTest;
 import org.apache.hadoop.fs.contract.AbstractContractGetFileStatusTest;
+import org.apache.hadoop.fs.contract.AbstractContractLeaseRecoveryTest;
 import org.apache.hadoop.fs.contract.AbstractContractMkdirTest;
 import org.apache.hadoop.fs.contract.AbstractContractOpenTest;
 import org.apache.hadoop.fs.contract.AbstractContractRenameTest;
 import org.apache.hadoop.fs.contract.AbstractContractRootDirectoryTest;
+import org.apache.hadoop.fs.contract.AbstractContractSafeModeTest;
 import org.apache.hadoop.fs.contract.AbstractContractSetTimesTest;
 import org.apache.hadoop.fs.contract.AbstractFSContract;
+import org.apache.hadoop.hdfs.DistributedFileSystem;
+import org.junit.After;
 import org.junit.BeforeClass;
 import org.junit.Rule;
 import org.junit.experimental.runners.Enclosed;
@@ -93,6 +98,13 @@ public class ContractTest {
     }
   }
 
+  public static class LeaseRecovery extends AbstractContractLeaseRecoveryTest {
+    @Override
+    protected AbstractFSContract createContract(Configuration conf) {
+      return new HdfsContract(conf);
+    }
+  }
+
   public static class Mkdir extends AbstractContractMkdirTest {
     @Rule public final TestRule contents = new NeedsDataNodes();
 
@@ -126,6 +138,20 @@ public class ContractTest {
     @Override
     protected AbstractFSContract createContract(Configuration conf) {
       return new HdfsContract(conf);
+    }
+  }
+
+  /** Safe mode holds for the whole cluster, so no other test may run at the same time. */
+  public static class SafeMode extends AbstractContractSafeModeTest {
+    @Override
+    protected AbstractFSContract createContract(Configuration conf) {
+      return new HdfsContract(conf);
+    }
+
+    /** Keeps a failure from affecting later tests. */
+    @After
+    public void leaveSafeMode() throws Exception {
+      ((DistributedFileSystem) getFileSystem()).setSafeMode(SafeModeAction.LEAVE);
     }
   }
 

@@ -4,8 +4,10 @@ import static org.junit.Assert.assertEquals;
 
 import java.util.List;
 import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FsShell;
+import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.hdfs.tools.DFSAdmin;
 import org.apache.hadoop.hdfs.tools.GetGroups;
 import org.junit.Before;
@@ -56,6 +58,14 @@ public class DfsAdminTest {
       hadoop("-ls", "/").succeeds();
     } finally {
       dfsadmin("-safemode", "leave").mentions("Safe mode is OFF");
+    }
+  }
+
+  @Test
+  public void openFiles() throws Exception {
+    try (FileSystem writer = Servers.client(conf);
+        FSDataOutputStream out = writer.create(new Path("/open-files/one"))) {
+      dfsadmin("-listOpenFiles", "-path", "/open-files").mentions("/open-files/one");
     }
   }
 
