@@ -10,6 +10,7 @@
 
 pub mod audit;
 mod backend;
+mod call_metrics;
 pub mod checksum;
 mod connections;
 mod datanodes;
@@ -24,6 +25,7 @@ pub mod transfer_timeout;
 pub mod walk;
 
 pub use backend::{Backend, CommittedView, Freshness, Space};
+pub use call_metrics::{CallMetricNames, CallMetrics};
 pub use connections::{
     Capacity, Client, Connection, Connections, MAX_REQUEST_COPIES, MemoryReservation, RequestGuard,
     UNRESERVED_MEMORY,

@@ -110,7 +110,8 @@ pub async fn serve<H: Handler>(
         };
         let client = connection.client().clone();
         let (handler, metrics) = (Arc::clone(&handler), metrics.clone());
-        let shutdown = shutdown_token.clone();
+        // Each poll of a token takes its lock, so connections do not share one.
+        let shutdown = shutdown_token.child_token();
         let task = tasks.spawn(async move {
             let _open = GaugeGuard::new(&metrics.open);
             catch_panic(&metrics.panics, handler.serve(stream, connection, shutdown)).await;

@@ -42,7 +42,7 @@ pub(crate) async fn answer<B: Backend + HaService>(
         Err(RpcError { kind: Some(ErrorKind::Standby | ErrorKind::Retriable), .. }) => "failover",
         Err(_) => "refused",
     };
-    server.metrics.observe(method.name, outcome, started.elapsed());
+    server.metrics.calls.observe(method.name, outcome, started.elapsed());
     Response { header, result }
 }
 

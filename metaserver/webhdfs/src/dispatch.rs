@@ -77,7 +77,7 @@ impl<B: Backend> WebHdfsServer<B> {
         if let Some(bytes) = response.body().len() {
             self.metrics.sent.inc_by(bytes);
         }
-        self.metrics.observe(op_name, result, started.elapsed());
+        self.metrics.requests.observe(op_name, result, started.elapsed());
         response
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use parking_lot::RwLock;
 use tokio::time::{Instant, sleep_until};
 
 use crate::types::Vote;
@@ -12,7 +12,7 @@ use crate::types::Vote;
 /// It is part of the protocol, and no setting: all members must use the same value.
 pub const VOTE_PROMISE: Duration = Duration::from_millis(50);
 
-pub(super) struct SavedVote(Mutex<State>);
+pub(super) struct SavedVote(RwLock<State>);
 
 struct State {
     vote: Option<Vote>,
@@ -22,16 +22,16 @@ struct State {
 impl SavedVote {
     /// Starts with a promise, as the last process may have made one just before it ended.
     pub(super) fn new(vote: Option<Vote>) -> Self {
-        Self(Mutex::new(State { vote, promised_until: Instant::now() + VOTE_PROMISE }))
+        Self(RwLock::new(State { vote, promised_until: Instant::now() + VOTE_PROMISE }))
     }
 
     pub(super) fn get(&self) -> Option<Vote> {
-        self.0.lock().vote
+        self.0.read().vote
     }
 
     /// Returns the vote, and promises to keep it for [`VOTE_PROMISE`].
     pub(super) fn promise(&self) -> Option<Vote> {
-        let mut state = self.0.lock();
+        let mut state = self.0.write();
         state.promised_until = Instant::now() + VOTE_PROMISE;
         state.vote
     }
@@ -40,7 +40,7 @@ impl SavedVote {
     /// one may take effect.
     pub(super) async fn replace(&self, vote: Vote) {
         let (old, promised_until) = {
-            let mut state = self.0.lock();
+            let mut state = self.0.write();
             (state.vote.replace(vote), state.promised_until)
         };
         if old.is_some_and(|old| old.leader_id != vote.leader_id) {

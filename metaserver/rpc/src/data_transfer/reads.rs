@@ -127,7 +127,7 @@ impl<B: Backend> Responder<'_, B> {
             Request::Other => ("unknown", Err(ReadError::Unsupported)),
         };
         let outcome = if result.is_ok() { "ok" } else { "refused" };
-        self.server.metrics.observe(method, outcome, started.elapsed());
+        self.server.metrics.calls.observe(method, outcome, started.elapsed());
         // A client that sends many requests at once must not keep the thread.
         tokio::task::yield_now().await;
         result

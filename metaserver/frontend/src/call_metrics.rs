@@ -1,0 +1,161 @@
+//! Counts the calls of a frontend, and how long they take.
+//!
+//! The histograms of the Prometheus library have one lock, which every call would take. Here each
+//! thread counts by itself, and a scrape adds the counts up.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, NoLabelSet};
+use prometheus_client::metrics::MetricType;
+
+/// Upper bounds in seconds, from a cached read to a write that waits for an election.
+const BOUNDS: [f64; 15] = [
+    0.000_05,
+    0.000_1,
+    0.000_25,
+    0.000_5,
+    0.001,
+    0.002_5,
+    0.005,
+    0.01,
+    0.025,
+    0.05,
+    0.1,
+    0.5,
+    2.0,
+    10.0,
+    f64::MAX,
+];
+
+/// Threads share a shard only if there are more of them.
+const SHARDS: usize = 64;
+
+/// The names and descriptions of the metrics of a frontend.
+#[derive(Clone, Copy, Debug)]
+pub struct CallMetricNames {
+    /// The label for the operation.
+    pub label: &'static str,
+    /// The counter, which also has the label `result`.
+    pub counter: (&'static str, &'static str),
+    pub histogram: (&'static str, &'static str),
+}
+
+/// A counter and a histogram of calls. Clones share them.
+#[derive(Clone, Debug)]
+pub struct CallMetrics {
+    names: CallMetricNames,
+    shards: Arc<[Shard; SHARDS]>,
+}
+
+/// Aligned, so that threads share no cache line.
+#[derive(Debug, Default)]
+#[repr(align(128))]
+struct Shard(Mutex<BTreeMap<(&'static str, &'static str), Durations>>);
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Durations {
+    seconds: f64,
+    buckets: [u64; BOUNDS.len()],
+}
+
+impl Durations {
+    fn add(&mut self, other: &Self) {
+        self.seconds += other.seconds;
+        self.buckets.iter_mut().zip(other.buckets).for_each(|(own, more)| *own += more);
+    }
+
+    fn count(&self) -> u64 {
+        self.buckets.iter().sum()
+    }
+}
+
+impl CallMetrics {
+    pub fn new(names: CallMetricNames) -> Self {
+        Self { names, shards: Arc::new(std::array::from_fn(|_| Shard::default())) }
+    }
+
+    /// Records a finished call.
+    pub fn observe(&self, operation: &'static str, result: &'static str, duration: Duration) {
+        static THREADS: AtomicUsize = AtomicUsize::new(0);
+        thread_local! {
+            static SHARD: usize = THREADS.fetch_add(1, Ordering::Relaxed) % SHARDS;
+        }
+        let seconds = duration.as_secs_f64();
+        let mut shard = self.shards[SHARD.with(|shard| *shard)].0.lock();
+        let durations = shard.entry((operation, result)).or_default();
+        durations.seconds += seconds;
+        durations.buckets[BOUNDS.partition_point(|bound| *bound < seconds)] += 1;
+    }
+}
+
+impl Collector for CallMetrics {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let mut counts = BTreeMap::<_, u64>::new();
+        let mut histograms = BTreeMap::<_, Durations>::new();
+        for shard in self.shards.iter() {
+            for (&(operation, result), durations) in shard.0.lock().iter() {
+                *counts.entry((operation, result)).or_default() += durations.count();
+                histograms.entry(operation).or_default().add(durations);
+            }
+        }
+        let CallMetricNames { label, counter, histogram } = self.names;
+        let mut family =
+            encoder.encode_descriptor(counter.0, counter.1, None, MetricType::Counter)?;
+        for ((operation, result), count) in counts {
+            let labels = [(label, operation), ("result", result)];
+            family.encode_family(&labels)?.encode_counter::<NoLabelSet, _, u64>(&count, None)?;
+        }
+        let mut family =
+            encoder.encode_descriptor(histogram.0, histogram.1, None, MetricType::Histogram)?;
+        for (operation, durations) in histograms {
+            let buckets: Vec<_> = BOUNDS.into_iter().zip(durations.buckets).collect();
+            family.encode_family(&[(label, operation)])?.encode_histogram::<NoLabelSet>(
+                durations.seconds,
+                durations.count(),
+                &buckets,
+                None,
+            )?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use prometheus_client::registry::Registry;
+
+    use super::*;
+
+    #[test]
+    fn scrape_adds_up_the_calls_of_all_threads() {
+        let names = CallMetricNames { label: "op", counter: ("n", "N."), histogram: ("t", "T.") };
+        let metrics = CallMetrics::new(names);
+        std::thread::scope(|scope| {
+            scope.spawn(|| metrics.observe("a", "ok", Duration::from_millis(500)));
+            scope.spawn(|| metrics.observe("a", "ok", Duration::from_secs(1)));
+            scope.spawn(|| metrics.observe("a", "error", Duration::from_secs(60)));
+        });
+        let mut registry = Registry::default();
+        registry.sub_registry_with_prefix("p").register_collector(Box::new(metrics));
+        let mut text = String::new();
+        prometheus_client::encoding::text::encode(&mut text, &registry).unwrap();
+        for line in [
+            r#"p_n_total{op="a",result="ok"} 2"#,
+            r#"p_n_total{op="a",result="error"} 1"#,
+            r#"p_t_sum{op="a"} 61.5"#,
+            r#"p_t_count{op="a"} 3"#,
+            r#"p_t_bucket{le="0.1",op="a"} 0"#,
+            r#"p_t_bucket{le="0.5",op="a"} 1"#,
+            r#"p_t_bucket{le="10.0",op="a"} 2"#,
+            r#"p_t_bucket{le="+Inf",op="a"} 3"#,
+        ] {
+            assert!(text.lines().any(|found| found == line), "no {line} in {text}");
+        }
+    }
+}
