@@ -116,12 +116,12 @@ pub fn run(options: DevOptions) -> anyhow::Result<ExitCode> {
     };
     // This locks the directory. A second start must not change the files of the first one.
     let emulator = open_emulator(&dir).with_context(|| {
-        format!("cannot open the data directory {}, which another server may use", dir.display())
+        format!("cannot open the data directory {}; is another server using it?", dir.display())
     })?;
     let config = write_config(&dir, &ports)
         .with_context(|| format!("cannot use the data directory {}", dir.display()))?;
     let (log_filter, _flush_guard) = logging::start(&config.log)?;
-    let runtime = process::runtime()?;
+    let runtime = process::runtime(None)?;
     let is_temporary = temporary_dir.is_some();
     let cluster = run_cluster(&dir, ports, emulator, config, log_filter, is_temporary);
     let result = runtime.block_on(cluster);
@@ -191,7 +191,7 @@ async fn run_cluster(
     tokio::select! {
         // It failed and has logged why, or received a signal.
         exit_code = &mut server => return Ok(exit_code),
-        started = started => started.context("the server does not start")??,
+        started = started => started.context("the server did not start")??,
     }
     print!("{intro}");
     Ok(server.await)

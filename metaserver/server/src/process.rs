@@ -20,11 +20,11 @@ fn worker_threads(cores: usize) -> usize {
     cores.saturating_sub(1).max(1)
 }
 
-/// Creates the runtime in which everything runs.
-pub(crate) fn runtime() -> io::Result<tokio::runtime::Runtime> {
+/// Creates the runtime in which everything runs. By default, `threads` follows from the cores.
+pub(crate) fn runtime(threads: Option<NonZeroUsize>) -> io::Result<tokio::runtime::Runtime> {
     let cores = available_parallelism().map_or(1, NonZeroUsize::get);
     tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(worker_threads(cores))
+        .worker_threads(threads.map_or(worker_threads(cores), NonZeroUsize::get))
         .enable_all()
         .build()
 }

@@ -5,6 +5,7 @@
 //! first transfers the leadership. Then the frontends close.
 
 use std::net::SocketAddr;
+use std::num::NonZeroUsize;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
@@ -60,8 +61,12 @@ pub enum RunError {
 /// Runs a server until SIGTERM or SIGINT, or until it fails.
 ///
 /// This function is not async. Otherwise the server would be compiled again in the binary.
-pub fn run(config: Config, log_filter: LogFilter) -> std::io::Result<ExitCode> {
-    Ok(process::runtime()?.block_on(run_server(config, log_filter)))
+pub fn run(
+    config: Config,
+    log_filter: LogFilter,
+    threads: Option<NonZeroUsize>,
+) -> std::io::Result<ExitCode> {
+    Ok(process::runtime(threads)?.block_on(run_server(config, log_filter)))
 }
 
 /// Like [`run`], in the current runtime. Logs the error if the server fails.
@@ -223,14 +228,14 @@ fn stop_signal() -> Result<watch::Receiver<bool>, RunError> {
     Ok(stopping)
 }
 
-/// Waits until the server is told to stop, or must stop because of a failure. The end of a task is
+/// Waits until the server is asked to stop, or must stop because of a failure. The end of a task is
 /// a failure too.
 async fn run_until_end(
     stopping: impl Future<Output = ()>,
     failure: impl Future<Output = String>,
     [tasks, ports, frontends]: [&mut Tasks; 3],
 ) -> Result<(), RunError> {
-    // The order matters: ports end when the server is told to stop, and tasks when the node fails.
+    // The order matters: ports end when the server is asked to stop, and tasks when the node fails.
     let reason = tokio::select! {
         biased;
         () = stopping => return Ok(()),
@@ -273,7 +278,7 @@ async fn start_node(
     Ok(node)
 }
 
-/// Waits until the volume has enough free space. Returns false if the server is told to stop.
+/// Waits until the volume has enough free space. Returns false if the server is asked to stop.
 ///
 /// The server's own Raft log may have filled the volume. So it is purged, and again whenever there
 /// is more space.
@@ -350,7 +355,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_server_that_is_told_to_stop_reports_no_failure() {
+    async fn a_server_that_is_asked_to_stop_reports_no_failure() {
         let mut groups = [(); 3].map(|()| Tasks::default());
         groups[1].spawn("a port", async {});
         tokio::task::yield_now().await;

@@ -1,5 +1,6 @@
 //! The program `metaserver`; see [`metafs_server::run`].
 
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -31,6 +32,9 @@ struct Cli {
     /// Data directory. It overrides the configuration file.
     #[arg(long)]
     data_dir: Option<String>,
+    /// Number of threads that answer requests. The default is one fewer than there are cores.
+    #[arg(long, env = "METAFS_THREADS")]
+    threads: Option<NonZeroUsize>,
     #[command(subcommand)]
     command: Option<Command>,
 }
@@ -50,11 +54,11 @@ fn main() -> ExitCode {
     })
 }
 
-fn start(Cli { config, name, data_dir, command }: Cli) -> anyhow::Result<ExitCode> {
+fn start(Cli { config, name, data_dir, threads, command }: Cli) -> anyhow::Result<ExitCode> {
     if let Some(Command::Dev(options)) = command {
         return dev::run(options);
     }
-    let config = Config::load(&config.context("give --config")?, Overrides { name, data_dir })?;
+    let config = Config::load(&config.context("pass --config")?, Overrides { name, data_dir })?;
     let (log_filter, _flush_guard) = metafs_server::logging::start(&config.log)?;
-    Ok(metafs_server::run::run(config, log_filter)?)
+    Ok(metafs_server::run::run(config, log_filter, threads)?)
 }
