@@ -23,7 +23,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use rocksdb::{DB, Direction, IteratorMode, ReadOptions};
 use serde::de::DeserializeOwned;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 use crate::codec::{self, LogIdCode, VoteCode, entry_size};
 use crate::fatal::Fatal;
@@ -58,7 +58,7 @@ struct Inner {
     /// Number of the last append request. Locked while the request is queued, so that requests are
     /// queued in the order of their numbers.
     ticket: Mutex<u64>,
-    committed: Arc<Mutex<Option<LogId>>>,
+    committed: watch::Sender<Option<LogId>>,
     high_water: Arc<HighWaterMarks>,
     vote: SavedVote,
     writer: Writer,
@@ -83,7 +83,7 @@ impl LogStore {
             read_one(&db, first)?.ok_or_else(|| missing(first, last.index))?;
         }
         let tail = Arc::new(Mutex::new(Tail::new(TAIL_BUDGET, purged, last)));
-        let committed = Arc::new(Mutex::new(committed.map(LogId::from)));
+        let committed = watch::Sender::new(committed.map(LogId::from));
         let high_water = Arc::new(HighWaterMarks::default());
         if let Some(marks) =
             db.get_cf(rows::family(&db, META)?, HIGH_WATER).map_err(io::Error::other)?
@@ -93,7 +93,7 @@ impl LogStore {
         let shared = Shared {
             db: db.clone(),
             tail: tail.clone(),
-            committed: committed.clone(),
+            committed: committed.subscribe(),
             high_water: high_water.clone(),
         };
         let writer = Writer::start(shared, fatal, metrics)?;
@@ -122,7 +122,12 @@ impl LogStore {
 
     /// The last committed entry that openraft has reported. It may be behind the real one.
     pub fn committed(&self) -> Option<LogId> {
-        *self.inner.committed.lock()
+        *self.inner.committed.borrow()
+    }
+
+    /// Watches [`LogStore::committed`].
+    pub fn watch_committed(&self) -> watch::Receiver<Option<LogId>> {
+        self.inner.committed.subscribe()
     }
 
     /// The high-water marks of all members. Changes are saved with the next write to the log.
@@ -322,7 +327,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     /// The id goes to disk with the next write. It is only a hint for the replay at the start.
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
-        *self.inner.committed.lock() = committed;
+        self.inner.committed.send_replace(committed);
         Ok(())
     }
 

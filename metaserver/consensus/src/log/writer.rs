@@ -15,7 +15,7 @@ use std::time::Instant;
 use openraft::storage::IOFlushed;
 use parking_lot::Mutex;
 use rocksdb::{WriteBatch, WriteOptions};
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 use super::rows::{self, COMMITTED, ENTRIES, HIGH_WATER, LogDb, META, PURGED, VOTE, entry_key};
 use super::tail::Tail;
@@ -54,7 +54,7 @@ pub struct Shared {
     pub db: Arc<LogDb>,
     pub tail: Arc<Mutex<Tail>>,
     /// Saved with each write if it has changed.
-    pub committed: Arc<Mutex<Option<LogId>>>,
+    pub committed: watch::Receiver<Option<LogId>>,
     /// Saved with each write if they have changed.
     pub high_water: Arc<HighWaterMarks>,
 }
@@ -200,7 +200,7 @@ impl Worker {
                 Request::Stop(_) => {}
             }
         }
-        let committed = *self.shared.committed.lock();
+        let committed = *self.shared.committed.borrow();
         if committed > self.saved_committed
             && let Some(log_id) = committed
         {

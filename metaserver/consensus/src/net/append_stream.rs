@@ -1,7 +1,8 @@
 //! Sends a stream of append requests to a follower over one connection.
 //!
 //! Up to [`MAX_IN_FLIGHT`] requests wait for an answer, and the answers come in order. The
-//! [`CommitNotifier`] decides when the follower is notified of a new commit index.
+//! [`CommitNotifier`] decides when the follower is notified of a new commit index. [`Pacing`]
+//! lets the entries for a follower accumulate while commits do not need it.
 
 use std::future::pending;
 use std::io;
@@ -19,11 +20,12 @@ use super::Context;
 use super::commit_notifier::{Action, CommitNotifier};
 use super::connection::{CallError, Connection};
 use super::message::{self, AppendAnswer, request};
+use super::pacing::Pacing;
 use crate::types::{LogId, TypeConfig, Vote};
 
 /// Maximum number of append requests of one stream that wait for an answer: one is on its way, one
-/// is synced, and one is answered. Entries that arrive meanwhile share the next request, which saves
-/// CPU time on both sides.
+/// is synced, and one is answered. Entries that arrive meanwhile share the next request, which
+/// saves CPU time on both sides.
 const MAX_IN_FLIGHT: usize = 3;
 
 pub(super) type Rpc<T> = Result<T, RPCError<TypeConfig>>;
@@ -67,11 +69,16 @@ pub(super) struct StreamConfig {
     pub stream: u64,
     /// Whether the follower is notified of each new commit index at once.
     pub notify_immediately: Box<dyn Fn() -> bool + Send>,
+    /// Whether the follower's entries may wait; see [`Pacing`].
+    pub may_pause: Box<dyn Fn() -> bool + Send>,
 }
 
 /// Who caused a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Origin {
+    /// Openraft, with entries.
+    Entries,
+    /// Openraft, without entries.
     Raft,
     /// A commit notification. Openraft does not expect its answer.
     Notifier,
@@ -86,6 +93,7 @@ struct AppendStream<S> {
     in_flight: FuturesOrdered<BoxFuture<'static, Answer>>,
     /// `None` before the first request.
     progress: Option<Progress>,
+    pacing: Pacing,
     /// Ends the stream with this error at the next poll.
     final_error: Option<RPCError<TypeConfig>>,
     failed: bool,
@@ -114,6 +122,7 @@ where
         input: Some(input),
         in_flight: FuturesOrdered::new(),
         progress: None,
+        pacing: Pacing::default(),
         final_error: None,
         failed: false,
     };
@@ -139,6 +148,8 @@ where
             }
             let may_send = self.in_flight.len() < MAX_IN_FLIGHT;
             let deadline = self.progress.as_ref().and_then(|p| p.notifier.deadline());
+            let pause = self.pacing.pause(Instant::now()).filter(|_| (self.config.may_pause)());
+            let takes_input = may_send && pause.is_none() && self.input.is_some();
             let sent = tokio::select! {
                 biased;
                 Some((origin, answer)) = self.in_flight.next() => {
@@ -146,10 +157,13 @@ where
                         Ok(Ok(matched)) if self.needs_snapshot(*matched) => {
                             self.final_error = Some(needs_snapshot_error());
                         }
+                        Ok(Ok(matched)) if origin == Origin::Entries => {
+                            self.pacing.on_answer(*matched, (self.config.context.committed)());
+                        }
                         Ok(Ok(_)) => {}
                         _ => self.failed = true,
                     }
-                    if origin == Origin::Raft || self.failed {
+                    if origin != Origin::Notifier || self.failed {
                         return Some(answer);
                     }
                     Ok(())
@@ -157,7 +171,8 @@ where
                 () = wait_until(deadline), if may_send && deadline.is_some() => {
                     self.send_notification().await
                 }
-                rpc = next(&mut self.input), if may_send && self.input.is_some() => match rpc {
+                () = wait_until(pause), if pause.is_some() => Ok(()),
+                rpc = next(&mut self.input), if takes_input => match rpc {
                     Some(rpc) => self.handle_request(rpc).await,
                     None => {
                         self.input = None;
@@ -203,7 +218,11 @@ where
                 progress.last_sent = last_sent;
             }
         }
-        self.send(Origin::Raft, rpc).await
+        if rpc.entries.is_empty() {
+            return self.send(Origin::Raft, rpc).await;
+        }
+        self.pacing.on_request(&rpc.entries, now);
+        self.send(Origin::Entries, rpc).await
     }
 
     /// Notifies the follower of the newest commit index.

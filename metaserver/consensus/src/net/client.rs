@@ -151,6 +151,14 @@ fn notify_immediately(store: &StateStore, name: &str) -> bool {
     store.settings().is_none_or(|settings| settings.role_of(name) == DeclaredRole::Observer)
 }
 
+/// Whether the entries for a follower may wait while commits do not need it.
+///
+/// Not in a cluster with observers. They need entries at once, so the standbys would be the ones
+/// that wait. After a crash of the leader, no standby would have enough entries to be elected.
+fn may_pause(store: &StateStore) -> bool {
+    store.settings().is_some_and(|settings| !settings.has_observers())
+}
+
 impl PeerClient {
     async fn send_vote(
         &self,
@@ -219,6 +227,10 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
                 context: self.context.clone(),
                 connection,
                 stream: self.links.next_stream.fetch_add(1, Ordering::Relaxed),
+                may_pause: {
+                    let store = store.clone();
+                    Box::new(move || may_pause(&store))
+                },
                 notify_immediately: Box::new(move || notify_immediately(&store, &name)),
             };
             Ok(append(config, input))

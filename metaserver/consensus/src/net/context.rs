@@ -32,6 +32,8 @@ pub struct Context {
     pub high_water: Arc<HighWaterMarks>,
     /// Returns the last log entry that this node has.
     pub last_log_id: Box<dyn Fn() -> Option<LogId> + Send + Sync>,
+    /// Returns the last log entry that this node knows to be committed.
+    pub committed: Box<dyn Fn() -> Option<LogId> + Send + Sync>,
     /// Measures the free space of the volume.
     pub space: Box<dyn Fn() -> io::Result<Space> + Send + Sync>,
     pub replication_error: ReplicationError,

@@ -4,8 +4,8 @@
 //! version and the other side's identity. After it they exchange length-prefixed [`frame`]s, with
 //! many requests in flight.
 //!
-//! The connection is not encrypted. The key only controls who can connect: anybody who can read the
-//! network traffic can read the data.
+//! The connection is not encrypted. The key only controls who can connect: an attacker who can read
+//! the network traffic can read the data.
 
 mod admission;
 mod append_stream;
@@ -16,6 +16,7 @@ mod context;
 pub mod frame;
 pub mod handshake;
 pub mod message;
+pub mod pacing;
 pub mod server;
 #[cfg(test)]
 pub(crate) mod testing;

@@ -48,6 +48,7 @@ pub fn context(identity: Identity, key: Arc<KeyFile>) -> Context {
         purge_target: PurgeTarget::default(),
         high_water: Arc::default(),
         last_log_id: Box::new(|| None),
+        committed: Box::new(|| None),
         space: Box::new(move || Space::of(&dir)),
         replication_error: ReplicationError::default(),
     }

@@ -9,13 +9,20 @@ const MAX_YIELDS: usize = 8;
 
 /// Waits for a request and appends it to `batch`, with all others that are queued or about to be.
 ///
-/// It yields to the runtime until no more requests arrive, so that clients whose tasks are ready to
-/// run can join the batch. This adds no idle time: the runtime runs other tasks meanwhile. Returns
-/// false when the queue is closed and empty.
+/// Returns false when the queue is closed and empty.
 pub(super) async fn next_batch<T>(queue: &mut UnboundedReceiver<T>, batch: &mut Vec<T>) -> bool {
     if queue.recv_many(batch, usize::MAX).await == 0 {
         return false;
     }
+    extend_batch(queue, batch).await;
+    true
+}
+
+/// Appends all requests to `batch` that are queued or about to be.
+///
+/// It yields to the runtime until no more requests arrive, so that clients whose tasks are ready to
+/// run can join the batch. This adds no idle time: the runtime runs other tasks meanwhile.
+pub(super) async fn extend_batch<T>(queue: &mut UnboundedReceiver<T>, batch: &mut Vec<T>) {
     for _ in 0..MAX_YIELDS {
         yield_now().await;
         let before = batch.len();
@@ -26,7 +33,6 @@ pub(super) async fn next_batch<T>(queue: &mut UnboundedReceiver<T>, batch: &mut 
             break;
         }
     }
-    true
 }
 
 #[cfg(test)]

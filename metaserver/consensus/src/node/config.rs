@@ -10,6 +10,7 @@ use openraft::{Config, SnapshotPolicy};
 use tokio::net::TcpListener;
 
 use crate::identity::IdentityError;
+use crate::net::pacing::MAX_ENTRIES;
 use crate::state::options::CacheSizes;
 use crate::types::Peer;
 
@@ -106,8 +107,8 @@ pub fn raft_config(timings: Timings) -> Result<Config, StartError> {
         enable_pre_vote: Some(true),
         // After a crash a leader needs a new election. Before the crash it may have sent entries
         // that were not yet in its own log on disk. In the same term it would reuse their log ids
-        // for other entries. Followers could not tell them apart, and the replicas would differ for
-        // ever.
+        // for other entries. Followers could not distinguish them, and the replicas would differ
+        // for ever.
         enable_leader_restore: Some(false),
         // `maintenance.rs` triggers snapshots and purges.
         snapshot_policy: SnapshotPolicy::Never,
@@ -115,7 +116,7 @@ pub fn raft_config(timings: Timings) -> Result<Config, StartError> {
         // A follower gets entries as long as the log has them, however far behind it is.
         replication_lag_threshold: u64::MAX / 2,
         // The log store limits the bytes of a request. These limit only the number of entries.
-        max_payload_entries: 1024,
+        max_payload_entries: MAX_ENTRIES as u64,
         max_append_entries: Some(4096),
         // `snapshot/send.rs` has its own timeouts.
         install_snapshot_timeout: 24 * 3600 * 1000,

@@ -123,6 +123,10 @@ impl Node {
                 // After the installation of a snapshot, the log is updated a moment later.
                 Box::new(move || log.last().max(store.last_applied()))
             },
+            committed: {
+                let log = log.clone();
+                Box::new(move || log.committed())
+            },
             space: {
                 let dir = identity.dir().to_owned();
                 Box::new(move || Space::of(&dir))
@@ -171,7 +175,8 @@ impl Node {
         );
         node.spawn("the Raft server", server.run(listener));
         node.spawn("the read queue", read_index::run(checker, read_queue));
-        node.spawn("the write queue", write::run(raft.clone(), fatal.clone(), proposal_queue));
+        let writes = write::run(raft.clone(), log.clone(), fatal.clone(), proposal_queue);
+        node.spawn("the write queue", writes);
         let role_watcher =
             watch_role(raft.clone(), store.clone(), timings, metrics, fatal.clone(), role_sender);
         node.spawn("the role watcher", role_watcher);

@@ -9,8 +9,9 @@ use openraft::raft::ClientWriteResult;
 use tokio::sync::mpsc;
 
 use super::Node;
-use super::batching::next_batch;
+use super::batching::{extend_batch, next_batch};
 use crate::fatal::Fatal;
+use crate::log::LogStore;
 use crate::types::{CommandBytes, Outcome, Peer, Raft, TypeConfig};
 
 /// Maximum size of an encoded command in bytes. An append request with it must fit into a frame.
@@ -19,6 +20,9 @@ const MAX_COMMAND: usize = 16 << 20;
 /// Maximum size of all commands in flight, in units of [`IN_FLIGHT_UNIT`] bytes. Others wait.
 pub(super) const MAX_IN_FLIGHT: usize = 64 << 10;
 const IN_FLIGHT_UNIT: usize = 1 << 10;
+
+/// Longest time for which a batch waits for the commit of the batch before it.
+const MAX_COMMIT_WAIT: Duration = Duration::from_millis(5);
 
 /// The result of an applied command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,10 +82,22 @@ pub(super) type Proposal =
 
 /// Passes queued commands to openraft in batches, until the queue is closed or Raft has stopped.
 ///
-/// The commands of a batch share one write to the log and one request to each follower.
-pub(super) async fn run(raft: Raft, fatal: Fatal, mut queue: mpsc::UnboundedReceiver<Proposal>) {
-    let mut batch = Vec::new();
+/// The commands of a batch share one write to the log and one request to each follower. So a
+/// batch keeps growing until the one before it is committed.
+pub(super) async fn run(
+    raft: Raft,
+    log: LogStore,
+    fatal: Fatal,
+    mut queue: mpsc::UnboundedReceiver<Proposal>,
+) {
+    let (mut batch, mut committed) = (Vec::new(), log.watch_committed());
     while next_batch(&mut queue, &mut batch).await {
+        let last = log.last();
+        if *committed.borrow() < last && raft.is_leader() {
+            let commit = committed.wait_for(|committed| *committed >= last);
+            let _ = tokio::time::timeout(MAX_COMMIT_WAIT, commit).await;
+            extend_batch(&mut queue, &mut batch).await;
+        }
         for (command, responder) in batch.drain(..) {
             if let Err(error) = raft.client_write_ff(command, Some(responder)).await {
                 return fatal.raft_has_stopped(error.to_string()).await;
@@ -161,7 +177,7 @@ impl Node {
         match error {
             ClientWriteError::ForwardToLeader(f) => forward_error(self.id(), f),
             ClientWriteError::LogEntryDiscarded(_) => {
-                ProposeError::OutcomeUnknown("the leader has changed meanwhile".into())
+                ProposeError::OutcomeUnknown("the leader changed in the meantime".into())
             }
             e => ProposeError::Retriable(e.to_string()),
         }

@@ -26,12 +26,14 @@ use crate::proto::hdfs::datanode::{
 };
 use crate::wire::{self, WireError};
 
-/// Maximum number of events that are processed at a time. Other calls go on in between.
+/// Maximum number of events that are processed at a time. Other calls run in between.
 const MAX_EVENTS: usize = 1000;
 
-/// A standby answers an incremental report after this time. The DataNode collects its events
-/// meanwhile, so a busy one sends far fewer reports. Its reports to other servers do not wait.
-const STANDBY_REPORT_INTERVAL: Duration = Duration::from_millis(20);
+/// How late a standby answers an incremental report; see [`answer_delay`].
+const STANDBY_DELAY: Duration = Duration::from_millis(100);
+
+/// How late the other servers answer an incremental report of a busy DataNode.
+const BUSY_DELAY: Duration = Duration::from_millis(2);
 
 /// A report whose storages are not decoded yet.
 struct Report<'a> {
@@ -79,7 +81,7 @@ pub(super) async fn full<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> 
     encode(&BlockReportResponseProto { cmd: command })
 }
 
-/// Decodes the storages of a full report field by field. Other calls go on in between.
+/// Decodes the storages of a full report field by field. Other calls run in between.
 async fn decode_storages(
     storages: Vec<&[u8]>,
     is_large: bool,
@@ -145,11 +147,13 @@ pub(super) async fn incremental<B: Backend>(call: &mut Call<'_, B>, request: &[u
     let Report { registration, storages, context: _ } = decode_report(request)?;
     check_cluster(call, &registration).await?;
     let (datanodes, uuid) = (call.backend().datanodes(), &registration.datanode_id.datanode_uuid);
+    let mut count = 0;
     for mut report in storages {
         let storage = storage_of(report)?;
         let kind = storage_kind(storage.storage_type());
         while !report.is_empty() {
             let infos = take_events(&mut report)?;
+            count += infos.len();
             for ReceivedDeletedBlockInfoProto { block, delete_hint, .. } in &infos {
                 if let Some(source) = delete_hint.as_ref().filter(|uuid| !uuid.is_empty()) {
                     datanodes.mark_moved(source, block.block_id, Instant::now());
@@ -163,10 +167,21 @@ pub(super) async fn incremental<B: Backend>(call: &mut Call<'_, B>, request: &[u
             }
         }
     }
-    if call.backend().ha_state() == Role::Standby {
-        tokio::time::sleep(STANDBY_REPORT_INTERVAL).await;
+    if let Some(delay) = answer_delay(call.backend().ha_state(), count) {
+        tokio::time::sleep(delay).await;
     }
     Ok(Vec::new())
+}
+
+/// Returns how long the answer to an incremental report with `count` events waits.
+///
+/// The DataNode collects its next events meanwhile, so a busy one sends far fewer reports. Its
+/// reports to other servers do not wait. Clients wait for reports, except for those to a standby.
+fn answer_delay(role: Role, count: usize) -> Option<Duration> {
+    match role {
+        Role::Standby => Some(STANDBY_DELAY),
+        _ => (count > 1).then_some(BUSY_DELAY),
+    }
 }
 
 /// Returns the storage of a `StorageReceivedDeletedBlocksProto`. It follows the events.
@@ -227,6 +242,14 @@ mod tests {
     }
 
     #[test]
+    fn servers_with_clients_answer_an_idle_datanode_at_once() {
+        for role in [Role::Active, Role::Observer] {
+            assert_eq!((answer_delay(role, 1), answer_delay(role, 2)), (None, Some(BUSY_DELAY)));
+        }
+        assert_eq!(answer_delay(Role::Standby, 1), Some(STANDBY_DELAY));
+    }
+
+    #[test]
     fn events_are_decoded_in_parts() {
         let storage = DatanodeStorageProto { storage_uuid: "DS-1".into(), ..Default::default() };
         let report = StorageReceivedDeletedBlocksProto {
@@ -245,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn events_say_what_happened_to_a_replica() {
+    fn events_describe_what_happened_to_a_replica() {
         let replica = |state| Replica { block: 7, generation_stamp: 1001, length: 5, state };
         for (status, event, state) in [
             (BlockStatus::Receiving, ReplicaEvent::Receiving, ReplicaState::BeingWritten),

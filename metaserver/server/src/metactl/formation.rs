@@ -16,8 +16,9 @@ use super::cluster_client::ClusterClient;
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 /// Number of these checks without progress after which [`promote`] fails.
 const MAX_CHECKS_WITHOUT_PROGRESS: u32 = 240;
-/// A learner has caught up if it is at most this many log entries behind.
-const MAX_LAG: u64 = 100;
+/// A learner has caught up if it is at most this many log entries behind. A busy leader sends it
+/// several hundred at a time.
+const MAX_LAG: u64 = 1000;
 
 /// Adds the default port of the admin API if the address has no port.
 pub fn admin_address(text: &str) -> String {
@@ -77,7 +78,7 @@ pub async fn form(
     if request.members.len() != members.len() {
         bail!("two of the addresses belong to the same server");
     }
-    let receiver = statuses.first().context("give at least one server")?;
+    let receiver = statuses.first().context("pass at least one server")?;
     match cluster.server(&receiver.own.admin)?.init(&request).await {
         Err(error) if error.api_error().is_some_and(|error| error.code == ErrorCode::NotLeader) => {
             // Another member won the first election. It must get the settings.
@@ -126,7 +127,7 @@ pub async fn promote(cluster: &ClusterClient, node: NodeId) -> anyhow::Result<()
         highest = highest.max(matched);
         tokio::time::sleep(PROGRESS_INTERVAL).await;
     }
-    bail!("the new member does not catch up, and stays a learner; see `metactl members`")
+    bail!("the new member has not caught up and remains a learner; see `metactl members`")
 }
 
 /// Runs `metactl settings`.
