@@ -11,7 +11,7 @@ use super::load::{Outcome, Until, run_load};
 use super::report::{Goals, Report, Sample};
 use super::target::{System, Target};
 use super::workloads::{FILES_PER_DIRECTORY, FileNames, Operation, Workload};
-use super::{blocks, throughput};
+use super::{blocks, floor, throughput};
 use crate::bench::paths;
 
 /// Number of clients in the rows with many clients.
@@ -338,6 +338,21 @@ impl Bench<'_> {
             let name = format!("{name}, {CLIENTS} clients");
             self.add(&name, "/s", goals, Sample::rate(&outcome.measurement));
         }
+        if self.target.system == System::Metafs {
+            self.measure_floor(ROOT, names).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends the calls of getFileInfo to a server that does no work.
+    async fn measure_floor(&mut self, root: &str, names: FileNames) -> anyhow::Result<()> {
+        let (server, active) = floor::start().await?;
+        let (operation, root) = (Operation::FileInfo, root.to_owned());
+        let clients = Workload { operation, root, names, count: None }.clients(CLIENTS);
+        let config = ConnectionConfig { active, ..self.config() };
+        let outcome = run_load(config, clients, self.scale.until, server.id().as_slice()).await?;
+        let name = format!("a server that does no work, {CLIENTS} clients");
+        self.add(&name, "/s", Goals::default(), Sample::rate(&outcome.measurement));
         Ok(())
     }
 

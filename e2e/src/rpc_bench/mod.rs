@@ -4,6 +4,7 @@
 //! The comparison:
 //! - [`target`] starts the systems, and [`compare`] measures them in turn.
 //! - [`throughput`] runs Hadoop's own benchmark.
+//! - [`floor`] is a server that does no work, to show what the sockets alone cost.
 //! - [`report`] prints the results.
 //!
 //! The load generator:
@@ -16,6 +17,7 @@ pub mod blocks;
 pub mod compare;
 pub mod connection;
 pub mod datanode;
+pub mod floor;
 pub mod load;
 pub mod report;
 pub mod requests;
@@ -48,6 +50,9 @@ pub enum Command {
     Compare(compare::Args),
     /// Generates load for a running server.
     Load(LoadArgs),
+    /// Runs a server that does no work, until standard input ends.
+    #[command(hide = true)]
+    Floor,
 }
 
 #[derive(Clone, Debug, clap::Args)]
@@ -92,6 +97,7 @@ pub async fn run(args: Args) -> anyhow::Result<()> {
     match args.command {
         Command::Compare(args) => compare::run(args).await,
         Command::Load(args) => generate_load(args).await,
+        Command::Floor => floor::serve().await,
     }
 }
 
