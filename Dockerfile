@@ -1,9 +1,9 @@
-# The image of metafs: metaserver, metactl and metafs-operator; the pod's command says which runs.
+# The image of metafs, with metaserver, metactl and metafs-operator. The pod's command selects one.
 #
 #   docker build -t metafs:dev .
 #
-# Binaries built outside (RocksDB takes long to compile) are taken with
-# --build-arg BINARIES=prebuilt from a directory prebuilt/ of the context.
+# Compiling RocksDB takes long. To use binaries that are already built, put them into prebuilt/ in
+# the build context, and pass --build-arg BINARIES=prebuilt.
 ARG BINARIES=compiled
 
 FROM rust:1.95-bookworm AS compiled
@@ -25,7 +25,7 @@ COPY prebuilt/ /prebuilt/
 
 FROM ${BINARIES} AS binaries
 
-# libstdc++6, the one library beside libc that RocksDB needs, is part of it: apt needs it too.
+# RocksDB needs libstdc++6, which this image contains.
 FROM debian:bookworm-slim
 COPY --from=binaries /prebuilt/ /usr/local/bin/
 USER 65532:65532

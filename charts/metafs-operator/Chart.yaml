@@ -1,6 +1,6 @@
 apiVersion: v2
 name: metafs-operator
-description: Runs MetadataClusters (HDFS-compatible metadata servers on replicated volumes) on Kubernetes
+description: Runs MetadataClusters, replicated HDFS-compatible metadata servers, on Kubernetes
 type: application
 version: 0.1.0
 appVersion: 0.1.0

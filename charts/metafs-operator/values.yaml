@@ -1,40 +1,40 @@
-# Image of the operator. It is also the default image of the servers of every MetadataCluster
-# that names none, so an upgrade of this chart upgrades them, one pod at a time.
+# Image of the operator. It is also the image of all servers whose MetadataCluster sets no
+# spec.image. So an upgrade of this chart upgrades these servers, one pod at a time.
 image:
   repository: localhost/metafs
   tag: dev
   # Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
 
-# Secrets for a private registry, as in [{name: registry}]. Only for the operator's own pod: a
-# MetadataCluster names its own in spec.imagePullSecrets.
+# Secrets for a private registry, as in [{name: registry}]. They apply only to the operator's pod.
+# For the servers, set spec.imagePullSecrets of the MetadataCluster.
 imagePullSecrets: []
 
-# Operators to run. One works at a time (a Lease elects it); a second one takes over faster when
-# the first one's node is lost.
+# Number of operator pods. Only the holder of a Lease is active. A second pod shortens the failover
+# when a node is lost.
 replicas: 1
 
-# Namespaces in which the operator looks after MetadataClusters; they must exist. Empty: all. With
-# namespaces given the operator has rights in these alone, apart from reading nodes, and other
-# installations can look after the others.
+# Existing namespaces in which the operator manages MetadataClusters. An empty list means all.
+# Otherwise the operator has rights only in these, apart from reading nodes and PersistentVolumes.
+# Other installations can then manage the other namespaces.
 watchNamespaces: []
 
-# DNS domain of the Kubernetes cluster: the end of the names that servers and clients use.
+# DNS domain of the Kubernetes cluster. The host names of the servers end with it.
 clusterDomain: cluster.local
 
-# What the operator logs: error, warn, info, debug, or levels by module.
+# Log level of the operator: error, warn, info, debug, or levels by module.
 logLevel: info
 
 crds:
   # Install and upgrade the definition of MetadataCluster with this chart.
   install: true
-  # Keep it, and with it every MetadataCluster, when the chart is uninstalled.
+  # Keep the definition, and so every MetadataCluster, when the chart is uninstalled.
   keep: true
 
 serviceAccount:
-  # Name of the operator's account. Empty: derived from the release.
+  # Name of the operator's ServiceAccount. If empty, it is derived from the name of the release.
   name: ""
-  # Annotations for it.
+  # Annotations for the ServiceAccount.
   annotations: {}
 
 # CPU and memory of the operator.
@@ -45,7 +45,7 @@ resources:
   limits:
     memory: 256Mi
 
-# Where the operator may run.
+# Scheduling of the operator's pod.
 nodeSelector: {}
 tolerations: []
 affinity: {}
@@ -54,13 +54,13 @@ priorityClassName: ""
 # Annotations for the operator's pod.
 podAnnotations: {}
 
-# Alerts about the copy in Tablestore, for the Prometheus operator (its PrometheusRule must be known to
-# the cluster): not synced for long, recovery failed, fenced.
+# Alerts about the backup and the DataNodes; docs/runbooks lists them. They need the Prometheus
+# operator.
 prometheusRules:
   enabled: false
-  # How long the copy may be behind.
+  # How long the backup may be behind before the alert fires.
   notSyncedFor: 10m
-  # Where the pages of docs/runbooks are served; an alert's link is this and the page's name.
+  # URL at which you publish docs/runbooks. Each alert links to a page below it.
   runbookUrl: docs/runbooks
-  # Labels by which a Prometheus finds its rules, such as {release: prometheus}.
+  # Labels by which Prometheus selects its rules, such as {release: prometheus}.
   labels: {}

@@ -10,7 +10,7 @@ IMAGE_PROGRAMS=("${PROGRAMS[@]}" "${TABLESTORE_PROGRAMS[@]}" metafs-tree)
 BINARIES=$CARGO_TARGET_DIR/debug
 
 # Cargo compiles RocksDB again whenever the features of a build dependency change. So the scripts
-# compile it once and keep it by version. These variables tell its crate to link the result.
+# compile it once and keep it by version. These variables make its crate link the result.
 ROCKSDB_VERSION=$(awk '/^name = "librocksdb-sys"$/ { getline; gsub(/"/, "", $3); print $3 }' \
   "$REPO/Cargo.lock")
 export ROCKSDB_LIB_DIR=$CACHE/rocksdb-$ROCKSDB_VERSION ROCKSDB_STATIC=1

@@ -76,7 +76,8 @@ nodes_of_pods() {
     sort -u | wc -l
 }
 free_volumes() {
-  kubectl get pv -o jsonpath='{range .items[*]}{.status.phase}{"\n"}{end}' | grep -c Available || true
+  kubectl get pv -o jsonpath='{range .items[*]}{.status.phase}{"\n"}{end}' |
+    grep -c Available || true
 }
 # reaches_two_pods: connects until a second pod answers, since a Service selects pods at random.
 # One pod may not reach itself: kube-proxy masquerades such connections only on the node it names.

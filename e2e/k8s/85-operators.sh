@@ -76,7 +76,7 @@ check "the new holder restores a ConfigMap" discovery_comes_back
 
 pods=$(pod_uids)
 must "a second operator for this namespace is installed" install_second_operator
-check "an Event says that another operator manages the cluster" \
+check "an Event reports that another operator manages the cluster" \
   wait_for 60 "the Event" mentions ManagedByAnotherOperator event_reasons
 check "the operator's name is removed from the cluster, as by kubectl replace" \
   annotate metafs.dev/operator-

@@ -28,7 +28,7 @@ pub fn find(name: &str) -> anyhow::Result<PathBuf> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn the_error_for_a_missing_program_says_how_to_build_it() {
+    fn the_error_for_a_missing_program_explains_how_to_build_it() {
         let error = super::find("no-such-binary").expect_err("does not exist").to_string();
         assert!(error.contains("cargo build --bins"), "{error}");
     }

@@ -18,7 +18,7 @@ spec:
     region: cn-hangzhou
     credentialsSecret:
       name: tablestore-keys
-    # That of the lost cluster.
+    # The prefix of the lost cluster.
     tablePrefix: warehouse
     # With AsyncUpload, the cluster takes writes and continues the backup after the restore.
     onRecovered: StayReadOnly

@@ -197,7 +197,7 @@ async fn apply_credentials(
     if let Some(foreign) = live.filter(|live| !is_managed(&live.metadata, &cluster.name)) {
         applied.credentials_error = credentials.map(|_| {
             format!(
-                "The operator did not make Secret {}, but needs that name: delete or rename it",
+                "The operator did not create Secret {}, but needs that name: delete or rename it",
                 foreign.name_any()
             )
         });

@@ -13,7 +13,7 @@ pub enum Error {
     Kubernetes { request: String, source: Box<kube::Error> },
     /// An object has a name that the operator needs, but others made it.
     #[error(
-        "{object} exists and was not made for this MetadataCluster, so the operator leaves it \
+        "{object} exists and was not created for this MetadataCluster, so the operator leaves it \
          alone: delete or rename it, or give the MetadataCluster another name"
     )]
     ForeignObject {
@@ -22,7 +22,7 @@ pub enum Error {
     },
     /// A volume claim has a name that a server's volume needs, but others made it.
     #[error(
-        "PersistentVolumeClaim {claim} exists and was not made for this MetadataCluster, so the \
+        "PersistentVolumeClaim {claim} exists and was not created for this MetadataCluster, so the \
          operator leaves it alone. If it holds this cluster's data, label it (kubectl label \
          --overwrite pvc {claim} {by}={manager} {of}={cluster}). Otherwise delete it, or give the \
          MetadataCluster another name",
@@ -88,7 +88,7 @@ impl Error {
     pub fn user_message(&self) -> String {
         match (self, self.api_status()) {
             (Error::Kubernetes { request, source: _ }, Some(status)) => {
-                format!("The API server rejects a request ({request}): {}", status.message)
+                format!("The API server rejected a request ({request}): {}", status.message)
             }
             _ => self.to_string(),
         }

@@ -12,7 +12,7 @@ use crate::names::{self, Group};
 use crate::ownership::is_managed;
 use crate::view::FormationRecord;
 
-/// The existing objects of a cluster. The operator made them unless the field says otherwise.
+/// The existing objects of a cluster. The operator created them unless a field notes otherwise.
 #[derive(Clone, Debug, Default)]
 pub struct FetchedObjects {
     /// StatefulSet of the voters.

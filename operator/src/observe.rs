@@ -298,7 +298,7 @@ fn container_error(container: &ContainerStatus) -> Option<String> {
         let reason = last_line.or(exit.reason.as_deref()).unwrap_or("no reason given");
         let reason: String = reason.chars().take(300).collect();
         return Some(format!(
-            "image {image} crashes again and again with exit code {}: {reason}",
+            "image {image} keeps crashing with exit code {}: {reason}",
             exit.exit_code
         ));
     }
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn the_error_says_why_a_pod_cannot_start() {
+    fn the_error_explains_why_a_pod_cannot_start() {
         let waiting = |reason: &str, last: serde_json::Value| {
             let status = json!({ "containerStatuses": [{
                 "name": "metaserver", "image": "x:1", "imageID": "", "ready": false, "restartCount": 0,
@@ -371,7 +371,7 @@ mod tests {
             }]});
             start_error(&pod(status), Duration::ZERO)
         };
-        let want = Some("image x:1 crashes again and again with exit code 2: bad config");
+        let want = Some("image x:1 keeps crashing with exit code 2: bad config");
         assert_eq!(
             crashed(3, json!({ "waiting": { "reason": "CrashLoopBackOff" } }), false).as_deref(),
             want

@@ -1,4 +1,4 @@
-//! Tells the operator's own objects from those of others, and deletes only the former.
+//! Recognises the operator's own objects, and deletes only these.
 
 use std::fmt::Debug;
 

@@ -12,7 +12,7 @@ metadata:
     {{- end }}
 spec:
   groups:
-    # The servers' metrics are scraped from their port 9872. Labels that the scrape adds (namespace, pod) are kept.
+    # Prometheus scrapes port 9872 of the servers, and adds the labels namespace and pod.
     - name: metafs-tablestore
       rules:
         - alert: MetafsNotSynced
@@ -21,8 +21,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The copy in Tablestore is not up to date
-            description: {{ printf "{{ $labels.pod }} in {{ $labels.namespace }} leads, and not everything has been in Tablestore for %s: a recovery now would lose the newest changes." .Values.prometheusRules.notSyncedFor | quote }}
+            summary: The backup in Tablestore is not up to date
+            description: {{ printf "{{ $labels.pod }} in {{ $labels.namespace }}: the backup has been behind for %s. A restore would lose the newest changes." .Values.prometheusRules.notSyncedFor | quote }}
             runbook_url: {{ printf "%s/not-synced.md" $runbooks | quote }}
         - alert: MetafsRecoveryFailed
           expr: metafs_recovery_state{state="Failed"} == 1
@@ -30,8 +30,8 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: A recovery from Tablestore failed
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the namespace is not identical to its copy, or could not be read; clients are not served." | quote }}
+            summary: A restore from Tablestore failed
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the backup could not be read, or the restored namespace differs from it. The cluster serves no clients." | quote }}
             runbook_url: {{ printf "%s/recovery-failed.md" $runbooks | quote }}
         - alert: MetafsRemoteFenced
           expr: metafs_upload_fenced == 1
@@ -39,8 +39,8 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: Another cluster has taken the copy in Tablestore over
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }} leads and writes nothing to Tablestore any more, as another cluster owns the copy." | quote }}
+            summary: Another cluster has taken over the backup in Tablestore
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the backup has stopped, because another cluster owns it." | quote }}
             runbook_url: {{ printf "%s/fenced.md" $runbooks | quote }}
         - alert: MetafsBackupExists
           expr: metafs_upload_backup_exists == 1
@@ -49,9 +49,9 @@ spec:
             severity: warning
           annotations:
             summary: Tablestore holds a backup that is not replaced
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }} leads and writes nothing to Tablestore, as there is a backup of another cluster. A new cluster serves no client meanwhile." | quote }}
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the backup does not start, because another cluster has one with this prefix. A new cluster serves no client meanwhile." | quote }}
             runbook_url: {{ printf "%s/backup-exists.md" $runbooks | quote }}
-    # Only the leader has metafs_blocks_*. "and metafs_blocks_missing" selects its view of the DataNodes.
+    # Only the leader has metafs_blocks_*. So "and metafs_blocks_missing" selects the leader.
     - name: metafs-datanodes
       rules:
         - alert: MetafsBlocksMissing
@@ -88,7 +88,7 @@ spec:
             severity: warning
           annotations:
             summary: Decommissioning does not end
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: blocks still need {{ $value }} DataNodes that should leave." | quote }}
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} DataNodes are still decommissioning." | quote }}
             runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
         - alert: MetafsDataNodeDead
           expr: metafs_datanodes{state="dead"} > 0 and ignoring (state) metafs_blocks_missing

@@ -1,5 +1,5 @@
 {{- define "metafs-operator.rules" -}}
-# The resource itself: read, set the finalizer and annotations, write the status.
+# The operator reads the resource, sets its finalizer and annotations, and writes its status.
 - apiGroups: [metafs.dev]
   resources: [metadataclusters]
   verbs: [get, list, watch, patch]
@@ -10,8 +10,8 @@
 - apiGroups: [metafs.dev]
   resources: [metadataclusters/finalizers]
   verbs: [update]
-# What a cluster is made of. A StatefulSet is deleted (its pods kept) when its volume template grows;
-# that of the read replicas and its disruption budget also with the last of them.
+# The objects of a cluster. To enlarge a volume template, the operator deletes the StatefulSet and
+# keeps its pods. It also deletes the StatefulSet and the budget of the last read replica.
 - apiGroups: [apps]
   resources: [statefulsets]
   verbs: [get, list, watch, create, patch, delete]
@@ -24,13 +24,13 @@
 - apiGroups: [networking.k8s.io]
   resources: [networkpolicies]
   verbs: [get, list, watch, create, patch, delete]
-# The cluster's key and id, and the credentials for Tablestore that a resource names: by name, never
-# listed. Watched is only the Secret that a resource names; users choose the name, so no rule can.
+# The cluster's key and id, and the credentials for Tablestore. The operator reads and watches
+# Secrets only by name. Users choose these names, so the rule cannot list them.
 - apiGroups: [""]
   resources: [secrets]
   verbs: [get, watch, create, patch, delete]
-# Rolling restarts and the replacement of lost volumes; the label with a pod's role, and the
-# annotation that makes its kubelet read new credentials.
+# The operator deletes pods for rolling restarts and to replace lost volumes. It labels them with
+# their role, and annotates them so that the kubelet mounts new credentials.
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list, watch, patch, delete]
@@ -51,7 +51,7 @@ rules:
   {{- if not .Values.watchNamespaces }}
   {{- include "metafs-operator.rules" . | nindent 2 }}
   {{- end }}
-  # Whether a member's node is gone, and its volume with it: a local volume names its node by a label.
+  # The operator checks whether a member's node is lost, and whether its volume is local to it.
   # The labels of nodes also give the racks of DataNodes.
   - apiGroups: [""]
     resources: [nodes]
@@ -132,7 +132,7 @@ subjects:
     name: {{ include "metafs-operator.serviceAccount" . }}
     namespace: {{ .Release.Namespace }}
 ---
-# Lets those who may edit a namespace use MetadataClusters there.
+# Lets users who may edit a namespace manage MetadataClusters there.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

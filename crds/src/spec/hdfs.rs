@@ -53,8 +53,8 @@ pub struct User {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct Limits {
-    /// Largest size of an inline file in bytes, at most 1 MiB. Without DataNodes, a larger one fails
-    /// with an error that names this limit.
+    /// Largest size of an inline file in bytes, at most 1 MiB. Without DataNodes, a larger one
+    /// fails with an error that names this limit.
     #[serde(default = "default_inline_limit")]
     #[schemars(range(min = 0, max = 1048576))]
     pub inline_limit_bytes: u32,

@@ -150,7 +150,7 @@ pub struct Done {
 pub enum ErrorCode {
     /// The request is not signed with the key of this cluster (401).
     Unauthorized,
-    /// The request is invalid (400). The message says what to change.
+    /// The request is invalid (400). The message explains what to change.
     BadRequest,
     /// The caller uses another version of the API (400).
     VersionMismatch,

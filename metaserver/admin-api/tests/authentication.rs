@@ -111,7 +111,7 @@ async fn a_captured_request_is_rejected_by_all_servers() {
 }
 
 #[tokio::test]
-async fn the_error_for_another_key_says_where_the_key_is() {
+async fn the_error_for_another_key_names_the_key_location() {
     let client = client(server(KEY).await, "another key, long enough");
     for error in [
         client.set_log_level(&level("x")).await.unwrap_err(),

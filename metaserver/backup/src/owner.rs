@@ -37,7 +37,7 @@ pub enum Decision {
     TakeOver,
     /// Wait whether the heartbeat of the owner changes.
     Wait,
-    /// The owner took over from this cluster, which may take it back only if the user says so.
+    /// The owner took over from this cluster, which may take it back only on the user's request.
     Fenced,
     /// There is a backup that this cluster must not replace.
     BackupExists,

@@ -41,7 +41,7 @@ pub struct BlobInfo {
 /// Why a blob cannot be unpacked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UnpackError {
-    /// It is shorter or longer than its header says.
+    /// Its length differs from the one in its header.
     #[error("its changes end in the wrong place")]
     Length,
     /// It cannot be decompressed.

@@ -215,7 +215,7 @@ pub trait Sink: Send + Sync + 'static {
     ) -> impl Future<Output = Result<Totals, ReplicaError>> + Send;
 
     /// Ends the restore. After `Ok` the namespace has the plan's totals, counters included. An
-    /// error says why the backup cannot be restored, and may come before [`Sink::begin`].
+    /// error explains why the backup cannot be restored, and may come before [`Sink::begin`].
     ///
     /// # Errors
     /// If it cannot be replicated.

@@ -78,7 +78,7 @@ impl Fatal {
     /// Records that Raft's core task has ended, as its closed channels show.
     ///
     /// If the task panicked, [`crate::supervise`] reports the panic a moment later. That reason
-    /// says more, so it gets some time to arrive first.
+    /// is more specific, so it gets some time to arrive first.
     pub async fn raft_has_stopped(&self, reason: String) {
         if tokio::time::timeout(PANIC_REPORT_TIMEOUT, self.wait()).await.is_err() {
             self.set_unless_stopping(FatalReason::Raft(reason));

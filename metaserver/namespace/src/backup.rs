@@ -32,7 +32,7 @@ pub enum RestorePhase {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreState {
     pub phase: RestorePhase,
-    /// Where the next leader goes on. Only the leader that restores knows the format.
+    /// Where the next leader resumes. Only the leader that restores knows the format.
     pub cursor: Bytes,
     /// Number of the next step.
     pub next_step: u64,

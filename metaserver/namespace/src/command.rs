@@ -110,7 +110,7 @@ pub enum BlockOp {
 pub struct RestoreStep {
     /// Steps are applied in order. The first one has number 0 and is [`RestoreAction::Begin`].
     pub number: u64,
-    /// Where the next leader goes on after this step. Only the leader that restores knows the
+    /// Where the next leader resumes after this step. Only the leader that restores knows the
     /// format.
     pub cursor: Bytes,
     pub action: RestoreAction,

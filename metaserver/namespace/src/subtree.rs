@@ -7,7 +7,7 @@
 //!
 //! 1. The command returns [`Reply::SubtreeCheckRequired`]. The leader proposes it again as
 //!    [`Op::RemoveSubtree`], which registers a [`SubtreeCheck`].
-//! 2. The leader walks the tree in a snapshot ([`check_subtree`]). Other commands go on meanwhile.
+//! 2. The leader walks the tree in a snapshot ([`check_subtree`]). Other commands keep running.
 //! 3. The leader proposes the command with the id of the check. The tree is removed without a walk
 //!    if the check is still registered. Otherwise the steps start again.
 //!

@@ -17,8 +17,9 @@
 /// request, and the argument in the table if there is one.
 ///
 /// The table expands to a function that runs the handler of a method. The function sets
-/// `call.method` first, and returns `None` if the protocol has no such method. It boxes the handler's
-/// future. Otherwise each call would have the size of the largest one, and copying it takes time.
+/// `call.method` first, and returns `None` if the protocol has no such method. It boxes the
+/// handler's future. Otherwise each call would have the size of the largest one, and copying it
+/// takes time.
 macro_rules! method_table {
     (
         $(#[$attribute:meta])*

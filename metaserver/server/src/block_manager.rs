@@ -87,7 +87,7 @@ async fn advance(
     Ok(has_more)
 }
 
-/// Runs a step on a snapshot, so that the state machine goes on meanwhile.
+/// Runs a step on a snapshot, so that the state machine is not blocked.
 ///
 /// `None`: the namespace is being imported or restored, so it lacks blocks that were not removed.
 fn step(

@@ -114,7 +114,7 @@ pub struct Config {
     pub data_dir: PathBuf,
     /// File with the cluster key.
     pub key_file: PathBuf,
-    /// Address to listen at for Hadoop RPC.
+    /// Address to listen on for Hadoop RPC.
     pub rpc: SocketAddr,
     /// The same for WebHDFS.
     pub web: SocketAddr,
@@ -132,7 +132,7 @@ pub struct Config {
     pub webhdfs: WebHdfsConfig,
 }
 
-/// Why a configuration is invalid. The message says what to change.
+/// Why a configuration is invalid. The message explains what to change.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     #[error("cannot read the configuration {path}: {source}")]
@@ -181,7 +181,7 @@ impl Config {
             reason: reason.to_owned(),
         };
         let name = overrides.name.or(name).filter(|name| !name.is_empty()).ok_or_else(|| {
-            invalid("name", "give the server a name here, with --name or in METAFS_NAME")
+            invalid("name", "set the server's name here, with --name or in METAFS_NAME")
         })?;
         let with_name = |text: &str| text.replace("{name}", &name);
         let advertise = with_name(&advertise);
@@ -203,7 +203,7 @@ impl Config {
         }
         let host = with_name(&listen.host);
         let host: IpAddr = unbracketed(&host).parse().map_err(|_| {
-            let reason = "must be an IP address to listen at, or :: for all addresses";
+            let reason = "must be an IP address to listen on, or :: for all addresses";
             invalid("listen.host", reason)
         })?;
         // Relative paths start at the directory of the file. An absolute path replaces it.
@@ -306,7 +306,7 @@ mod tests {
 
     #[test]
     fn errors_name_the_wrong_field() {
-        for (text, says) in [
+        for (text, hint) in [
             ("dataDir: d\nkeyFile: k\nadvertise: a\nspeed: 1\n", "unknown field `speed`"),
             ("dataDir: d\nkeyFile: k\nadvertise: ''\n", "advertise"),
             ("dataDir: d\nkeyFile: k\nadvertise: a\nlisten: {host: example}\n", "IP address"),
@@ -316,7 +316,7 @@ mod tests {
             ("\u{0}", "server.yaml"),
         ] {
             let error = parse(text).expect_err(text).to_string();
-            assert!(error.contains(says), "{error:?} should mention {says:?}");
+            assert!(error.contains(hint), "{error:?} should mention {hint:?}");
         }
         let nameless =
             Config::parse(GOOD, Path::new("f"), Overrides::default()).expect_err("no name");

@@ -1,6 +1,6 @@
 //! The queue of reads on an observer that wait for a log entry to be applied.
 //!
-//! A client tells the last state that it has seen. The observer answers when it has applied that
+//! A client sends the last state that it has seen. The observer answers when it has applied that
 //! state, or sends the client to the active server if that would take too long.
 
 use std::collections::BTreeMap;

@@ -134,7 +134,7 @@ pub async fn run(node: Arc<Node>, metrics: ObserverMetrics, election_max: Durati
         let Decision { may_campaign, transfer_to } = decide(observed);
         if campaigning != Some(may_campaign) {
             if may_campaign && observed.declared == DeclaredRole::Observer && !is_leader {
-                tracing::warn!("no leader: this observer campaigns");
+                tracing::warn!("no leader: this observer is starting an election");
             }
             node.set_campaigning(may_campaign);
             campaigning = Some(may_campaign);

@@ -73,7 +73,7 @@ async fn requests_share_a_connection() {
 }
 
 #[tokio::test]
-async fn errors_tell_whether_a_request_was_sent() {
+async fn errors_show_whether_a_request_was_sent() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let closed = listener.local_addr().unwrap();
     drop(listener);

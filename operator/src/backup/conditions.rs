@@ -109,7 +109,7 @@ fn no_report(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Opti
     if is_outdated && !keeps_uploading(reported, inputs) {
         return Some(ConditionValue::unknown(
             "SettingsPending",
-            "The leader has not applied the present spec yet.",
+            "The leader has not applied the current spec yet.",
         ));
     }
     reported
@@ -196,7 +196,7 @@ fn synced(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Conditi
         return blocker;
     }
     let (reason, message) = match upload.phase {
-        UploadPhase::Backfill => ("Backfilling", "The leader still writes the base backup."),
+        UploadPhase::Backfill => ("Backfilling", "The leader is still writing the base backup."),
         UploadPhase::Tailing if is_far_behind(upload) => {
             (FAR_BEHIND, "The backup has been behind for more than a minute.")
         }
@@ -208,7 +208,7 @@ fn synced(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Conditi
         | UploadPhase::TakingOver
         | UploadPhase::WaitingForOwner
         | UploadPhase::BackupExists
-        | UploadPhase::Fenced => ("Starting", "The leader examines what is in Tablestore."),
+        | UploadPhase::Fenced => ("Starting", "The leader is inspecting Tablestore."),
     };
     ConditionValue::new(false, reason, message)
 }
@@ -231,20 +231,20 @@ fn uploading(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
     }
     match upload.phase {
         UploadPhase::Backfill => {
-            ConditionValue::new(true, "Backfilling", "The leader writes the base backup.")
+            ConditionValue::new(true, "Backfilling", "The leader is writing the base backup.")
         }
         UploadPhase::Tailing => {
-            ConditionValue::new(true, "Tailing", "The leader writes the journal of changes.")
+            ConditionValue::new(true, "Tailing", "The leader is writing the journal.")
         }
         UploadPhase::TakingOver => {
-            let message = "The leader takes the backup over from its previous owner.";
+            let message = "The leader is taking over the backup from its previous owner.";
             ConditionValue::new(false, "TakingOver", message)
         }
         UploadPhase::Starting
         | UploadPhase::WaitingForOwner
         | UploadPhase::BackupExists
         | UploadPhase::Fenced => {
-            ConditionValue::new(false, "Starting", "The leader examines what is in Tablestore.")
+            ConditionValue::new(false, "Starting", "The leader is inspecting Tablestore.")
         }
     }
 }
@@ -256,7 +256,7 @@ fn recovered(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
         RecoveryState::Finished => return finished(),
         RecoveryState::Failed => match report {
             Some(report) => return problem(report),
-            None => ("Failed", "The restore failed. The log of the leader says why."),
+            None => ("Failed", "The restore failed. See the leader's log for the cause."),
         },
         RecoveryState::Waiting => match persistent(report.as_ref()) {
             Some(report) if inputs.credentials_error.is_none() => return problem(report),
@@ -265,11 +265,9 @@ fn recovered(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
         RecoveryState::Loading | RecoveryState::Verifying => match persistent(report.as_ref()) {
             Some(report) => return problem(report),
             None if *state == RecoveryState::Loading => {
-                ("Loading", "The servers read the backup. No client is served meanwhile.")
+                ("Loading", "The servers are reading the backup and do not serve clients yet.")
             }
-            None => {
-                ("Verifying", "The servers compare counts and checksum with those of the backup.")
-            }
+            None => ("Verifying", "The servers are comparing counts and checksum with the backup."),
         },
     };
     ConditionValue::new(false, reason, message)
@@ -322,15 +320,15 @@ fn read_only(reported: &ReportedBackup<'_>) -> ConditionValue {
     let (reason, message) = match backup.recovery.as_ref().map(|recovery| recovery.state) {
         Some(RecoveryState::Finished) => (
             "RecoveryFinished",
-            "The restore has finished. Writes end with error 25021 until spec.tablestore.mode is \
+            "The restore has finished. Writes fail with error 25021 until spec.tablestore.mode is \
              AsyncUpload or Disabled.",
         ),
         Some(RecoveryState::Failed) => (
             "RecoveryFailed",
-            "The restore failed. The condition Recovered says why, and what to do.",
+            "The restore failed. See the condition Recovered for the cause and what to do.",
         ),
         Some(RecoveryState::Waiting | RecoveryState::Loading | RecoveryState::Verifying) | None => {
-            ("Recovering", "The cluster is being restored. Writes end with error 25021.")
+            ("Recovering", "The cluster is being restored. Writes fail with error 25021.")
         }
     };
     ConditionValue::new(true, reason, message)
@@ -372,7 +370,7 @@ fn waiting_for(owner: Option<&BackupOwner>) -> String {
 
 fn taken_over(owner: Option<&BackupOwner>) -> String {
     format!(
-        "{} has taken the backup over, so this cluster uploads nothing more. Set \
+        "{} has taken over the backup, so this cluster stopped uploading. Set \
          spec.tablestore.mode to Disabled. Or, to take the backup back, stop that cluster and set \
          spec.tablestore.takeover to true.",
         owner_name(owner)
@@ -430,7 +428,7 @@ pub fn closed(
             ConditionValue { status, reason, message }
         }
         None => {
-            let message = "The new cluster looks for an existing backup before it serves clients.";
+            let message = "The new cluster is checking for a backup before it serves clients.";
             ConditionValue::new(false, "LookingForBackup", message)
         }
     })

@@ -60,7 +60,7 @@ fn upload_events(change: Change<'_>, events: &mut Vec<ClusterEvent>) {
     // The condition is Unknown while no leader answers. That is no change of the upload.
     let (previous, current) = change.condition(condition::UPLOADING);
     if is_true(current) && (previous.is_none() || is_false(previous)) {
-        add("UploadStarted", "The leader uploads the namespace to Tablestore.");
+        add("UploadStarted", "The leader is uploading the namespace to Tablestore.");
     }
     let is_disabled = current.is_some_and(|current| current.reason == "Disabled");
     if is_false(current) && is_true(previous) && is_disabled {
@@ -69,7 +69,7 @@ fn upload_events(change: Change<'_>, events: &mut Vec<ClusterEvent>) {
     let phase = |status: &MetadataClusterStatus| status.tablestore.as_ref()?.phase;
     let (old, new) = (change.previous.and_then(phase), phase(change.current));
     if old != Some(UploadPhase::Backfill) && new == Some(UploadPhase::Backfill) {
-        add("BackfillStarted", "The leader writes a base backup to Tablestore.");
+        add("BackfillStarted", "The leader is writing a base backup to Tablestore.");
     }
     if old == Some(UploadPhase::Backfill) && new == Some(UploadPhase::Tailing) {
         add("BackfillFinished", "The base backup is complete.");
@@ -105,7 +105,7 @@ fn problem_events(change: Change<'_>, events: &mut Vec<ClusterEvent>) {
         let has_ended =
             current.is_some_and(|current| current.status != "Unknown" && !is_problem(&current));
         if let Some(previous) = previous.filter(is_problem).filter(|_| has_ended) {
-            let message = format!("The problem {} has ended.", previous.reason);
+            let message = format!("The problem {} is resolved.", previous.reason);
             events.push(ClusterEvent::normal("TablestoreProblemEnded", action, message));
         }
         if let Some(waiting) = change.new_reason(type_, &[WAITING_FOR_OWNER]) {
@@ -147,9 +147,9 @@ fn restore_event(recovery: &RecoveryStatus) -> ClusterEvent {
     let explanation = recovery.message.clone().unwrap_or_default();
     let (reason, message) = match recovery.state {
         RecoveryState::Waiting => ("RecoveryWaiting", explanation),
-        RecoveryState::Loading => ("RecoveryLoading", format!("The servers read the backup{of}.")),
+        RecoveryState::Loading => ("RecoveryLoading", format!("Reading the backup{of}.")),
         RecoveryState::Verifying => {
-            ("RecoveryVerifying", format!("The servers compare the namespace with the backup{of}."))
+            ("RecoveryVerifying", format!("Comparing the restored namespace with the backup{of}."))
         }
         RecoveryState::Finish => ("RecoveryFinished", restore_summary(recovery, &of)),
         RecoveryState::Failed => {

@@ -107,7 +107,7 @@ impl ValidatedTablestore {
 
 /// The default of `tablePrefix`, at most 144 bytes.
 ///
-/// Table names cannot have the characters `-` and `.` of Kubernetes names. The uid tells apart the
+/// Table names cannot have the characters `-` and `.` of Kubernetes names. The uid distinguishes
 /// names that become equal, and a resource from an earlier one of the same name.
 fn default_prefix(namespace: &str, name: &str, uid: &str) -> String {
     let normalize = |c: char| {

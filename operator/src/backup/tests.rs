@@ -420,7 +420,7 @@ fn finding_backup(closed: bool) -> BackupStatus {
 }
 
 #[test]
-fn a_new_cluster_that_finds_a_backup_is_not_ready_and_says_what_to_do() {
+fn a_new_cluster_that_finds_a_backup_is_not_ready_and_explains_what_to_do() {
     let uploads = || spec(TablestoreMode::AsyncUpload);
     let status = status_of(&reporting(finding_backup(true)), uploads(), None, 100);
     for type_ in ["Ready", "Available", "Uploading", "Synced"] {
@@ -462,7 +462,7 @@ fn a_cluster_with_files_is_ready_although_it_must_not_replace_a_backup() {
 }
 
 #[test]
-fn a_new_cluster_that_cannot_look_for_a_backup_says_why() {
+fn a_new_cluster_that_cannot_look_for_a_backup_reports_why() {
     let closed = |problem: Option<ProblemReport>| {
         let mut backup = uploading(UploadPhase::Starting);
         backup.closed = true;

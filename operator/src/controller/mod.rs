@@ -266,8 +266,8 @@ fn watch_targets(
     WatchTargets { secret: cluster.credentials_secret().map(str::to_owned), leader }
 }
 
-/// Skips a resource that another installation manages. An event reports it every 50 minutes, because
-/// that installation may not exist any more.
+/// Skips a resource that another installation manages. An event reports it every 50 minutes,
+/// because that installation may not exist any more.
 async fn leave_alone(
     context: &Context,
     labels: &ClusterLabels,
@@ -294,7 +294,7 @@ async fn leave_alone(
 }
 
 /// Reports a resource that does not match the present schema. Its status is read separately, so
-/// that it keeps what it says about the servers.
+/// that it keeps the reported state of the servers.
 async fn report_unreadable(
     context: &Context,
     labels: &ClusterLabels,

@@ -23,19 +23,19 @@ pub fn changes(
         (!names.is_empty()).then(|| names.join(", "))
     };
     if let Some(names) = changed(|old, new| old.live && is_dead(new)) {
-        let message = format!("The leader gets no heartbeats from {names}, and replaces replicas.");
+        let message = format!("No heartbeats from {names}. The leader is replacing the replicas.");
         events.push(ClusterEvent::warning("DataNodeDead", "Observe", message));
     }
     if let Some(names) = changed(|old, new| is_dead(old) && new.live) {
-        let message = format!("The leader gets heartbeats from {names} again.");
+        let message = format!("The leader is receiving heartbeats from {names} again.");
         events.push(ClusterEvent::normal("DataNodeBack", "Observe", message));
     }
     if let Some(names) = changed(|old, new| !is_leaving(old) && is_leaving(new)) {
-        let message = format!("The blocks of {names} are copied to other DataNodes.");
+        let message = format!("The blocks of {names} are being copied to other DataNodes.");
         events.push(ClusterEvent::normal("Decommissioning", "Observe", message));
     }
     if let Some(names) = changed(|old, new| is_leaving(old) && !is_leaving(new)) {
-        let message = format!("The leader no longer decommissions {names}.");
+        let message = format!("The leader is no longer decommissioning {names}.");
         events.push(ClusterEvent::normal("Recommissioned", "Observe", message));
     }
     let known: Vec<&str> = previous.into_iter().flat_map(warnings).map(|old| old.reason).collect();

@@ -115,7 +115,7 @@ fn healthy(blocks: BlocksStatus) -> ConditionValue {
                        read. Bring the DataNodes back with their volumes. See hdfs fsck.";
         (MISSING, message)
     } else if blocks.corrupt > 0 {
-        (CORRUPT, "Some replicas are damaged, and the leader replaces them. Check the disks.")
+        (CORRUPT, "Some replicas are damaged and are being replaced. Check the disks.")
     } else if blocks.under_replicated > 0 {
         let message = "Some blocks have too few replicas. The leader adds replicas if there are \
                        enough DataNodes with free space.";

@@ -8,7 +8,7 @@
 //! volumes are still pristine then: a volume may have the cluster id, but it has no log.
 //!
 //! If the recorded volumes are gone and the others are pristine, the cluster existed before, and
-//! its data is lost or elsewhere. The operator then forms no cluster, and says what to do. The
+//! its data is lost or elsewhere. The operator then forms no cluster, and reports what to do. The
 //! exception is a spec that asks to restore the backup in Tablestore. Then the operator records a
 //! new cluster in place of the lost one, which serves no client before the restore. This requires
 //! new volume claims, because an old claim with an empty volume usually means that a disk is not
@@ -59,7 +59,7 @@ fn foreign_volume(view: &View, cluster_ids: &[(&MemberView, &str)]) -> Option<De
     Some(Decision::wait(Reason::ForeignVolume, message))
 }
 
-/// Says what to do about a volume of another cluster.
+/// Explains what to do about a volume of another cluster.
 pub fn foreign_volume_message(member: &MemberView, id: &str, recorded: &str) -> String {
     let (name, claim) = (&member.name, names::claim(&member.name));
     format!(
@@ -100,7 +100,7 @@ fn form(view: &View) -> Option<Decision> {
     let nodes: BTreeSet<NodeId> = pristine.iter().map(|(_, server)| server.node_id).collect();
     if nodes.len() < pristine.len() {
         let message =
-            "Two volumes have the same node id, so one is a copy of the other. Delete it.";
+            "Two volumes have the same node id, so one is a copy of the other. Delete the copy.";
         return Some(Decision::wait(Reason::ForeignVolume, message));
     }
     // The volumes of an interrupted formation accept no other id.

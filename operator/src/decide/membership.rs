@@ -26,7 +26,7 @@ use crate::view::{Leader, MemberView};
 /// Returns the next change of the membership.
 pub fn next(leader: Leader<'_>) -> Option<Decision> {
     if leader.status.membership_joint {
-        return Some(Decision::wait(Reason::Scaling, "A change of the voters is running."));
+        return Some(Decision::wait(Reason::Scaling, "A membership change is in progress."));
     }
     remove_learner(leader)
         .or_else(|| add_learner(leader))
@@ -101,7 +101,7 @@ fn replace_voter(leader: Leader<'_>) -> Option<Decision> {
             let message = format!("{name} has caught up, and gets the vote of node {old}.");
             return Some(Decision::take(step, Reason::Replacing, message));
         }
-        let message = format!("{name} receives the data from the others.");
+        let message = format!("{name} is receiving the data from the others.");
         waiting = Some(Decision::wait(Reason::Replacing, message));
     }
     waiting

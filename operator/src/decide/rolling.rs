@@ -3,8 +3,8 @@
 //! 1. Nothing happens before the StatefulSet controller has processed the present template.
 //! 2. A pod that does not run at all and has an older template is restarted first. The new template
 //!    may repair it, and nothing depends on it.
-//! 3. If a pod cannot start with the present template, the rollout stops, and the message says why.
-//!    The next template starts with this pod (2).
+//! 3. If a pod cannot start with the present template, the rollout stops, and the message explains
+//!    why. The next template starts with this pod (2).
 //! 4. A pod with an older template that runs, but does not become ready, is restarted next. The
 //!    others must have a quorum.
 //! 5. While any server is not ready, or not a member yet, the rollout waits.

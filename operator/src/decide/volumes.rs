@@ -113,7 +113,7 @@ pub fn restored_snapshot(view: &View) -> Option<Decision> {
     let member = view.wanted_voters().find(|member| view.is_restored_snapshot(member))?;
     let (name, claim) = (&member.name, names::claim(&member.name));
     let message = format!(
-        "The volume of {name} was restored from a snapshot, while the other servers went on. It \
+        "The volume of {name} was restored from a snapshot and is behind the other servers. It \
          may lack writes that {name} had confirmed. Delete PersistentVolumeClaim {claim} and pod \
          {name}. The server then starts empty, and receives the data from the others."
     );

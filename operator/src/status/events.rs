@@ -34,7 +34,7 @@ fn leader_event(
     let old = previous?.leader.as_deref()?;
     let new = current.leader.as_deref().filter(|new| *new != old)?;
     let term = current.term.unwrap_or_default();
-    let message = format!("{new} is the leader since term {term}. Before, it was {old}.");
+    let message = format!("{new} became the leader in term {term}, replacing {old}.");
     Some(ClusterEvent::normal("LeaderChanged", "Observe", message))
 }
 
@@ -108,11 +108,11 @@ fn rollout_event(
         |status: &MetadataClusterStatus| is_true(status, condition::PROGRESSING, Reason::Rolling);
     match (previous.is_some_and(is_rolling), is_rolling(current)) {
         (false, true) => {
-            let message = "The operator restarts the pods one by one.";
+            let message = "The operator is restarting the pods one by one.";
             Some(ClusterEvent::normal("RollStarted", "Roll", message))
         }
         (true, false) if is_true(current, condition::READY, Reason::Ready) => {
-            let message = "All pods have the present template.";
+            let message = "All pods have the current template.";
             Some(ClusterEvent::normal("RollFinished", "Roll", message))
         }
         _ => None,

@@ -78,10 +78,10 @@ impl Summary {
         };
         let mut sentences = vec![decided];
         if let Some(error) = &blockers.step_error {
-            sentences.push(format!("This failed, and the operator tries again: {error}"));
+            sentences.push(format!("This failed, and the operator will retry: {error}"));
         }
         if let Some(error) = &blockers.settings_error {
-            let message = format!("The servers reject the present spec: {error}");
+            let message = format!("The servers reject the current spec: {error}");
             if reason == Reason::Ready {
                 // The operator sends the settings again and again. If a restore is running, the
                 // servers accept them when it has finished.

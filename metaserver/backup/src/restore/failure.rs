@@ -38,7 +38,7 @@ impl FailureKind {
     }
 }
 
-/// The reason of a restore without a backup; `detail` says what is missing.
+/// The reason of a restore without a backup; `detail` describes what is missing.
 pub(super) fn no_backup(detail: &str) -> String {
     format!("{NO_BACKUP} under this instance and prefix: {detail}")
 }

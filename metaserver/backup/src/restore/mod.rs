@@ -156,7 +156,7 @@ pub async fn run_restore<K: Sink, S: Store>(
                 }
                 AttemptEnd::Retry => Duration::from_millis(100),
                 AttemptEnd::Replica(error) => {
-                    tracing::warn!(%error, "the restore was interrupted and continues");
+                    tracing::warn!(%error, "the restore was interrupted; resuming");
                     Duration::from_secs(1)
                 }
             };

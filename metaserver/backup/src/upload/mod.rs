@@ -94,7 +94,7 @@ impl UploadConfig {
 pub enum UploadOutcome {
     /// It was cancelled.
     Cancelled,
-    /// Another cluster took over. The upload may start again only if the user says so.
+    /// Another cluster took over. The upload may start again only on the user's request.
     Fenced(Owner),
 }
 
@@ -208,7 +208,7 @@ pub async fn run_upload<R: Source, S: Store>(
                 }
                 SessionEnd::Retry => Duration::from_millis(100),
                 SessionEnd::Replica(error) => {
-                    tracing::warn!(%error, "the upload failed and starts again");
+                    tracing::warn!(%error, "the upload failed; restarting it");
                     Duration::from_secs(1)
                 }
                 SessionEnd::RowTooLarge(error) => {

@@ -83,7 +83,7 @@ pub async fn take_over<'a, R: Source, S: Store>(
     let chain = end.as_ref().map(|(chain, _)| *chain);
     ownership.update(|meta| meta.start_run(chain, superseded)).await?;
     let index = end.as_ref().map_or(0, |(_, commit)| commit.to);
-    // This tells the next leader that its cluster was the owner. If it cannot be replicated, this
+    // This shows the next leader that its cluster was the owner. If it cannot be replicated, this
     // server is no longer the leader, or the next session tries it again.
     let progress = UploadProgress { epoch, index: index.max(saved.index) };
     source.save_upload_progress(progress).await?;

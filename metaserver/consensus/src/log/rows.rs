@@ -66,7 +66,7 @@ pub fn open(volume: Arc<Identity>) -> Result<LogDb, rocksdb::Error> {
     options.create_missing_column_families(true);
     // A crash may leave an incomplete record at the end. Any other damage must be an error, not a
     // shorter log. For the same reason write-ahead files are not recycled, although that would make
-    // an fsync a third faster: RocksDB could not tell damage from old content.
+    // an fsync a third faster: RocksDB could not distinguish damage from old content.
     options.set_wal_recovery_mode(DBRecoveryMode::TolerateCorruptedTailRecords);
     // There is only one writer, so no write has to wait for others to join it.
     options.set_enable_write_thread_adaptive_yield(false);

@@ -1,9 +1,9 @@
 //! Limits the number of connections that are still in the handshake.
 //!
-//! Anybody who can reach the port can open a connection, so only a few may exist without a proof of
-//! the cluster's key. When there are too many, the address with the most of them loses its oldest
-//! one. A member needs only one or two for a few milliseconds, so it can connect during a flood of
-//! idle connections.
+//! Any host that can reach the port can open a connection, so only a few may exist without a proof
+//! of the cluster's key. When there are too many, the address with the most of them loses its
+//! oldest one. A member needs only one or two for a few milliseconds, so it can connect during a
+//! flood of idle connections.
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;

@@ -2,7 +2,7 @@
 //!
 //! A follower applies the entries that it knows to be committed. If the leader notified it after
 //! each write, it would apply them one by one, and a single client's write would cost an extra
-//! message. Clients cannot read on a standby, so a standby can wait: while writes go on, it is
+//! message. Clients cannot read on a standby, so a standby can wait: while writes continue, it is
 //! notified every [`INTERVAL`] and applies all new entries as one batch. Clients do read on an
 //! observer, so an observer is notified at once. After a pause in the writes, a standby is too.
 //!
@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use crate::types::LogId;
 
-/// Time between two commit notifications to a standby while writes go on.
+/// Time between two commit notifications to a standby while writes continue.
 ///
 /// A standby that becomes the leader has at most the entries of this time left to apply.
 pub(super) const INTERVAL: Duration = Duration::from_millis(100);

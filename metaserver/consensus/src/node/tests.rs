@@ -57,7 +57,7 @@ async fn panic_in_a_connection_closes_only_this_connection_and_is_counted() {
     cluster.members[0].stop(true).await;
 }
 
-/// Clients retry a command on another server if this server says that it was not applied.
+/// Clients retry a command on another server if this server reports that it was not applied.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn command_that_outlives_its_leader_has_an_unknown_outcome() {
     let mut cluster = Cluster::formed(3).await;

@@ -22,7 +22,7 @@ const MAX_LAG: u64 = 10_000;
 
 /// Chooses the voter that becomes the leader: `target` if it is given, else the most caught-up one.
 ///
-/// A member is connected if it has answered within `timeout_ms`. `is_observer` tells whether the
+/// A member is connected if it has answered within `timeout_ms`. `is_observer` returns whether the
 /// member with a name is an observer. Observers are chosen only if there is no other voter.
 fn choose_target(
     status: &Status,

@@ -125,7 +125,7 @@ impl Incoming {
         Ok(())
     }
 
-    /// Verifies the current file, makes it durable and goes on to the next one.
+    /// Verifies the current file, makes it durable and advances to the next one.
     pub async fn finish_file(&mut self, digest: &[u8]) -> io::Result<()> {
         let entry = self.current_file()?.clone();
         self.open_file().await?;

@@ -3,9 +3,10 @@
 //! [`StateStore`] owns the database and the caches. [`machine`] implements openraft's interface.
 //!
 //! One thread at a time applies log entries ([`applier`]). It computes the changes of a batch under
-//! the read lock. Then it takes the write lock for a short time, to add them to the [`pending`] rows
-//! and to update the caches. Readers hold the read lock for one query, and never wait for a write to
-//! RocksDB. Raft, health probes and the network read the [`Summary`], which needs neither lock.
+//! the read lock. Then it takes the write lock for a short time, to add them to the [`pending`]
+//! rows and to update the caches. Readers hold the read lock for one query, and never wait for a
+//! write to RocksDB. Raft, health probes and the network read the [`Summary`], which needs neither
+//! lock.
 //!
 //! The database has no write-ahead log, because the Raft log serves as one: rows are durable only
 //! after a flush, and log entries are kept until then. [`crate::node`] bounds the unflushed part,

@@ -13,7 +13,7 @@ const WORDS: usize = 1 << 18;
 /// With this many names, about one lookup in 200 goes to RocksDB in vain.
 const MAX_NAMES: usize = 4 * WORDS;
 
-/// Says for some directory entries that they are certainly absent.
+/// Identifies some directory entries as certainly absent.
 pub(super) struct NameFilter {
     /// The filter has the entries of all directories from this id on.
     complete_from: u64,

@@ -13,7 +13,7 @@ use std::hash::{BuildHasher, RandomState};
 use metafs_namespace::keys;
 use metafs_namespace::state::State;
 
-/// Says for some keys of the retry cache that they are certainly absent.
+/// Identifies some keys of the retry cache as certainly absent.
 pub struct RetryCacheFilter {
     /// First generation whose answers are all in `fingerprints`.
     complete_from: u64,
@@ -24,7 +24,7 @@ pub struct RetryCacheFilter {
 }
 
 impl Default for RetryCacheFilter {
-    /// Creates a filter that never says that a key is absent.
+    /// Creates a filter that never reports a key as absent.
     fn default() -> Self {
         Self { complete_from: u64::MAX, fingerprints: BTreeMap::new(), hasher: RandomState::new() }
     }

@@ -107,7 +107,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// the same backup earlier, and was lost again.
     pub(super) fn skip_blocks(&mut self, since_ms: i64) -> Result<(), RowsError> {
         if self.find_block_pool()?.is_some() {
-            // Running DataNodes follow only a leader whose state id is above all that they have seen.
+            // Running DataNodes follow only a leader whose state id exceeds any they have seen.
             let by_time = self.now().clamp(0, MAX_TIME_MS).unsigned_abs() * STATE_IDS_PER_MS;
             self.state.state_id_base = self.state.state_id_base.max(by_time);
         }

@@ -93,7 +93,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Closes an open file, and sets its modification time (`toCompleteFile`).
     ///
-    /// The caller has committed the last block, or else it ends as [`Batch::end_last_block`] says.
+    /// The caller has committed the last block, or else it ends as in [`Batch::end_last_block`].
     pub(super) fn close_file(&mut self, holder: &str, id: u64) -> Result<(), RowsError> {
         let now = self.now();
         self.close_lease(holder, id)?;

@@ -12,7 +12,7 @@ use crate::error::{ErrorKind, FsError};
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
 pub enum TablestoreMode {
     /// The leader uploads nothing. The change log continues while it has room, so that a later
-    /// upload can go on from there.
+    /// upload can resume from there.
     #[default]
     Disabled,
     /// The leader backs the namespace up.

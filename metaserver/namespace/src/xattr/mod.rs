@@ -186,7 +186,7 @@ pub enum ChangeAccess {
 
 /// Returns what the caller needs to set or remove `name` on `inode` (`checkXAttrChangeAccess`).
 ///
-/// [`UNREADABLE_BY_SUPERUSER`] needs WRITE, as HDFS's documentation of extended attributes says.
+/// [`UNREADABLE_BY_SUPERUSER`] needs WRITE, as HDFS documents for extended attributes.
 pub fn change_access(name: &XAttrName, inode: &Inode) -> ChangeAccess {
     match name.namespace {
         XAttrNamespace::User if inode.is_directory() && inode.permission & STICKY != 0 => {

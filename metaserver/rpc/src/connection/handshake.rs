@@ -112,7 +112,7 @@ impl<B: Backend + HaService> Handshake<'_, B> {
         }
     }
 
-    /// Answers a SASL negotiation. SUCCESS tells the client to continue without SASL.
+    /// Answers a SASL negotiation. SUCCESS makes the client continue without SASL.
     async fn negotiate(&mut self) -> Result<(), CloseReason> {
         let (header, mut frame) = self.next_request().await?;
         let request: Option<RpcSaslProto> = match header.call_id {

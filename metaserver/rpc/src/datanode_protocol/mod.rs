@@ -1,8 +1,8 @@
 //! `DatanodeProtocol`, with which DataNodes register and report their replicas.
 //!
-//! A DataNode registers with every server, and sends its reports to all of them. Each server answers
-//! from its own state, without a state id and without ReadIndex. Only the active server sends
-//! commands that copy, recover or delete replicas.
+//! A DataNode registers with every server, and sends its reports to all of them. Each server
+//! answers from its own state, without a state id and without ReadIndex. Only the active server
+//! sends commands that copy, recover or delete replicas.
 //!
 //! If a server does not know a DataNode, because one of them has restarted, it answers with the
 //! register command. The DataNode then registers again and sends a full report. An
@@ -135,7 +135,7 @@ async fn cache_report<B: Backend>(_call: &mut Call<'_, B>, _request: &[u8]) -> C
     Ok(Vec::new())
 }
 
-/// Logs a problem of a DataNode. If it cannot go on, its heartbeats end.
+/// Logs a problem of a DataNode. If the problem is fatal, its heartbeats end.
 async fn error_report<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let ErrorReportRequestProto { registartion, error_code, msg } = decode_nested(request)?;
     let uuid = registartion.datanode_id.datanode_uuid;

@@ -81,7 +81,7 @@ impl IntoResponse for AdminError {
 fn not_leader(leader: Option<(u64, Peer)>) -> AdminError {
     let message = match &leader {
         Some((_, peer)) => format!("this server is not the leader; {} is", peer.name),
-        None => "this server is not the leader, and knows none".to_owned(),
+        None => "this server is not the leader, and no leader is known".to_owned(),
     };
     let leader =
         leader.map(|(id, peer)| Leader { node_id: NodeId(id), member: Some(status::member(peer)) });

@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn an_existing_backup_is_restored_or_replaced_only_as_the_settings_say() {
+    fn an_existing_backup_is_restored_or_replaced_only_as_configured() {
         let backup = Backup {
             cluster_id: "a".into(),
             cluster_name: "lost".into(),

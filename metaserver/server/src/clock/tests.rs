@@ -164,7 +164,7 @@ fn a_renewal_that_took_too_long_is_repeated() {
 #[test]
 fn after_a_stop_of_all_servers_the_first_leader_trusts_its_clock() {
     let mut machine = Machine::new(0);
-    // Entries that are replayed from the log do not tell the current time.
+    // Entries that are replayed from the log do not carry the current time.
     machine.time.observe(machine.now, NOW - DAY, Leadership::Following { leader_ms: None });
     assert_eq!(machine.renew(), NOW);
     assert_eq!(machine.lead(1_000), NOW + 1_000);

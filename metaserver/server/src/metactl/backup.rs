@@ -25,7 +25,7 @@ const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(13);
 /// Time after which a temporary error of Tablestore is reported, in ms.
 const OUTAGE_TIMEOUT_MS: i64 = 20_000;
 
-/// Options that say where the backups are.
+/// Options that locate the backups.
 #[derive(Args, Debug)]
 pub struct InstanceOptions {
     /// URL of the Tablestore endpoint. The default is that of the cluster.
@@ -119,16 +119,16 @@ async fn connect(
 ) -> anyhow::Result<metafs_tablestore::Client> {
     let InstanceOptions { endpoint, instance, region, credentials } = options;
     let credentials = credentials.or_else(|| connection.tablestore_credentials()).context(
-        "give --credentials with a directory that has the files accessKeyId and accessKeySecret",
+        "pass --credentials with a directory that has the files accessKeyId and accessKeySecret",
     )?;
     let (endpoint, instance, region) = match (endpoint, instance) {
         (Some(endpoint), Some(instance)) => (endpoint, instance, region),
         (endpoint, instance) => {
-            let cluster = connection.connect().context("give --endpoint and --instance")?;
+            let cluster = connection.connect().context("pass --endpoint and --instance")?;
             let (_, leader) = cluster.leader().await?;
             let configured = leader.settings().await?.tablestore;
             let configured: Tablestore =
-                configured.context("this cluster has no backup: give --endpoint and --instance")?;
+                configured.context("this cluster has no backup: pass --endpoint and --instance")?;
             (
                 endpoint.unwrap_or(configured.endpoint),
                 instance.unwrap_or(configured.instance),
@@ -200,7 +200,7 @@ async fn check_owner_is_gone(
         let owner = &before.owner;
         bail!(
             "{} (cluster {}) owns this backup and is alive: set its spec.tablestore.mode to \
-             Disabled first, or give --owner-is-alive",
+             Disabled first, or pass --owner-is-alive",
             owner.name,
             owner.id
         );

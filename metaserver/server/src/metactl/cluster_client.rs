@@ -16,7 +16,7 @@ use crate::config::{Config, Overrides};
 /// Interval at which a new leader is looked for.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Options of all commands that say how to reach the cluster.
+/// Connection options that all commands share.
 #[derive(Args, Debug)]
 pub struct ConnectionOptions {
     /// Address of a server's admin API, as host:port. One server is enough, as it knows the others.
@@ -92,7 +92,7 @@ impl ConnectionOptions {
             Ok(config) => Some(config),
             Err(error) if needs_config => {
                 return Err(error).context(
-                    "give --server and --key-file, or --config with the configuration file of a \
+                    "pass --server and --key-file, or --config with the configuration file of a \
                      server",
                 );
             }
@@ -100,7 +100,7 @@ impl ConnectionOptions {
         };
         let key_file = key_file
             .or_else(|| config.as_ref().map(|config| config.key_file.clone()))
-            .ok_or_else(|| anyhow!("give --key-file"))?;
+            .ok_or_else(|| anyhow!("pass --key-file"))?;
         let key = KeyFile::new(key_file).read()?;
         let servers = if servers.is_empty() {
             config.map(|config| vec![config.own.admin]).unwrap_or_default()

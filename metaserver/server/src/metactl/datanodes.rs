@@ -1,4 +1,4 @@
-//! `metactl datanodes`: shows DataNodes and blocks, assigns racks, and takes DataNodes out of service.
+//! `metactl datanodes`: shows DataNodes and blocks, assigns racks, and decommissions DataNodes.
 
 use std::fmt::Write as _;
 

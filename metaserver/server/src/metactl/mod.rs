@@ -208,7 +208,7 @@ async fn run_command(cli: Cli) -> anyhow::Result<String> {
         }
         Command::Settings { set } => formation::settings(&cluster, set.as_deref()).await,
         Command::LogLevel { filter } => {
-            let address = cluster.servers().first().context("give --server")?;
+            let address = cluster.servers().first().context("pass --server")?;
             let client = cluster.server(address)?;
             let LogLevel { filter } = match filter {
                 Some(filter) => client.set_log_level(&LogLevel { filter }).await?,

@@ -1,4 +1,4 @@
-//! Errors of requests and of single rows. They say whether the request may have taken effect.
+//! Errors of requests and of single rows. They show whether the request may have taken effect.
 
 use crate::credentials::CredentialsError;
 use crate::error::{ErrorCode, Retry, ServiceError};

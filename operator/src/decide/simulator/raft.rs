@@ -55,7 +55,7 @@ impl Simulator {
             })
     }
 
-    /// Tells all running members the cluster id.
+    /// Sends the cluster id to all running members.
     pub(super) fn inform_members(&mut self) {
         let Some(membership) = self.membership.clone().filter(|_| self.leader.is_some()) else {
             return;

@@ -91,7 +91,7 @@ public class AdminTest extends ClusterTest {
   }
 
   @Test
-  public void fsckSaysCorruptWhileABlockIsMissing() throws Exception {
+  public void fsckReportsCorruptWhileABlockIsMissing() throws Exception {
     Node node = addNodes(1).get(0);
     client.write("/file", 1, BLOCK);
     client.awaitHealthy();

@@ -18,6 +18,6 @@ public class VectoredReadTest extends AbstractContractVectoredReadTest {
 
   @Override
   public void testEOFRanges() {
-    skip("WebHDFS says IOException, not EOFException, behind the end; so does a NameNode of HDFS.");
+    skip("WebHDFS throws IOException, not EOFException, past the end; so does an HDFS NameNode.");
   }
 }
