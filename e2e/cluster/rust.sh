@@ -27,38 +27,14 @@ check_dependencies() {
     cargo deny --locked --offline check licenses bans sources
 }
 
-# source_digests: changes with everything that the programs are compiled from.
-source_digests() {
-  (
-    cd "$REPO" || exit
-    find Cargo.toml Cargo.lock .cargo crds metaserver operator e2e/Cargo.toml e2e/src \
-      -type f -print0 | sort -z | xargs -0 sha256sum
-  )
-  rustc --version --verbose
-  echo "${RUSTFLAGS:-}"
-}
-program_times() { (cd "$BINARIES" && stat --format='%n %s %y' "${IMAGE_PROGRAMS[@]}"); }
-
-# build_programs: compiles the programs of the images, unless they were compiled from the same
-# sources. Cargo compares paths and times: in a new checkout it would compile all of them again.
+# build_programs: compiles the programs of the images. With --workspace, the features are those of
+# `cargo test` and `cargo clippy`, and the dependencies are compiled once.
 build_programs() {
-  local bins=() program sources stamp=$CACHE/programs.state
-  # Read before the build, so that an edit during the build leads to a new one.
-  sources=$(source_digests)
-  if [[ -f $stamp ]] && cmp -s "$stamp" <(echo "$sources" && program_times 2>/dev/null); then
-    echo "the programs are up to date"
-    return 0
-  fi
-  rm -f "$stamp"
-  for program in "${IMAGE_PROGRAMS[@]}"; do bins+=(--bin "$program"); done
-  # With --workspace, the features are those of `cargo test` and `cargo clippy`, and the
-  # dependencies are compiled once.
-  (cd "$REPO" && cargo build --locked --workspace "${bins[@]}")
-  { echo "$sources" && program_times; } >"$stamp"
+  with_source_times cargo build --locked --workspace "${IMAGE_PROGRAMS[@]/#/--bin=}"
 }
 
 # build_all_programs: with the benchmarks and generators.
-build_all_programs() { (cd "$REPO" && cargo build --locked --workspace --bins); }
+build_all_programs() { with_source_times cargo build --locked --workspace --bins; }
 
-run_clippy() { (cd "$REPO" && cargo clippy --locked --workspace --all-targets -- -D warnings); }
-build_tests() { (cd "$REPO" && cargo test --locked --workspace --no-run); }
+run_clippy() { with_source_times cargo clippy --locked --workspace --all-targets -- -D warnings; }
+build_tests() { with_source_times cargo test --locked --workspace --no-run; }
