@@ -30,7 +30,7 @@ const BOUNDS: [f64; 15] = [
     0.5,
     2.0,
     10.0,
-    f64::MAX,
+    f64::INFINITY,
 ];
 
 /// Threads share a shard only if there are more of them.
