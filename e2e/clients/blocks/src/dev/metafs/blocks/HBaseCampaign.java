@@ -69,6 +69,7 @@ final class HBaseCampaign {
       } while (Conditions.secondsSince(start) < campaign.seconds());
       isOver = true;
       load.get();
+      verify(connection.getTable(TABLE));
       return "HBase was killed " + rounds + " times, " + acknowledged + " acknowledged rows";
     }
   }
