@@ -19,7 +19,7 @@ source e2e/versions.env
 built_helm=${METAFS_CACHE:-$HOME/.cache/metafs}/tools/helm-$HELM_VERSION/helm
 helm=${HELM:-$(command -v helm || echo "$built_helm")}
 if [[ ! -x $helm ]]; then
-    echo "Helm not found. Set HELM, or run e2e/up once, which builds it." >&2
+    echo "Helm not found. Set HELM, or run e2e/up once, which installs it." >&2
     exit 2
 fi
 

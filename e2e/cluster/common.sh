@@ -18,7 +18,7 @@ export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$CACHE/target}
 # Daemons and pods run as other users and must read these files.
 umask 022
 # Debian keeps daemons and network tools in sbin.
-PATH=$TOOLS:$CACHE/tools/coredns-$COREDNS_VERSION-few:$CACHE/tools/helm-$HELM_VERSION:$PATH
+PATH=$TOOLS:$CACHE/tools/coredns-$COREDNS_VERSION:$CACHE/tools/helm-$HELM_VERSION:$PATH
 export PATH=$PATH:/usr/sbin:/sbin
 
 log() { printf '%s %s\n' "$(date +%H:%M:%S)" "${LOG_PREFIX:-}$*" >&2; }

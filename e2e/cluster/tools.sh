@@ -1,5 +1,5 @@
 # Programs that the tests and the cluster use: Debian packages, Python packages, and Go programs
-# that are built once and kept by version. Sourced after common.sh.
+# that are downloaded or built once, and kept by version. Sourced after common.sh.
 # shellcheck shell=bash
 
 # apt_install PACKAGE...: installs the missing ones. Needs root only if one is missing.
@@ -94,6 +94,33 @@ KUBERNETES_PROGRAMS=(
   kube-apiserver kube-controller-manager kubectl kube-scheduler kubelet kube-proxy
 )
 
+# conda_programs DIR PACKAGES PROGRAM...: installs packages from conda-forge into a temporary
+# environment, and moves the programs to DIR. They need no library of that environment.
+conda_programs() {
+  local dir=$1 packages work program status=0
+  read -ra packages <<<"$2"
+  shift 2
+  mkdir -p "$(dirname "$dir")"
+  work=$(mktemp -d "$dir.XXXXXX")
+  mkdir "$work/bin"
+  # micromamba writes into the home directory. It gets another one, with the user's settings.
+  cp -t "$work" "$HOME"/.{condarc,mambarc} 2>/dev/null || true
+  HOME=$work micromamba create --yes --quiet --no-deps \
+    --root-prefix "$work/root" --prefix "$work/environment" \
+    --override-channels --channel conda-forge "${packages[@]}" || status=$?
+  if ((status == 0)); then
+    for program in "$@"; do mv "$work/environment/bin/$program" "$work/bin"; done
+    rm -rf "$dir"
+    mv "$work/bin" "$dir"
+  else
+    echo "micromamba failed. Set METAFS_TOOLS_FROM=go to compile the programs instead." >&2
+  fi
+  rm -rf "$work"
+  return "$status"
+}
+
+from_conda() { [[ $TOOLS_FROM == conda-forge ]]; }
+
 # go_module DIR MODULE_FILE BUILD...: runs BUILD in a temporary module, where it puts programs into
 # bin/, and moves this directory to DIR. So DIR is complete if it exists.
 go_module() {
@@ -128,14 +155,23 @@ go_packages() {
   go_build -ldflags "$ldflags" -o bin/ "$@"
 }
 
-# The first build takes 6 to 9 minutes and 3 GB of Go's build cache.
-build_kubernetes() {
+install_kubernetes() {
   local complete=true program
-  local module=$'module metafs.dev/e2e/kubernetes\ngo 1.26.0'
   for program in "${KUBERNETES_PROGRAMS[@]}"; do
     [[ -x $TOOLS/$program ]] || complete=false
   done
   if $complete; then return 0; fi
+  if from_conda; then
+    conda_programs "$TOOLS" "$(echo kubernetes-{server,node,client}=="$KUBERNETES_VERSION")" \
+      "${KUBERNETES_PROGRAMS[@]}"
+  else
+    compile_kubernetes
+  fi
+}
+
+# The first build takes 6 to 9 minutes and 3 GB of Go's build cache.
+compile_kubernetes() {
+  local program module=$'module metafs.dev/e2e/kubernetes\ngo 1.26.0'
   for program in "${KUBERNETES_STAGING[@]}"; do
     module+=$'\n'"replace k8s.io/$program => k8s.io/$program v0.${KUBERNETES_VERSION#1.}"
   done
@@ -144,14 +180,18 @@ build_kubernetes() {
     "v$KUBERNETES_VERSION" "${KUBERNETES_PROGRAMS[@]/#/k8s.io/kubernetes/cmd/}"
 }
 
-# Only the plugins that the cluster's Corefile names. With all plugins, the libraries of several
-# clouds take minutes to compile.
-build_coredns() {
-  local dir=$CACHE/tools/coredns-$COREDNS_VERSION-few
-  [[ -x $dir/coredns ]] || go_module "$dir" 'module metafs.dev/e2e/coredns' compile_coredns
+install_coredns() {
+  local dir=$CACHE/tools/coredns-$COREDNS_VERSION
+  if [[ -x $dir/coredns ]]; then return 0; fi
+  if from_conda; then
+    conda_programs "$dir" "coredns==$COREDNS_VERSION" coredns
+  else
+    go_module "$dir" 'module metafs.dev/e2e/coredns' compile_coredns
+  fi
 }
 
-# compile_coredns: for go_module.
+# compile_coredns: for go_module. It has only the plugins that the cluster's Corefile names. With
+# all plugins, the libraries of several clouds take minutes to compile.
 compile_coredns() {
   cat >main.go <<'GO'
 package main
@@ -170,9 +210,14 @@ GO
   go_build -mod=mod -ldflags '-s -w' -o bin/coredns .
 }
 
-build_helm() {
+install_helm() {
   local dir=$CACHE/tools/helm-$HELM_VERSION
-  [[ -x $dir/helm ]] || go_module "$dir" 'module metafs.dev/e2e/helm' go_packages \
-    "-s -w -X helm.sh/helm/v3/internal/version.version=v$HELM_VERSION" \
-    "v$HELM_VERSION" helm.sh/helm/v3/cmd/helm
+  if [[ -x $dir/helm ]]; then return 0; fi
+  if from_conda; then
+    conda_programs "$dir" "kubernetes-helm==$HELM_VERSION" helm
+  else
+    go_module "$dir" 'module metafs.dev/e2e/helm' go_packages \
+      "-s -w -X helm.sh/helm/v3/internal/version.version=v$HELM_VERSION" \
+      "v$HELM_VERSION" helm.sh/helm/v3/cmd/helm
+  fi
 }
