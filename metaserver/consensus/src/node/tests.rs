@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use openraft::ReadPolicy;
 use openraft::raft::VoteRequest;
+use rustix::time::{ClockId, clock_gettime};
 use tokio::net::TcpListener;
 
 use super::common::{self, Cluster, TIMEOUT, exists, mkdirs};
@@ -205,4 +207,33 @@ async fn member_that_has_confirmed_the_leader_grants_no_vote_until_its_promise_e
     request.leadership_transfer = true;
     assert!(follower.raft.vote(request).await.unwrap().vote_granted);
     assert!(asked.elapsed() >= VOTE_PROMISE);
+}
+
+/// Run alone and with `--nocapture`, it prints the figures of `docs/adr/0016`.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn votes_confirm_at_least_the_read_index_of_openraft() {
+    const READS: u32 = 200;
+    let cpu_time = || Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap();
+    let cluster = Cluster::formed(3).await;
+    let leader = cluster.members[cluster.leader().await].node().clone();
+    // In a task, as the reads of a server are. Otherwise each read would change threads.
+    let rounds = tokio::spawn(async move {
+        for round in 0..9 {
+            let written = common::propose_to(&leader, mkdirs(&format!("/{round}"))).await.index;
+            let (start, mut index) = (cpu_time(), 0);
+            for _ in 0..READS {
+                // On a busy machine, openraft may give up before the followers answer.
+                let read = leader.raft.ensure_linearizable(ReadPolicy::ReadIndex).await;
+                index = read.map_or(index, |read| read.index());
+            }
+            assert!(index >= written);
+            let middle = cpu_time();
+            for _ in 0..READS {
+                assert!(leader.confirm_leadership().await.unwrap() >= index);
+            }
+            let (heartbeats, votes) = ((middle - start) / READS, (cpu_time() - middle) / READS);
+            println!("CPU time of a read: {heartbeats:?} with heartbeats, {votes:?} with votes");
+        }
+    });
+    rounds.await.unwrap();
 }
