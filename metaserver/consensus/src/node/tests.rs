@@ -209,7 +209,7 @@ async fn member_that_has_confirmed_the_leader_grants_no_vote_until_its_promise_e
     assert!(asked.elapsed() >= VOTE_PROMISE);
 }
 
-/// Run alone and with `--nocapture`, it prints the figures of `docs/adr/0016`.
+/// Run alone and with `--nocapture`, it prints the CPU time of both ways.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn votes_confirm_at_least_the_read_index_of_openraft() {
     const READS: u32 = 200;
