@@ -75,7 +75,7 @@ impl Builder {
         let inode = Inode {
             id,
             parent,
-            name,
+            name: name.into(),
             owner: owner.into(),
             group: owner.into(),
             permission,

@@ -117,7 +117,7 @@ impl Tree {
         Some(Inode {
             id: ROOT + position,
             parent,
-            name,
+            name: name.into(),
             owner: "hdfs".into(),
             group: "supergroup".into(),
             permission,

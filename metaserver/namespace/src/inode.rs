@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
+use smol_str::SmolStr;
 
 use crate::acl::{self, AclEntry};
 use crate::blocks::{Blocks, MAX_BLOCKS};
@@ -29,6 +31,9 @@ pub struct Dentry {
     pub kind: Kind,
 }
 
+/// The name of a changed directory entry. A short one needs no allocation.
+pub type EntryName = SmallVec<[u8; 23]>;
+
 /// Attributes of a file or a directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inode {
@@ -36,9 +41,9 @@ pub struct Inode {
     /// The parent's id; 0 for the root.
     pub parent: u64,
     /// Name within the parent; empty for the root.
-    pub name: String,
-    pub owner: Arc<str>,
-    pub group: Arc<str>,
+    pub name: SmolStr,
+    pub owner: SmolStr,
+    pub group: SmolStr,
     /// Mode bits. With an access ACL the group bits are the mask, as in HDFS.
     pub permission: u16,
     /// ms since the epoch.
@@ -115,7 +120,7 @@ impl Inode {
         Self {
             id: ROOT,
             parent: 0,
-            name: String::new(),
+            name: SmolStr::default(),
             owner: settings.superuser.as_str().into(),
             group: settings.supergroup.as_str().into(),
             permission: 0o755,
@@ -138,6 +143,12 @@ impl Inode {
             Body::File(_) | Body::BlockFile(..) => Kind::File,
             Body::Directory(_) => Kind::Directory,
         }
+    }
+
+    /// Whether the inode has this directory and name.
+    #[inline]
+    pub fn is_at(&self, parent: u64, name: &[u8]) -> bool {
+        self.parent == parent && self.name.as_bytes() == name
     }
 
     pub fn is_directory(&self) -> bool {

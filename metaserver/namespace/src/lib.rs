@@ -48,8 +48,8 @@ pub use error::{ErrorKind, Failure, FsError, RowsError};
 pub use memory::MemoryRows;
 pub use reply::Reply;
 pub use rows::{
-    Changes, Children, RowChange, Rows, read_children, read_dentry, read_inode, read_settings,
-    read_state,
+    Changes, Children, RowChange, Rows, read_child, read_children, read_dentry, read_inode,
+    read_settings, read_state,
 };
 pub use settings::Settings;
 pub use view::{Page, View};

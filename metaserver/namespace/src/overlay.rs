@@ -14,7 +14,7 @@ use serde::Serialize;
 use crate::blocks::Blocks;
 use crate::checksum::{ChecksumChange, ChecksumUpdate};
 use crate::error::RowsError;
-use crate::inode::{Body, Dentry, DirectoryBody, FileBody, Inode};
+use crate::inode::{Body, Dentry, DirectoryBody, EntryName, FileBody, Inode};
 use crate::keys::{self, is_covered, table};
 use crate::rows::{Changes, RowChange, Rows};
 
@@ -83,7 +83,7 @@ impl Hasher for IdHasher {
 }
 
 /// A directory's entries by name.
-type Entries = BTreeMap<Box<[u8]>, Slot<Dentry>>;
+type Entries = BTreeMap<EntryName, Slot<Dentry>>;
 
 /// Called with key and value of each row of a scan.
 type ScanVisitor<'v> = dyn FnMut(&[u8], &[u8]) -> ControlFlow<()> + 'v;
@@ -233,7 +233,10 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             return Ok(slot.now);
         }
         let entry = self.committed_dentry(parent, name)?;
-        self.dentries.entry(parent).or_default().insert(name.into(), Slot::unchanged(entry));
+        self.dentries
+            .entry(parent)
+            .or_default()
+            .insert(EntryName::from_slice(name), Slot::unchanged(entry));
         Ok(entry)
     }
 
@@ -250,14 +253,14 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             return Ok(());
         }
         let before = if self.deleted_all { None } else { self.rows.dentry(parent, name)? };
-        entries.insert(name.into(), Slot::written(before, entry));
+        entries.insert(EntryName::from_slice(name), Slot::written(before, entry));
         Ok(())
     }
 
     /// Adds a directory entry that does not exist.
     pub fn new_dentry(&mut self, parent: u64, name: &[u8], entry: Dentry) {
         let slot = Slot::written(None, Some(entry));
-        self.dentries.entry(parent).or_default().insert(name.into(), slot);
+        self.dentries.entry(parent).or_default().insert(EntryName::from_slice(name), slot);
     }
 
     /// Reads up to `limit` entries of a directory, sorted by name, after the name `after`. An empty
@@ -418,6 +421,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             changes.rows.push(RowChange { key, value: now, is_new });
         })?;
         changes.cleared = self.cleared;
+        changes.is_bulk_load = self.bulk_load;
         if self.bulk_load {
             // Cached inodes lack the ACLs that were written now, and must be read again.
             let acls = in_prefix(&self.raw, &[table::ACL], Bound::Included(&[table::ACL]));
@@ -430,7 +434,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         }
         for (parent, entries) in self.dentries {
             for (name, slot) in entries.into_iter().filter(|(_, slot)| slot.changed()) {
-                changes.dentries.push((parent, Bytes::from(name), slot.now));
+                changes.dentries.push((parent, name, slot.now));
             }
         }
         Ok((changes, update.change))

@@ -2,13 +2,17 @@
 
 use std::sync::Arc;
 
+use smallvec::SmallVec;
+
 use crate::caller::Caller;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::inode::{Dentry, Inode, ROOT};
-use crate::keys;
 use crate::path;
 use crate::permission::{self, Checks, PathChain};
-use crate::rows::{Rows, read_entries};
+use crate::rows::{Rows, follow, read_entries};
+
+/// A path with fewer components is resolved without an allocation.
+const USUAL_DEPTH: usize = 8;
 
 /// Reads inodes and directory entries, for queries from committed rows, and for commands from a
 /// batch.
@@ -16,6 +20,12 @@ pub(crate) trait Tree {
     fn inode(&mut self, id: u64) -> Result<Option<Arc<Inode>>, RowsError>;
 
     fn dentry(&mut self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError>;
+
+    /// Reads the inode that a directory entry points to.
+    fn child(&mut self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
+        let entry = self.dentry(parent, name)?;
+        follow(parent, name, entry, |id| self.inode(id))
+    }
 
     /// Reads up to `limit` entries of a directory, sorted by name, after the name `after`. An empty
     /// name precedes all others.
@@ -39,6 +49,10 @@ impl<R: Rows + ?Sized> Tree for Committed<'_, R> {
         self.0.dentry(parent, name)
     }
 
+    fn child(&mut self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
+        self.0.child(parent, name)
+    }
+
     fn entries(
         &mut self,
         parent: u64,
@@ -54,9 +68,9 @@ impl<R: Rows + ?Sized> Tree for Committed<'_, R> {
 pub(crate) struct ResolvedPath<'p> {
     pub path: &'p str,
     /// The components; `names[i]` is the name of `inodes[i + 1]`.
-    pub names: Vec<&'p str>,
+    pub names: SmallVec<[&'p str; USUAL_DEPTH]>,
     /// From the root to the last existing inode. A file ends the chain.
-    pub inodes: Vec<Arc<Inode>>,
+    pub inodes: SmallVec<[Arc<Inode>; USUAL_DEPTH]>,
 }
 
 impl<'p> ResolvedPath<'p> {
@@ -143,8 +157,8 @@ pub(crate) fn lookup_path<'p>(
     tree: &mut impl Tree,
     path: &'p str,
 ) -> Result<ResolvedPath<'p>, Failure> {
-    let names: Vec<&str> = path::components(path).collect();
-    let mut inodes = Vec::with_capacity(names.len() + 1);
+    let names: SmallVec<[&str; USUAL_DEPTH]> = path::components(path).collect();
+    let mut inodes = SmallVec::with_capacity(names.len() + 1);
     let Some(root) = tree.inode(ROOT)? else {
         return Err(not_formed().into());
     };
@@ -155,11 +169,8 @@ pub(crate) fn lookup_path<'p>(
         if !directory {
             break;
         }
-        let Some(entry) = tree.dentry(id, name.as_bytes())? else {
+        let Some(inode) = tree.child(id, name.as_bytes())? else {
             break;
-        };
-        let Some(inode) = tree.inode(entry.child)? else {
-            return Err(keys::dangling(id, name.as_bytes(), entry.child).into());
         };
         id = inode.id;
         directory = inode.is_directory();

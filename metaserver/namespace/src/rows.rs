@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use crate::acl::AclEntry;
 use crate::blocks::{BlockChanges, FileBlock};
 use crate::error::RowsError;
-use crate::inode::{Dentry, Inode};
+use crate::inode::{Dentry, EntryName, Inode};
 use crate::keys;
 use crate::settings::Settings;
 use crate::state::State;
@@ -37,6 +37,11 @@ pub trait Rows {
 
     fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
         read_dentry(self, parent, name)
+    }
+
+    /// The inode that a directory entry points to. Queries call it for each component of a path.
+    fn child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
+        read_child(self, parent, name)
     }
 
     /// The inodes of all entries of a directory, sorted by name. Called only for small directories.
@@ -103,7 +108,9 @@ pub struct Changes {
     /// The changed inodes, for caches; `None`: deleted, or to be read again.
     pub inodes: Vec<(u64, Option<Arc<Inode>>)>,
     /// The changed directory entries, for caches; `None`: deleted.
-    pub dentries: Vec<(u64, Bytes, Option<Dentry>)>,
+    pub dentries: Vec<(u64, EntryName, Option<Dentry>)>,
+    /// Whether the rows come from an import or a restore. Then an entry and its inode may differ.
+    pub is_bulk_load: bool,
     /// The settings if they changed, for caches.
     pub settings: Option<Arc<Settings>>,
     /// The state if it changed, for caches.
@@ -156,6 +163,29 @@ pub fn read_dentry<R: Rows + ?Sized>(
     read_row(rows, &keys::dentry(parent, name))
 }
 
+/// Reads the inode that a directory entry points to.
+///
+/// # Errors
+/// If a row cannot be read, or the entry has no inode.
+pub fn read_child<R: Rows + ?Sized>(
+    rows: &R,
+    parent: u64,
+    name: &[u8],
+) -> Result<Option<Arc<Inode>>, RowsError> {
+    follow(parent, name, rows.dentry(parent, name)?, |id| rows.inode(id))
+}
+
+/// Reads the inode of `entry`, if there is an entry.
+pub(crate) fn follow(
+    parent: u64,
+    name: &[u8],
+    entry: Option<Dentry>,
+    read_inode: impl FnOnce(u64) -> Result<Option<Arc<Inode>>, RowsError>,
+) -> Result<Option<Arc<Inode>>, RowsError> {
+    let Some(Dentry { child, .. }) = entry else { return Ok(None) };
+    read_inode(child)?.ok_or_else(|| keys::dangling(parent, name, child)).map(Some)
+}
+
 /// Reads a block of a file.
 pub(crate) fn read_block<R: Rows + ?Sized>(
     rows: &R,
@@ -203,10 +233,7 @@ pub(crate) fn read_page<R: Rows + ?Sized>(
     let found = read_entries(rows, directory, start_after.unwrap_or_default(), limit)?;
     let mut page = Vec::with_capacity(found.len());
     for (name, entry) in found {
-        match rows.inode(entry.child)? {
-            Some(child) => page.push(child),
-            None => return Err(keys::dangling(directory, &name, entry.child)),
-        }
+        page.extend(follow(directory, &name, Some(entry), |id| rows.inode(id))?);
     }
     Ok(page)
 }

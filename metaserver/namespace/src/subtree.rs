@@ -203,7 +203,7 @@ fn path_below(
             names.push("...".to_owned());
             break;
         }
-        names.push(inode.name.clone());
+        names.push(inode.name.to_string());
         inode = parent(tree, &inode)?;
     }
     if names.is_empty() {

@@ -30,7 +30,7 @@ const MAX_CONNECTIONS: u64 = 16_384;
 const MIN_CONNECTIONS: u64 = 32;
 
 /// An eighth of the memory is for large requests and responses, and another for connections. With a
-/// memory limit, the caches of RocksDB blocks and of decoded rows get an eighth each too. The rest
+/// memory limit, the caches of RocksDB blocks and of rows get an eighth each too. The rest
 /// is for write buffers, the Raft log and everything else.
 const MEMORY_PARTS: u64 = 8;
 

@@ -81,7 +81,7 @@ fn path_of(op: Op, uri: &Uri) -> Result<String, WebHdfsError> {
         // HDFS redirects these to a DataNode (`redirectURI`).
         Op::Create | Op::Open | Op::Append | Op::GetFileChecksum => path::normalize_file(&decoded)?,
         Op::Mkdirs => path::normalize_new(&decoded)?,
-        _ => path::normalize(&decoded)?,
+        _ => path::normalize(decoded)?,
     })
 }
 

@@ -16,12 +16,15 @@ pub mod applier;
 mod change_log;
 mod current;
 pub mod database;
+mod entry_cache;
 pub mod machine;
 mod name_filter;
 pub mod options;
+mod path_cache;
 mod pending;
 mod retry_cache_filter;
 pub mod rows;
+mod slots;
 
 #[cfg(test)]
 mod tests;

@@ -5,7 +5,8 @@
 //! so it needs no scan at the start. When it is full, it starts again with the next directory.
 
 use metafs_namespace::keys;
-use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+use super::slots::hash_entry;
 
 /// Size of the filter in words: 2 MiB.
 const WORDS: usize = 1 << 18;
@@ -25,8 +26,7 @@ pub(super) struct NameFilter {
 
 /// Returns the word for an entry, and its bits in that word.
 fn position(parent: u64, name: &[u8]) -> (usize, u64) {
-    // With the id itself as the seed, short names in neighbouring directories would collide.
-    let hash = xxh3_64_with_seed(name, xxh3_64(&parent.to_le_bytes()));
+    let hash = hash_entry(parent, name);
     let bits = (0..4).fold(0, |bits, number| bits | 1 << ((hash >> (6 * number)) % 64));
     ((hash >> 32) as usize % WORDS, bits)
 }

@@ -5,7 +5,8 @@
 //! MiB of memory.
 
 use rocksdb::{
-    BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, Options, WriteOptions,
+    BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, DataBlockIndexType, Options,
+    WriteOptions,
 };
 
 /// Minimum size of a row that is stored in a blob file, so that compactions do not rewrite it.
@@ -25,22 +26,24 @@ pub const MAX_OPEN_FILES: i32 = 512;
 pub struct CacheSizes {
     /// RocksDB's block cache, which also holds indexes and filters.
     pub blocks: usize,
-    /// Decoded inodes, directory entries and listings (approximate).
+    /// Inodes, directory entries and listings (approximate).
     pub rows: u64,
 }
 
 impl Default for CacheSizes {
     fn default() -> Self {
-        Self { blocks: 80 << 20, rows: 96 << 20 }
+        Self { blocks: 64 << 20, rows: 128 << 20 }
     }
 }
 
 /// Options for opening the database. All databases opened with the same options share a cache.
 pub fn database(caches: CacheSizes) -> Options {
-    let cache = Cache::new_lru_cache(caches.blocks);
+    // It has no lock, unlike the LRU cache. 0: it finds the size of the blocks itself.
+    let cache = Cache::new_hyper_clock_cache(caches.blocks, 0);
     let mut table = BlockBasedOptions::default();
     table.set_block_cache(&cache);
     table.set_block_size(8 << 10);
+    table.set_data_block_index_type(DataBlockIndexType::BinaryAndHash);
     table.set_format_version(6);
     table.set_bloom_filter(10.0, false);
     table.set_optimize_filters_for_memory(true);

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use metafs_namespace::{RowChange, RowsError};
 
 /// Number of rows at which they are written. Commands wait for that write, a few milliseconds.
-const MAX_ROWS: usize = 4096;
+const MAX_ROWS: usize = 8192;
 
 /// Like [`MAX_ROWS`], for the bytes of all changes, including those that later ones have replaced.
 const MAX_BYTES: usize = 4 << 20;

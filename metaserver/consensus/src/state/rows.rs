@@ -1,10 +1,9 @@
 //! Reads the rows of the namespace.
 //!
-//! Queries and batches use [`StateRows`], which first looks into the [`Caches`] of decoded inodes,
+//! Queries and batches use [`StateRows`], which first looks into the [`Caches`] of inodes,
 //! directory entries and leases, then into the pending rows, and then into RocksDB. Long scans use
 //! [`SnapshotRows`], which reads a RocksDB snapshot without the caches.
 
-use std::hash::{Hash, Hasher};
 use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,30 +12,33 @@ use bytes::Bytes;
 use metafs_namespace::inode::{Dentry, Inode};
 use metafs_namespace::state::State;
 use metafs_namespace::{
-    Changes, Children, RowChange, Rows, RowsError, Settings, keys, read_children, read_dentry,
-    read_inode,
+    Changes, Children, RowChange, Rows, RowsError, Settings, keys, read_child, read_children,
+    read_dentry, read_inode,
 };
 use parking_lot::Mutex;
+use quick_cache::Weighter;
 use quick_cache::sync::Cache;
-use quick_cache::{Equivalent, Weighter};
 use rocksdb::{DB, DBAccess, DBRawIteratorWithThreadMode, ReadOptions, Snapshot};
 
 use super::change_log;
+use super::entry_cache::EntryCache;
 use super::name_filter::NameFilter;
+use super::path_cache::PathCache;
 use super::pending::{PendingRows, Visitor};
 use super::retry_cache_filter::RetryCacheFilter;
 
 /// Number of cached leases. Each client that writes has one.
 const MAX_LEASES: usize = 4096;
 
-/// Caches decoded rows.
+/// Caches rows.
 ///
 /// The lock of the state machine keeps them equal to the rows. The apply thread updates them under
 /// the write lock, together with the rows. Readers add what they have read under the read lock.
 pub struct Caches {
     inodes: Cache<u64, Arc<Inode>, InodeWeight>,
-    dentries: Cache<DentryKey, Dentry, DentryWeight>,
+    entries: EntryCache,
     listings: Cache<u64, Listing, ListingWeight>,
+    paths: PathCache,
     /// The rows of [`is_hot`], including absent ones (`None`).
     hot: Cache<Vec<u8>, Option<Bytes>>,
     /// Saves lookups in RocksDB for new calls, which the retry cache has no answer for.
@@ -47,36 +49,6 @@ pub struct Caches {
 
 /// The children of a small directory, sorted by name.
 type Listing = Arc<Children>;
-
-#[derive(Clone, PartialEq, Eq)]
-struct DentryKey {
-    parent: u64,
-    name: Bytes,
-}
-
-struct DentryRef<'a> {
-    parent: u64,
-    name: &'a [u8],
-}
-
-impl Hash for DentryKey {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        DentryRef { parent: self.parent, name: &self.name }.hash(state);
-    }
-}
-
-impl Hash for DentryRef<'_> {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        self.parent.hash(state);
-        self.name.hash(state);
-    }
-}
-
-impl Equivalent<DentryKey> for DentryRef<'_> {
-    fn equivalent(&self, key: &DentryKey) -> bool {
-        self.parent == key.parent && self.name == key.name
-    }
-}
 
 /// Approximate memory that a cache needs for each item besides its value, in bytes.
 const ITEM_OVERHEAD: u64 = 64;
@@ -104,27 +76,19 @@ impl Weighter<u64, Listing> for ListingWeight {
     }
 }
 
-#[derive(Clone)]
-struct DentryWeight;
-
-impl Weighter<DentryKey, Dentry> for DentryWeight {
-    fn weight(&self, key: &DentryKey, _: &Dentry) -> u64 {
-        ITEM_OVERHEAD + (size_of::<DentryKey>() + size_of::<Dentry>() + key.name.len()) as u64
-    }
-}
-
 impl Caches {
     /// Creates empty caches that share a budget of about `bytes`.
     pub fn new(bytes: u64) -> Self {
         const TYPICAL_ITEM: u64 = 256;
         let items = |budget: u64| (budget / TYPICAL_ITEM) as usize;
-        // A listing keeps its inodes alive even if the inode cache has evicted them.
-        let (inodes, dentries, listings) = (bytes / 2, bytes / 4, bytes / 4);
+        // Listings and paths keep their inodes alive even if the inode cache has evicted them.
+        let [entries, inodes, paths, listings] = [8, 3, 3, 2].map(|parts| bytes / 16 * parts);
         Self {
             inodes: Cache::with_weighter(items(inodes), inodes, InodeWeight),
-            dentries: Cache::with_weighter(items(dentries), dentries, DentryWeight),
+            entries: EntryCache::new(entries),
             // Assuming ten children in a listing.
             listings: Cache::with_weighter(items(listings) / 10, listings, ListingWeight),
+            paths: PathCache::new(paths),
             hot: Cache::new(MAX_LEASES),
             retry_cache: Mutex::default(),
             has_listings: AtomicBool::new(false),
@@ -136,6 +100,7 @@ impl Caches {
         if self.has_listings.load(Ordering::Relaxed) {
             self.invalidate_listings(changes);
         }
+        self.update_paths(changes);
         let mut retry_cache = self.retry_cache.lock();
         for prefix in &changes.cleared {
             retry_cache.remove_prefix(prefix);
@@ -156,13 +121,20 @@ impl Caches {
                 }
             }
         }
-        for (parent, name, dentry) in changes.dentries.drain(..) {
-            match dentry {
-                Some(dentry) => self.dentries.insert(DentryKey { parent, name }, dentry),
-                None => {
-                    self.dentries.remove(&DentryRef { parent, name: &name });
-                }
-            }
+    }
+
+    /// Updates the caches that find inodes by their directory and name.
+    fn update_paths(&self, changes: &Changes) {
+        if changes.is_bulk_load {
+            self.paths.clear();
+            return self.entries.clear();
+        }
+        self.paths.invalidate(changes);
+        for (parent, name, dentry) in &changes.dentries {
+            self.entries.set_dentry(*parent, name, *dentry);
+        }
+        for inode in changes.inodes.iter().filter_map(|(_, inode)| inode.as_ref()) {
+            self.entries.set_inode(inode);
         }
     }
 
@@ -185,8 +157,9 @@ impl Caches {
     /// Removes all cached rows, but keeps the filter of the retry cache.
     pub fn clear(&self) {
         self.inodes.clear();
-        self.dentries.clear();
+        self.entries.clear();
         self.listings.clear();
+        self.paths.clear();
         self.hot.clear();
     }
 }
@@ -258,18 +231,37 @@ impl Rows for StateRows<'_> {
     }
 
     fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
-        if let Some(dentry) = self.caches.dentries.get(&DentryRef { parent, name }) {
-            return Ok(Some(dentry));
-        }
         if self.names.is_absent(parent, name) {
             return Ok(None);
         }
+        if let Some(dentry) = self.caches.entries.dentry(parent, name) {
+            return Ok(Some(dentry));
+        }
         let dentry = read_dentry(self, parent, name)?;
-        if let Some(dentry) = &dentry {
-            let key = DentryKey { parent, name: Bytes::copy_from_slice(name) };
-            self.caches.dentries.insert(key, *dentry);
+        if dentry.is_some() {
+            self.caches.entries.set_dentry(parent, name, dentry);
         }
         Ok(dentry)
+    }
+
+    fn child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
+        let Caches { paths, entries, .. } = self.caches;
+        if let Some(inode) = paths.get(parent, name) {
+            return Ok(Some(inode));
+        }
+        let inode = match entries.file(parent, name) {
+            Some(inode) => Arc::new(inode),
+            None => match read_child(self, parent, name)? {
+                Some(inode) if inode.is_at(parent, name) => {
+                    entries.set_inode(&inode);
+                    inode
+                }
+                // In a bulk load, an inode may not match its entry yet.
+                other => return Ok(other),
+            },
+        };
+        paths.insert(&inode);
+        Ok(Some(inode))
     }
 
     fn children(&self, directory: u64) -> Result<Listing, RowsError> {
@@ -399,7 +391,7 @@ mod tests {
         let mut inode = Inode {
             id: 1,
             parent: 0,
-            name: String::new(),
+            name: "".into(),
             owner: "ann".into(),
             group: "ann".into(),
             permission: 0o644,

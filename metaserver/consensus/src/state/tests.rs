@@ -180,6 +180,7 @@ fn assert_caches_match(rows: &StateRows<'_>) {
                 let name = keys::dentry_name(key);
                 let cached = rows.dentry(parent, name).unwrap();
                 assert_eq!(cached, plain.dentry(parent, name).unwrap());
+                assert_eq!(rows.child(parent, name).unwrap(), plain.child(parent, name).unwrap());
             }
             keys::table::LEASE => assert_eq!(rows.get(key).unwrap(), plain.get(key).unwrap()),
             _ => {}
@@ -207,6 +208,7 @@ fn assert_caches_match(rows: &StateRows<'_>) {
         assert_eq!(rows.inode(id).unwrap(), plain.inode(id).unwrap());
         for name in [b"0", b"1", b"2"] {
             assert_eq!(rows.dentry(id, name).unwrap(), plain.dentry(id, name).unwrap());
+            assert_eq!(rows.child(id, name).unwrap(), plain.child(id, name).unwrap());
         }
     }
 }

@@ -177,7 +177,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         id: u64,
         holder: &str,
     ) -> Result<(Vec<Arc<Inode>>, OpenFile), Failure> {
-        let subject = match self.lease(holder)? {
+        let lease = self.lease(holder)?;
+        let subject = || match lease {
             Some(lease) => format!(
                 "{path} (inode {id}) [Lease.  Holder: {holder}, pending creates: {}]",
                 lease.files
@@ -185,11 +186,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             None => format!("{path} (inode {id}) Holder {holder} does not have any open files."),
         };
         let Some(ancestors) = self.find_ancestors(id)? else {
-            let message = format!("File does not exist: {subject}");
+            let message = format!("File does not exist: {}", subject());
             return fail(ErrorKind::FileNotFound, message);
         };
         let expired =
-            |reason: String| fail(ErrorKind::LeaseExpired, format!("{reason}: {subject}"));
+            |reason: String| fail(ErrorKind::LeaseExpired, format!("{reason}: {}", subject()));
         let inode = self.overlay.inode(id)?;
         let Some(file) = inode.as_deref().and_then(Inode::file) else {
             return expired("INode is not a regular file".into());

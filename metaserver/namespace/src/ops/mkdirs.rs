@@ -187,7 +187,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let inode = Arc::new(Inode {
                 id: self.new_id(),
                 parent: parent.id,
-                name: (*name).to_owned(),
+                name: (*name).into(),
                 owner: owner.clone(),
                 // Like in BSD, new inodes get the group of their directory.
                 group: parent.group.clone(),

@@ -26,18 +26,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ) -> Result<Reply, Failure> {
         path::check_length("rename", dst)?;
         let from = resolve_path(self, actor.effective, src, false)?;
-        let to = resolve_path(self, actor.effective, dst, true)?;
+        let inside;
+        let mut to = resolve_path(self, actor.effective, dst, true)?;
         // The legacy form moves the source into an existing directory.
-        let inside = match to.target() {
-            Some(inode) if mode == RenameMode::Legacy && inode.is_directory() => {
-                Some(path::join(dst, from.name()))
-            }
-            _ => None,
-        };
-        let to = match &inside {
-            Some(path) if !from.is_root() => lookup_path(self, path)?,
-            _ => to,
-        };
+        let is_directory = to.target().is_some_and(|inode| inode.is_directory());
+        if mode == RenameMode::Legacy && is_directory && !from.is_root() {
+            inside = path::join(dst, from.name());
+            to = lookup_path(self, &inside)?;
+        }
         let remove = Checks { parent: Some(Access::WRITE), sticky: true, ..Checks::default() };
         check_access(actor.effective, &from, remove)?;
         if let (RenameMode::ToTrash, Some(inode)) = (mode, from.target())
@@ -161,7 +157,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.touch_directory(parent.id, 1, now.max(source.mtime))?;
         let moved = self.overlay.edit(source.id)?;
         moved.parent = parent.id;
-        to.name().clone_into(&mut moved.name);
+        moved.name = to.name().into();
         let moved = moved.clone();
         self.link(&moved)?;
         self.entry_added(&ids(above_to), moved.id, &ids(above_from))

@@ -30,18 +30,24 @@ const SNAPSHOT: &str = ".snapshot";
 /// Returns the normal form of a client's path: one `/` before each component and none at the end.
 /// The root is `/`.
 ///
+/// It reuses a `String` that is already normal.
+///
 /// Like the NameNode, it accepts repeated and trailing slashes, and names that no inode can have:
 /// looking them up finds nothing. It rejects the NUL character, and paths above the limits, since
 /// each level costs a lookup.
 ///
 /// # Errors
 /// InvalidPath; Io for a path that is too long.
-pub fn normalize(path: &str) -> Result<String, FsError> {
+pub fn normalize(given: impl AsRef<str> + Into<String>) -> Result<String, FsError> {
+    let path = given.as_ref();
     if is_too_long(path) {
         return Err(too_long(""));
     }
     if !path.starts_with('/') || path.contains('\0') {
         return Err(invalid(path));
+    }
+    if !path.ends_with('/') && !path.as_bytes().windows(2).any(|pair| pair == b"//") {
+        return Ok(given.into());
     }
     let mut normal = String::with_capacity(path.len());
     for name in components(path) {
@@ -86,7 +92,14 @@ fn is_valid_name(path: &str) -> bool {
 
 /// The names in a path; none for `/`.
 pub fn components(path: &str) -> impl Iterator<Item = &str> {
-    path.split('/').filter(|name| !name.is_empty())
+    // Names are short, so this is faster than `split`, which starts a vectorised search for each.
+    let mut rest = path;
+    std::iter::from_fn(move || {
+        let name;
+        rest = &rest[rest.bytes().position(|byte| byte != b'/')?..];
+        (name, rest) = rest.split_at(rest.bytes().position(|b| b == b'/').unwrap_or(rest.len()));
+        Some(name)
+    })
 }
 
 /// Splits a normal path into the parent's path and the last name; `None` for the root.

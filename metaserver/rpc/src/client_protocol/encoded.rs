@@ -139,7 +139,7 @@ mod tests {
             body in body(),
         ) -> Inode {
             let (owner, group, acl) = (owner.into(), group.into(), has_acl.then(Arc::default));
-            let (parent, xattrs) = (0, 0);
+            let (name, parent, xattrs) = (name.into(), 0, 0);
             Inode { id, parent, name, owner, group, permission, mtime, atime, acl, xattrs, body }
         }
     }
