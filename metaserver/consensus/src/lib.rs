@@ -41,7 +41,7 @@ pub use node::{
 };
 pub use space::Space;
 pub use state::options::CacheSizes;
-pub use state::rows::{SnapshotRows, StateRows};
+pub use state::rows::SnapshotRows;
 pub use types::Peer;
 
 /// File descriptors that a server reserves for connections between members, including those that

@@ -12,8 +12,7 @@ use metafs_frontend::{Backend, CommittedView, Freshness, HaError, Role, SafeMode
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::{
-    CallId, Caller, ErrorKind, Failure, FsError, Mutation, Op, Reply, Rows, RowsError, Settings,
-    View,
+    CallId, Caller, ErrorKind, Failure, FsError, Mutation, Op, Reply, RowsError, Settings,
 };
 use uuid::Uuid;
 
@@ -67,7 +66,6 @@ impl RaftBackend {
     /// Waits until this server may answer a read. An observer waits for the state that the client
     /// has seen. Other servers confirm that they lead (ReadIndex).
     async fn wait_until_readable(&self, freshness: Freshness) -> Result<(), FsError> {
-        self.check_serving()?;
         if let Freshness::AtLeast(seen) = freshness
             && self.ha_state() == Role::Observer
         {
@@ -96,9 +94,9 @@ impl RaftBackend {
 
     fn committed<T>(
         &self,
-        f: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
+        f: impl for<'v> FnOnce(&CommittedView<'v>) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        self.node.view(|view| f(&View::new(view.rows() as &dyn Rows)?))?
+        self.node.view(f)?
     }
 
     async fn propose(&self, op: Op) -> Result<(), FsError> {
@@ -199,7 +197,11 @@ impl Backend for RaftBackend {
         T: Send,
         F: for<'a> FnOnce(&CommittedView<'a>) -> Result<T, Failure> + Send,
     {
-        self.wait_until_readable(freshness).await?;
+        self.check_serving()?;
+        if freshness == Freshness::Confirmed || self.node.leased_read().is_none() {
+            // Boxed, because most reads do not wait, and each call copies its future.
+            Box::pin(self.wait_until_readable(freshness)).await?;
+        }
         self.committed(|view| {
             view.check_readable()?;
             f(view)

@@ -1,5 +1,6 @@
 //! The state that all parts of a server share, and the way to propose commands.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -17,6 +18,8 @@ pub struct ServerState {
     started: Instant,
     node: OnceLock<Arc<Node>>,
     stopped: parking_lot::RwLock<Option<String>>,
+    /// Whether `stopped` has a reason. Every request checks it, and so needs no lock.
+    is_stopped: AtomicBool,
     backup: Arc<LiveStatus>,
     datanodes: Arc<Datanodes>,
     clock: Clock,
@@ -29,6 +32,7 @@ impl ServerState {
             started: Instant::now(),
             node: OnceLock::new(),
             stopped: parking_lot::RwLock::new(None),
+            is_stopped: AtomicBool::new(false),
             backup: Arc::default(),
             datanodes: Arc::default(),
             clock: Clock::default(),
@@ -69,12 +73,14 @@ impl ServerState {
 
     /// Why this server does not serve; `None` if it does.
     pub fn stopped_reason(&self) -> Option<String> {
-        self.stopped.read().clone()
+        if self.is_stopped.load(Ordering::Acquire) { self.stopped.read().clone() } else { None }
     }
 
     /// Stops serving clients for a reason, or starts again with `None`.
     pub fn set_stopped(&self, reason: Option<String>) {
-        *self.stopped.write() = reason;
+        let mut stopped = self.stopped.write();
+        self.is_stopped.store(reason.is_some(), Ordering::Release);
+        *stopped = reason;
     }
 
     /// Returns the time for a command that this server proposes now.

@@ -27,7 +27,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use metafs_namespace::blocks::BlockChanges;
-use metafs_namespace::{RowsError, Settings, View};
+use metafs_namespace::{Rows, RowsError, Settings, View};
 use openraft::async_runtime::WatchReceiver;
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
@@ -49,7 +49,7 @@ use crate::space::Space;
 use crate::state::StateStore;
 use crate::state::applier::Applier;
 use crate::state::machine::StateMachine;
-use crate::state::rows::{SnapshotRows, StateRows};
+use crate::state::rows::SnapshotRows;
 use crate::supervise;
 use crate::types::{Peer, Raft};
 
@@ -230,11 +230,10 @@ impl Node {
     /// `view` again.
     pub fn view<T>(
         &self,
-        query: impl FnOnce(&View<'_, StateRows<'_>>) -> T,
+        query: impl for<'v> FnOnce(&View<'v, dyn Rows + 'v>) -> T,
     ) -> Result<T, RowsError> {
-        self.store.read(|rows| View::new(rows).map(|view| query(&view))).inspect_err(|e| {
-            self.fatal.set(FatalReason::Read(e.to_string()));
-        })
+        let result = self.store.read(|rows| View::new(rows as &dyn Rows).map(|view| query(&view)));
+        result.inspect_err(|e| self.fatal.set(FatalReason::Read(e.to_string())))
     }
 
     /// Runs a long `scan` on a snapshot of the current rows. Blocks, but not the state machine.

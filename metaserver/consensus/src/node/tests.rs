@@ -88,6 +88,27 @@ async fn shutdown_is_not_a_fatal_error() {
     assert_eq!(node.fatal_reason(), None);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reads_renew_their_lease_without_waiting_for_it() {
+    let cluster = Cluster::formed(3).await;
+    let node = cluster.members[cluster.leader().await].node();
+    let confirmations = || node.context.metrics.read_barriers.get();
+    let renewed = async {
+        // A stalled thread may miss the whole lease.
+        loop {
+            node.confirm_leadership().await.unwrap();
+            let before = confirmations();
+            while node.leased_read().is_some() {
+                if confirmations() > before {
+                    return;
+                }
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+        }
+    };
+    tokio::time::timeout(TIMEOUT, renewed).await.expect("renewed");
+}
+
 /// Applying a batch takes several election timeouts, on a runtime with a single thread. Meanwhile
 /// more commands arrive than openraft's queue for the state machine has by default.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

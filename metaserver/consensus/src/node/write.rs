@@ -124,12 +124,16 @@ impl Node {
         let units = (bytes.0.len() / IN_FLIGHT_UNIT + 1) as u32;
         let reason = || self.fatal_reason().unwrap_or_else(|| "shutting down".into());
         let stopped = || ProposeError::Stopped(reason());
-        let permit = self.in_flight.clone().acquire_many_owned(units);
-        let permit = match tokio::time::timeout(self.write_timeout(), permit).await {
-            Ok(permit) => permit.map_err(|_| stopped())?,
+        let permit = match self.in_flight.clone().try_acquire_many_owned(units) {
+            Ok(permit) => permit,
             Err(_) => {
+                let permit = self.in_flight.clone().acquire_many_owned(units);
+                // Boxed, because it is rare, and each command copies its future.
+                let permit = Box::pin(tokio::time::timeout(self.write_timeout(), permit)).await;
                 let reason = "too many operations are waiting to be committed and applied";
-                return Err(ProposeError::Retriable(reason.into()));
+                permit
+                    .map_err(|_| ProposeError::Retriable(reason.into()))?
+                    .map_err(|_| stopped())?
             }
         };
         let (responder, mut written) = ProgressResponder::complete_only();

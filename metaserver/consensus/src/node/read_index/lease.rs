@@ -3,6 +3,7 @@
 //! The members that have confirmed it keep their votes for [`VOTE_PROMISE`], so no other member can
 //! become the leader until then. See `docs/adr/0029-read-leases.md`.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use openraft::RaftMetrics;
@@ -18,6 +19,9 @@ use crate::types::{LogId, Raft, TypeConfig, Vote};
 pub(super) fn boot_time() -> Duration {
     clock_gettime(ClockId::Boottime).try_into().unwrap_or_default()
 }
+
+/// Age at which a lease that is in use is renewed, so that reads need not wait when it ends.
+const RENEWAL_AGE: Duration = VOTE_PROMISE.checked_div(2).unwrap();
 
 /// A leadership that a quorum has confirmed.
 #[derive(Clone, Copy, Debug)]
@@ -43,24 +47,46 @@ impl Confirmation {
 /// Keeps the last confirmation.
 pub(in crate::node) struct ReadLease {
     last: RwLock<Option<Confirmation>>,
+    /// Whether a read has asked for the renewal of `last`.
+    is_renewing: AtomicBool,
     log: LogStore,
     metrics: WatchReceiverOf<TypeConfig, RaftMetrics<TypeConfig>>,
 }
 
 impl ReadLease {
     pub(in crate::node) fn new(raft: &Raft, log: LogStore) -> Self {
-        Self { last: RwLock::default(), log, metrics: raft.metrics() }
+        Self {
+            last: RwLock::default(),
+            is_renewing: AtomicBool::new(false),
+            log,
+            metrics: raft.metrics(),
+        }
     }
 
     pub(super) fn renew(&self, confirmation: Confirmation) {
         *self.last.write() = Some(confirmation);
+        self.is_renewing.store(false, Ordering::Relaxed);
     }
 
     /// Returns this node's vote if it certainly was the only leader when it was called.
     pub(super) fn check(&self) -> Option<Vote> {
+        self.check_age().map(|(vote, _)| vote)
+    }
+
+    /// Like [`ReadLease::check`]. Calls `renew` once for each lease, when it is about to end.
+    pub(super) fn check_and_renew(&self, renew: impl FnOnce()) -> Option<Vote> {
+        let (vote, age) = self.check_age()?;
+        if age >= RENEWAL_AGE && !self.is_renewing.swap(true, Ordering::Relaxed) {
+            renew();
+        }
+        Some(vote)
+    }
+
+    fn check_age(&self) -> Option<(Vote, Duration)> {
         let last = (*self.last.read())?;
         let membership = *self.metrics.borrow_watched().membership_config.log_id();
-        last.is_valid(self.log.vote()?, membership, boot_time()).then_some(last.vote)
+        let (vote, now) = (self.log.vote()?, boot_time());
+        last.is_valid(vote, membership, now).then(|| (last.vote, now - last.asked))
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Before a read, the leader confirms that it still leads ([`leadership`]). Only one confirmation
 //! runs at a time. All reads that arrive in the meantime share the next one. While the [`lease`]
-//! of the last confirmation lasts, reads need none.
+//! of the last confirmation lasts, reads need none, and they renew it before it ends.
 
 mod leadership;
 mod lease;
@@ -52,14 +52,21 @@ impl Node {
     ///
     /// Returns the log index that is applied at least.
     pub async fn read(&self) -> Result<u64, ProposeError> {
-        self.ensure_serving()?;
-        let advertised = self.context.advertised_commit.index();
-        if let Some(vote) = self.lease.check()
-            && let Some(index) = leadership::readable_index(&self.store, &vote, advertised)
-        {
+        if let Some(index) = self.leased_read() {
             return Ok(index);
         }
+        self.ensure_serving()?;
         self.queue_read(true).await
+    }
+
+    /// Like [`Node::read`], if this node has a read lease and need not wait.
+    pub fn leased_read(&self) -> Option<u64> {
+        let advertised = self.context.advertised_commit.index();
+        // The renewal is a read whose result is not needed. It fails only after the shutdown.
+        let renew =
+            || _ = self.reads.send(Read { accepts_lease: false, sender: oneshot::channel().0 });
+        let vote = self.lease.check_and_renew(renew).filter(|_| self.fatal.reason().is_none())?;
+        leadership::readable_index(&self.store, &vote, advertised)
     }
 
     async fn queue_read(&self, accepts_lease: bool) -> ReadIndex {
