@@ -61,14 +61,14 @@ impl Entry<'_> {
     /// Appends the entry to `line`. Writing to a `String` cannot fail.
     fn write(&self, line: &mut String) {
         let Self { allowed, user, auth, ip, cmd, .. } = self;
-        let _ = write!(line, "allowed={allowed}\tugi=");
+        line.extend(["allowed=", if *allowed { "true" } else { "false" }, "\tugi="]);
         escape(line, user, Some('('));
-        let _ = write!(line, " (auth:{auth})\tip=");
+        line.extend([" (auth:", auth, ")\tip="]);
         match ip {
             Some(ip) => _ = write!(line, "/{ip}"),
             None => line.push_str("null"),
         }
-        let _ = write!(line, "\tcmd={cmd}");
+        line.extend(["\tcmd=", cmd]);
         if let Some(options) = self.options {
             let _ = write!(line, " (options=[{options}])");
         }
@@ -90,7 +90,7 @@ impl Entry<'_> {
             }
             None => line.push_str("null"),
         }
-        let _ = write!(line, "\tproto={}", self.proto);
+        line.extend(["\tproto=", self.proto]);
     }
 }
 
@@ -98,6 +98,10 @@ impl Entry<'_> {
 ///
 /// Also escapes `separator`, the character that follows the value in its field.
 fn escape(line: &mut String, value: &str, separator: Option<char>) {
+    let is_plain = |c| matches!(c, ' '..='~') && c != '\\' && c != '"' && Some(c) != separator;
+    if value.len() <= MAX_VALUE_LEN && value.chars().all(is_plain) {
+        return line.push_str(value);
+    }
     for (at, c) in value.char_indices() {
         if at >= MAX_VALUE_LEN {
             line.push_str("...");

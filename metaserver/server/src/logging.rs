@@ -7,10 +7,17 @@ use std::io;
 use std::panic::PanicHookInfo;
 use std::sync::Arc;
 
+use metafs_frontend::audit;
 use metafs_frontend::port::panic_message;
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry as Metrics;
+use tracing::field::Field;
+use tracing::{Event, Subscriber};
+use tracing_subscriber::fmt::format::{DefaultFields, Format, Writer};
+use tracing_subscriber::fmt::time::{FormatTime as _, SystemTime};
+use tracing_subscriber::fmt::{FmtContext, FormatEvent};
 use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Registry, fmt, reload};
 
@@ -52,11 +59,39 @@ pub fn start(config: &LogConfig) -> Result<(LogFilter, FlushGuard), StartError> 
     let output = writer.clone();
     let registry = tracing_subscriber::registry().with(filter);
     match format {
-        LogFormat::Text => registry.with(fmt::layer().with_ansi(false).with_writer(output)).init(),
+        LogFormat::Text => {
+            let layer = fmt::layer().with_ansi(false).event_format(TextFormat::default());
+            registry.with(layer.with_writer(output)).init();
+        }
         LogFormat::Json => registry.with(fmt::layer().json().with_writer(output)).init(),
     }
     std::panic::set_hook(Box::new(log_panic));
     Ok((LogFilter { handle, text, writer }, guard))
+}
+
+/// The usual text format, with a faster way to the same result for audit lines.
+///
+/// The usual way escapes a message one character at a time. Audit lines are already escaped.
+#[derive(Default)]
+struct TextFormat(Format);
+
+impl<S: Subscriber + for<'a> LookupSpan<'a>> FormatEvent<S, DefaultFields> for TextFormat {
+    fn format_event(
+        &self,
+        context: &FmtContext<'_, S, DefaultFields>,
+        mut out: Writer<'_>,
+        event: &Event<'_>,
+    ) -> std::fmt::Result {
+        if event.metadata().target() != audit::TARGET {
+            return self.0.format_event(context, out, event);
+        }
+        SystemTime.format_time(&mut out)?;
+        let mut result = Ok(());
+        event.record(&mut |_: &Field, message: &dyn std::fmt::Debug| {
+            result = writeln!(out, "  INFO {}: {message:?}", audit::TARGET);
+        });
+        result
+    }
 }
 
 /// Logs a panic, with a backtrace if `RUST_BACKTRACE` is set.
@@ -120,6 +155,22 @@ mod tests {
     use super::*;
 
     const CHILD: &str = "METAFS_TEST_PANIC";
+
+    #[test]
+    fn audit_lines_have_the_usual_text_format() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let layer = || fmt::layer().with_ansi(false).with_writer(Arc::new(file.reopen().unwrap()));
+        let line_of = |dispatch: tracing::Dispatch| {
+            file.as_file().set_len(0).unwrap();
+            let log = || tracing::info!(target: audit::TARGET, "{}", "allowed=true\tsrc=/\\n");
+            tracing::dispatcher::with_default(&dispatch, log);
+            std::fs::read_to_string(file.path()).unwrap().replace(char::is_numeric, "0")
+        };
+        let own = Registry::default().with(layer().event_format(TextFormat::default()));
+        let usual = line_of(Registry::default().with(layer()).into());
+        assert!(usual.ends_with("audit: allowed=true\tsrc=/\\n\n"), "{usual}");
+        assert_eq!(line_of(own.into()), usual);
+    }
 
     /// Starts this test binary again, as the log and the panic hook belong to the process.
     fn start_child(stderr: Stdio) -> Child {
