@@ -23,6 +23,9 @@ const RETRY_PAUSE: Duration = Duration::from_millis(20);
 /// The run fails if an operation is rejected for this long.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Size of the input buffer of a connection.
+const INPUT_SIZE: usize = 64 << 10;
+
 /// The server for a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Destination {
@@ -71,7 +74,7 @@ impl Stream {
     async fn connect(address: SocketAddr, encoder: &RequestEncoder) -> anyhow::Result<Self> {
         let stream = TcpStream::connect(address).await.context("cannot connect")?;
         stream.set_nodelay(true)?;
-        let input = BytesMut::with_capacity(64 << 10);
+        let input = BytesMut::with_capacity(INPUT_SIZE);
         Ok(Self { stream, input, out: encoder.connection_context() })
     }
 
@@ -84,6 +87,8 @@ impl Stream {
     }
 
     async fn fill(&mut self) -> anyhow::Result<()> {
+        // An empty buffer starts again at its beginning, which is still in the CPU's cache.
+        let _ = self.input.is_empty() && self.input.try_reclaim(INPUT_SIZE);
         if self.stream.read_buf(&mut self.input).await.context("the connection broke")? == 0 {
             bail!("the server closed the connection");
         }

@@ -42,7 +42,7 @@ pub async fn serve() -> anyhow::Result<()> {
 async fn answer_calls(mut stream: TcpStream) -> anyhow::Result<()> {
     stream.set_nodelay(true)?;
     stream.read_exact(&mut [0; wire::HEADER_LEN]).await?;
-    let (mut input, mut output) = (BytesMut::new(), BytesMut::new());
+    let (mut input, mut output) = (BytesMut::new(), Vec::new());
     loop {
         input.reserve(4 << 10);
         if stream.read_buf(&mut input).await? == 0 {

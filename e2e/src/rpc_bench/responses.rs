@@ -115,16 +115,15 @@ fn skip<'a>(message: &mut &'a [u8], length: usize) -> anyhow::Result<Field<'a>> 
 
 #[cfg(test)]
 mod tests {
-    use bytes::BytesMut;
     use metafs_rpc::proto::common::RpcResponseHeaderProto;
     use metafs_rpc::wire;
 
     use super::*;
 
     fn frame(header: RpcResponseHeaderProto, body: Option<&[u8]>) -> Vec<u8> {
-        let mut out = BytesMut::new();
+        let mut out = Vec::new();
         wire::put_response(&mut out, &header, body);
-        out.to_vec()
+        out
     }
 
     #[test]

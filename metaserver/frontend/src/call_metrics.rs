@@ -56,7 +56,11 @@ pub struct CallMetrics {
 /// Aligned, so that threads share no cache line.
 #[derive(Debug, Default)]
 #[repr(align(128))]
-struct Shard(Mutex<BTreeMap<(&'static str, &'static str), Durations>>);
+struct Shard(Mutex<BTreeMap<[(usize, usize); 2], Series>>);
+
+/// An operation, a result, and their calls. The key in a shard is the address and length of the two
+/// names, which compare faster than their text.
+type Series = (&'static str, &'static str, Durations);
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Durations {
@@ -88,7 +92,9 @@ impl CallMetrics {
         }
         let seconds = duration.as_secs_f64();
         let mut shard = self.shards[SHARD.with(|shard| *shard)].0.lock();
-        let durations = shard.entry((operation, result)).or_default();
+        let key = [operation, result].map(|name| (name.as_ptr().addr(), name.len()));
+        let (.., durations) =
+            shard.entry(key).or_insert_with(|| (operation, result, Durations::default()));
         durations.seconds += seconds;
         durations.buckets[BOUNDS.partition_point(|bound| *bound < seconds)] += 1;
     }
@@ -99,7 +105,7 @@ impl Collector for CallMetrics {
         let mut counts = BTreeMap::<_, u64>::new();
         let mut histograms = BTreeMap::<_, Durations>::new();
         for shard in self.shards.iter() {
-            for (&(operation, result), durations) in shard.0.lock().iter() {
+            for &(operation, result, ref durations) in shard.0.lock().values() {
                 *counts.entry((operation, result)).or_default() += durations.count();
                 histograms.entry(operation).or_default().add(durations);
             }

@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::io::{self, IoSlice};
 use std::pin::{Pin, pin};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use http::{Request, Response};
@@ -17,6 +17,7 @@ use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use crate::burst::Burst;
 use crate::connections::{Client, Connection, RequestGuard};
 use crate::deadline::DeadlineTimer;
 use crate::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
@@ -107,7 +108,8 @@ impl<B: Body + Unpin> Body for GuardedBody<B> {
 
 /// A socket whose writes fail when the client reads a response too slowly.
 ///
-/// The timer runs only while a write waits. So a fast client costs nothing.
+/// The timer runs only while a write waits. So a fast client costs nothing. Responses are sent in a
+/// [`Burst`].
 struct WriteTimeoutStream {
     stream: TcpStream,
     client: Client,
@@ -116,12 +118,13 @@ struct WriteTimeoutStream {
     /// Set while a write waits. The request is still in progress then, although hyper has already
     /// taken the whole body.
     waiting: Option<RequestGuard>,
+    burst: Burst,
 }
 
 impl WriteTimeoutStream {
     fn new(stream: TcpStream, client: Client, grace: Duration) -> Self {
         let timeout = TransferTimeout::new(grace, MIN_TRANSFER_RATE);
-        Self { stream, client, timeout, timer: None, waiting: None }
+        Self { stream, client, timeout, timer: None, waiting: None, burst: Burst::default() }
     }
 
     /// Returns the result of a write, or an error if the write has waited too long.
@@ -156,7 +159,9 @@ impl AsyncRead for WriteTimeoutStream {
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_read(cx, buf)
+        ready!(Pin::new(&mut self.stream).poll_read(cx, buf))?;
+        self.burst.on_request();
+        Poll::Ready(Ok(()))
     }
 }
 
@@ -175,6 +180,7 @@ impl AsyncWrite for WriteTimeoutStream {
         cx: &mut Context<'_>,
         bufs: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        ready!(self.burst.poll_send(cx));
         let written = Pin::new(&mut self.stream).poll_write_vectored(cx, bufs);
         self.check_timeout(cx, written)
     }

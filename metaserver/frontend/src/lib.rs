@@ -4,12 +4,14 @@
 //!   namespace. The server crate implements them over the consensus node.
 //! - [`port`] and [`http`]: listening ports, and HTTP connections. The admin API uses them too.
 //! - [`Connections`]: the limits of connections and memory for all clients together.
+//! - [`burst`]: when a connection sends its responses.
 //! - [`audit`]: the audit log.
 //! - [`checksum`], [`storage_policy`], [`walk`]: rules that both protocols need.
 //! - [`memory_backend`]: an implementation of the traits for the frontends' tests.
 
 pub mod audit;
 mod backend;
+pub mod burst;
 mod call_metrics;
 pub mod checksum;
 mod connections;

@@ -48,16 +48,16 @@ impl PortMetrics {
 
 /// Increments a gauge, and decrements it when dropped. So a cancelled task is counted correctly.
 #[derive(Debug)]
-pub struct GaugeGuard(Gauge);
+pub struct GaugeGuard<'a>(&'a Gauge);
 
-impl GaugeGuard {
-    pub fn new(gauge: &Gauge) -> Self {
+impl<'a> GaugeGuard<'a> {
+    pub fn new(gauge: &'a Gauge) -> Self {
         gauge.inc();
-        Self(gauge.clone())
+        Self(gauge)
     }
 }
 
-impl Drop for GaugeGuard {
+impl Drop for GaugeGuard<'_> {
     fn drop(&mut self) {
         self.0.dec();
     }

@@ -20,6 +20,8 @@ pub(crate) struct Call<'a, B> {
     pub(crate) server: &'a RpcServer<B>,
     pub(crate) context: &'a ConnectionContext,
     pub(crate) header: &'a RpcRequestHeaderProto,
+    /// The settings when the call started.
+    pub(crate) settings: Result<Arc<Settings>, FsError>,
     pub(crate) method: Method,
     pub(crate) audit: AuditDetails,
 }
@@ -87,13 +89,17 @@ impl<B: Backend> Call<'_, B> {
         &self.server.backend
     }
 
-    pub(crate) fn settings(&self) -> Result<Arc<Settings>, FsError> {
-        self.backend().settings()
+    pub(crate) fn settings(&self) -> Result<&Arc<Settings>, FsError> {
+        self.settings.as_ref().map_err(FsError::clone)
+    }
+
+    pub(crate) fn is_audited(&self) -> bool {
+        self.settings.as_ref().is_ok_and(|settings| settings.audit_log)
     }
 
     /// Returns the user of the connection, with groups and privileges.
-    pub(crate) fn caller(&self) -> Result<Caller, FsError> {
-        Ok(self.settings()?.caller(&self.context.user))
+    pub(crate) fn caller(&self) -> Result<Arc<Caller>, FsError> {
+        Ok(self.context.caller(self.settings()?))
     }
 
     /// Returns an error unless the caller is a superuser.
@@ -103,7 +109,7 @@ impl<B: Backend> Call<'_, B> {
     pub(crate) fn require_superuser(&self) -> Result<(), RpcError> {
         match self.caller() {
             Ok(caller) if !caller.superuser => {
-                let user = caller.user;
+                let user = &caller.user;
                 let message =
                     format!("Access denied for user {user}. Superuser privilege is required");
                 Err(FsError::new(ErrorKind::AccessControl, message).into())
@@ -114,7 +120,7 @@ impl<B: Backend> Call<'_, B> {
 
     /// Sets the path that the audit log shows.
     pub(crate) fn set_audit_path(&mut self, path: &str) {
-        self.audit.src = Some(path.to_owned());
+        self.audit.src = self.is_audited().then(|| path.to_owned());
     }
 
     /// Runs a query on a state that is at least as recent as the client's state id.
@@ -150,7 +156,8 @@ impl<B: Backend> Call<'_, B> {
 
     async fn mutate(&self, mutation: Mutation, call: Option<CallId>) -> Result<Reply, RpcError> {
         mutation.check()?;
-        Ok(self.backend().mutate(self.caller()?, mutation, call).await?)
+        let caller = Caller::clone(&*self.caller()?);
+        Ok(self.backend().mutate(caller, mutation, call).await?)
     }
 
     /// Returns the id of the call for the retry cache.

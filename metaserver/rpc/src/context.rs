@@ -1,13 +1,50 @@
 //! The context of a connection: its user and address.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
+
+use metafs_namespace::{Caller, Settings};
+use parking_lot::Mutex;
 
 /// Identifies the client of a connection. The user comes from Hadoop's `IpcConnectionContextProto`.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(crate) struct ConnectionContext {
     pub(crate) user: Arc<str>,
     pub(crate) ip: IpAddr,
     /// The address at which the client has reached this server.
     pub(crate) local: SocketAddr,
+    /// The last result of [`ConnectionContext::caller`], and the settings that it came from.
+    caller: Mutex<Option<(Weak<Settings>, Arc<Caller>)>>,
+}
+
+impl ConnectionContext {
+    pub(crate) fn new(user: Arc<str>, ip: IpAddr, local: SocketAddr) -> Self {
+        Self { user, ip, local, caller: Mutex::default() }
+    }
+
+    /// Returns the user with the groups and privileges that `settings` give.
+    pub(crate) fn caller(&self, settings: &Arc<Settings>) -> Arc<Caller> {
+        let mut cached = self.caller.lock();
+        cached.take_if(|(from, _)| from.as_ptr() != Arc::as_ptr(settings));
+        let look_up = || (Arc::downgrade(settings), Arc::new(settings.caller(&self.user)));
+        cached.get_or_insert_with(look_up).1.clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn caller_follows_new_settings() {
+        let local = SocketAddr::from(([10, 0, 0, 1], 8020));
+        let context = ConnectionContext::new("ann".into(), local.ip(), local);
+        for superuser in ["ann", "joe", "ann"] {
+            let settings =
+                Arc::new(Settings { superuser: superuser.into(), ..Settings::default() });
+            let caller = context.caller(&settings);
+            assert_eq!(caller.superuser, superuser == "ann");
+            assert!(Arc::ptr_eq(&caller, &context.caller(&settings)));
+        }
+    }
 }

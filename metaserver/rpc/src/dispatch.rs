@@ -1,18 +1,17 @@
 //! Answers requests: finds the method, runs its handler, and records metrics and the audit log.
 
-use std::time::Instant;
-
 use bytes::Bytes;
 use metafs_frontend::{Backend, GaugeGuard, HaService, audit};
 use metafs_namespace::{Caller, ErrorKind};
+use tokio::time::Instant;
 
 use crate::call::{AuditDetails, Call, CallResult, Method};
 use crate::context::ConnectionContext;
 use crate::error::RpcError;
-use crate::proto::common::{RequestHeaderProto, RpcRequestHeaderProto};
+use crate::proto::common::RpcRequestHeaderProto;
 use crate::protocols::Protocol;
 use crate::server::RpcServer;
-use crate::wire;
+use crate::wire::{self, MethodHeader};
 
 /// A finished call.
 pub(crate) struct Response {
@@ -27,36 +26,36 @@ pub(crate) async fn answer<B: Backend + HaService>(
     context: &ConnectionContext,
     header: RpcRequestHeaderProto,
     frame: Bytes,
+    received: Instant,
 ) -> Response {
-    let started = Instant::now();
     let _in_flight = GaugeGuard::new(&server.metrics.in_flight);
     let (method, audit) = (Method::UNKNOWN, AuditDetails::default());
-    let mut call = Call { server, context, header: &header, method, audit };
-    let result = handle(&mut call, frame).await;
-    let Call { method, audit, .. } = call;
-    if let Some(command) = method.audit {
-        log(server, context, command, &audit, &result);
+    let settings = server.backend.settings();
+    let mut call = Call { server, context, header: &header, settings, method, audit };
+    let result = handle(&mut call, &frame).await;
+    let method = call.method;
+    if let Some(command) = method.audit.filter(|_| call.is_audited() && audit::enabled()) {
+        log(server, context, command, &call.audit, &result);
     }
     let outcome = match &result {
         Ok(_) => "ok",
         Err(RpcError { kind: Some(ErrorKind::Standby | ErrorKind::Retriable), .. }) => "failover",
         Err(_) => "refused",
     };
-    server.metrics.calls.observe(method.name, outcome, started.elapsed());
+    server.metrics.calls.observe(method.name, outcome, received.elapsed());
     Response { header, result }
 }
 
-async fn handle<B: Backend + HaService>(call: &mut Call<'_, B>, mut frame: Bytes) -> CallResult {
+async fn handle<B: Backend + HaService>(call: &mut Call<'_, B>, mut frame: &[u8]) -> CallResult {
     let undecodable = |error| RpcError::undecodable_request(&error);
-    let header: RequestHeaderProto = wire::take_message(&mut frame).map_err(undecodable)?;
-    let request = wire::take(&mut frame).map_err(undecodable)?;
-    let (name, method) = (&header.declaring_class_protocol_name, &header.method_name);
+    let MethodHeader { method, protocol: name, version } =
+        MethodHeader::take(&mut frame).map_err(undecodable)?;
+    let request = wire::take_slice(&mut frame).map_err(undecodable)?;
     let protocol = Protocol::find(name).ok_or_else(|| RpcError::unknown_protocol(name))?;
-    let version = header.client_protocol_version;
     if version != Protocol::VERSION {
         return Err(RpcError::protocol_version_mismatch(name, version, Protocol::VERSION));
     }
-    let result = protocol.dispatch(call, method, &request).await;
+    let result = protocol.dispatch(call, method, request).await;
     result.unwrap_or_else(|| Err(RpcError::unknown_method(method, name)))
 }
 
@@ -76,9 +75,6 @@ fn log<B: Backend>(
         Err(error) if error.kind == Some(ErrorKind::AccessControl) => false,
         Err(_) => return,
     };
-    if !audit::enabled() || !server.backend.settings().is_ok_and(|settings| settings.audit_log) {
-        return;
-    }
     let AuditDetails { src, dst, options, status_of, denied: _ } = details;
     let status = status_of.as_deref().filter(|_| result.is_ok()).and_then(|path| {
         // The log shows the status even if the caller may not read it.

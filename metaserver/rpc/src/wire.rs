@@ -42,6 +42,8 @@ pub enum WireError {
     TooManyFields,
     #[error("a message has a field of an unknown type")]
     InvalidField,
+    #[error("a message has a string that is not UTF-8")]
+    InvalidString(#[from] std::str::Utf8Error),
     #[error(transparent)]
     Decode(#[from] prost::DecodeError),
 }
@@ -84,30 +86,37 @@ pub(crate) fn split(mut message: &[u8]) -> Result<Vec<(usize, &[u8])>, WireError
     Ok(fields)
 }
 
-/// Removes the first field of an encoded message. Returns its number, and its content if it is a
-/// string, bytes or a message.
+/// Removes the first field of an encoded message. Returns its number, and its content: a string,
+/// bytes, a message, or an encoded number.
+#[inline]
 pub(crate) fn take_field<'a>(message: &mut &'a [u8]) -> Result<(usize, &'a [u8]), WireError> {
     let key = prost::decode_length_delimiter(&mut *message)?;
     let length = match key & 7 {
-        0 => prost::decode_length_delimiter(&mut *message).map(|_| 0)?,
+        0 => {
+            let mut rest = *message;
+            prost::decode_length_delimiter(&mut rest)?;
+            message.len() - rest.len()
+        }
         1 => 8,
         2 => prost::decode_length_delimiter(&mut *message)?,
         5 => 4,
         _ => return Err(WireError::InvalidField),
     };
-    let (content, rest) = message.split_at_checked(length).ok_or(WireError::Truncated)?;
-    *message = rest;
-    Ok((key >> 3, content))
+    Ok((key >> 3, message.split_off(..length).ok_or(WireError::Truncated)?))
+}
+
+/// Like [`take`], for borrowed bytes.
+#[inline]
+pub(crate) fn take_slice<'a>(frame: &mut &'a [u8]) -> Result<&'a [u8], WireError> {
+    let length = prost::decode_length_delimiter(&mut *frame)?;
+    frame.split_off(..length).ok_or(WireError::Truncated)
 }
 
 /// Removes the first length-delimited message from `frame`, and returns its bytes.
 pub fn take(frame: &mut Bytes) -> Result<Bytes, WireError> {
     let mut rest = &frame[..];
-    let length = prost::decode_length_delimiter(&mut rest)?;
-    if length > rest.remaining() {
-        return Err(WireError::Truncated);
-    }
-    frame.advance(frame.len() - rest.len());
+    let length = take_slice(&mut rest)?.len();
+    frame.advance(frame.len() - rest.len() - length);
     Ok(frame.split_to(length))
 }
 
@@ -116,18 +125,43 @@ pub fn take_message<M: Message + Default>(frame: &mut Bytes) -> Result<M, WireEr
     decode(take(frame)?)
 }
 
+/// A `RequestHeaderProto` that borrows its strings. Every call has one.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct MethodHeader<'a> {
+    pub(crate) method: &'a str,
+    pub(crate) protocol: &'a str,
+    pub(crate) version: u64,
+}
+
+impl<'a> MethodHeader<'a> {
+    /// Removes the header from the front of `frame`.
+    pub(crate) fn take(frame: &mut &'a [u8]) -> Result<Self, WireError> {
+        let (mut message, mut header) = (take_slice(frame)?, Self::default());
+        check_fields(message)?;
+        while !message.is_empty() {
+            match take_field(&mut message)? {
+                (1, text) => header.method = str::from_utf8(text)?,
+                (2, text) => header.protocol = str::from_utf8(text)?,
+                (3, number) => header.version = prost::decode_length_delimiter(number)? as u64,
+                _ => {}
+            }
+        }
+        Ok(header)
+    }
+}
+
 fn delimited_len<M: Message>(message: &M) -> usize {
     let length = message.encoded_len();
     length + prost::length_delimiter_len(length)
 }
 
-fn put(out: &mut BytesMut, message: &impl Message) {
-    // It fails only without room, and a `BytesMut` grows.
+fn put(out: &mut impl BufMut, message: &impl Message) {
+    // It fails only without room, and the buffers grow.
     let _ = message.encode_length_delimited(out);
 }
 
 /// Appends the frame of a response. `body` is the encoded message, unless the response is an error.
-pub fn put_response(out: &mut BytesMut, header: &RpcResponseHeaderProto, body: Option<&[u8]>) {
+pub fn put_response(out: &mut Vec<u8>, header: &RpcResponseHeaderProto, body: Option<&[u8]>) {
     let body_len = body.map_or(0, |body| body.len() + prost::length_delimiter_len(body.len()));
     let length = delimited_len(header) + body_len;
     out.reserve(4 + length);
@@ -190,7 +224,27 @@ pub fn connection_header() -> [u8; HEADER_LEN] {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
+
+    proptest! {
+        #[test]
+        fn method_header_has_the_fields_of_the_generated_message(
+            (method, protocol, version) in any::<(String, String, u64)>(),
+        ) {
+            let message = RequestHeaderProto {
+                method_name: method.clone(),
+                declaring_class_protocol_name: protocol.clone(),
+                client_protocol_version: version,
+            };
+            let frame = [&message.encode_length_delimited_to_vec(), &b"rest"[..]].concat();
+            let mut rest = &frame[..];
+            let expected = MethodHeader { method: &method, protocol: &protocol, version };
+            prop_assert_eq!(MethodHeader::take(&mut rest).unwrap(), expected);
+            prop_assert_eq!(rest, b"rest");
+        }
+    }
 
     #[test]
     fn encoded_frames_are_decoded() {

@@ -1,6 +1,9 @@
 //! Answers HTTP requests: finds the operation, runs it, and records metrics and the audit log.
 //!
 //! WebHDFS URLs are dispatched here, without a router. Other URLs go to the pages for browsers.
+//!
+//! Large futures are boxed. Otherwise each request would have the size of the largest one, and
+//! copying it takes time.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -48,7 +51,7 @@ impl<B: Backend> WebHdfsServer<B> {
         let webhdfs_path = request.uri().path().strip_prefix(PREFIX);
         let is_fsck = request.uri().path() == fsck::PATH;
         if !is_fsck && !webhdfs_path.is_some_and(|path| path.is_empty() || path.starts_with('/')) {
-            return self.pages.respond(request).await;
+            return Box::pin(self.pages.respond(request)).await;
         }
         let Some(verb) = Verb::of(request.method()) else {
             return other_method_response(request.method());
@@ -60,7 +63,7 @@ impl<B: Backend> WebHdfsServer<B> {
         let mut op_name = "invalid";
         let result = if is_fsck {
             op_name = "FSCK";
-            fsck::start(self, &parts, client).await
+            Box::pin(fsck::start(self, &parts, client)).await
         } else {
             self.run(verb, &parts, &mut body, client, &mut op_name).await
         };
@@ -101,7 +104,7 @@ impl<B: Backend> WebHdfsServer<B> {
         if carries_data {
             let content_length = body.as_ref().and_then(|body| body.size_hint().exact());
             let data = Data { is_sent: call.params.boolean("data", false)?, content_length };
-            if let Some(outcome) = destination::redirect(&call, data).await.transpose() {
+            if let Some(outcome) = Box::pin(destination::redirect(&call, data)).await.transpose() {
                 // A redirect is not audited: the request that takes the data is.
                 if audited && outcome.is_err() {
                     self.log(op, &call.caller, &call.path, client, &outcome);
@@ -128,8 +131,8 @@ impl<B: Backend> WebHdfsServer<B> {
             return read::run(call).await;
         }
         match body.take().filter(|_| carries_data) {
-            Some(body) => upload::run(call, body).await,
-            None => write::run(call).await,
+            Some(body) => Box::pin(upload::run(call, body)).await,
+            None => Box::pin(write::run(call)).await,
         }
     }
 

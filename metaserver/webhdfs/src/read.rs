@@ -23,7 +23,7 @@ use crate::xattr_codec::Encoding;
 pub(crate) async fn run<B: Backend>(call: Call<'_, B>) -> Result<Outcome, WebHdfsError> {
     match call.op {
         Op::GetFileStatus | Op::GetFileLinkStatus => file_status(&call).await,
-        Op::ListStatus => listing::list_status(call).await,
+        Op::ListStatus => Box::pin(listing::list_status(call)).await,
         Op::ListStatusBatch => list_batch(&call).await,
         Op::Open => open(&call).await,
         Op::GetContentSummary => {

@@ -67,7 +67,7 @@ pub(super) async fn set_acl<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) 
 
 pub(super) async fn acl_status<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let GetAclStatusRequestProto { src } = decode(request)?;
-    let src = path::normalize(&src)?;
+    let src = path::normalize(src)?;
     call.set_audit_path(&src);
     let status = call.read(|view, caller| view.acl_status(caller, &src)).await?;
     encode(&GetAclStatusResponseProto { result: convert::acl_status(status) })
@@ -76,7 +76,7 @@ pub(super) async fn acl_status<B: Backend>(call: &mut Call<'_, B>, request: &[u8
 pub(super) async fn set_xattr<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let SetXAttrRequestProto { src, x_attr, flag } = decode(request)?;
     let mut xattr = x_attr.ok_or_else(|| RpcError::illegal_argument("XAttr can not be null."))?;
-    let path = path::normalize(&src)?;
+    let path = path::normalize(src)?;
     call.set_audit_path(&path);
     call.audit.status_of = Some(path.clone());
     let flag = flag.unwrap_or(0);
@@ -95,11 +95,11 @@ pub(super) async fn set_xattr<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
 /// Returns the requested attributes, or all.
 pub(super) async fn xattrs<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let GetXAttrsRequestProto { src, x_attrs } = decode(request)?;
-    let src = path::normalize(&src)?;
+    let src = path::normalize(src)?;
     call.set_audit_path(&src);
     // Removes duplicates, so that they need no memory while the call waits.
     let names = x_attrs.into_iter().map(convert::xattr_name);
-    let requested = RequestedXAttrs::new(names, &*call.settings()?)?;
+    let requested = RequestedXAttrs::new(names, call.settings()?)?;
     let found = call.read(|view, caller| view.xattrs(caller, &src, requested.as_ref())).await?;
     let x_attrs = found.into_iter().map(convert::xattr_with_value).collect();
     encode(&GetXAttrsResponseProto { x_attrs })
@@ -108,7 +108,7 @@ pub(super) async fn xattrs<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
 /// Returns the names of all attributes.
 pub(super) async fn list_xattrs<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let ListXAttrsRequestProto { src } = decode(request)?;
-    let src = path::normalize(&src)?;
+    let src = path::normalize(src)?;
     call.set_audit_path(&src);
     let names = call.read(|view, caller| view.list_xattrs(caller, &src)).await?;
     let x_attrs = names.into_iter().map(|name| convert::xattr(name, None)).collect();
@@ -118,7 +118,7 @@ pub(super) async fn list_xattrs<B: Backend>(call: &mut Call<'_, B>, request: &[u
 pub(super) async fn remove_xattr<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let RemoveXAttrRequestProto { src, x_attr } = decode(request)?;
     let xattr = x_attr.ok_or_else(|| RpcError::illegal_argument("XAttr can not be null."))?;
-    let path = path::normalize(&src)?;
+    let path = path::normalize(src)?;
     call.set_audit_path(&path);
     call.audit.status_of = Some(path.clone());
     call.write_at_most_once(Mutation::RemoveXAttr { path, name: convert::xattr_name(xattr) })

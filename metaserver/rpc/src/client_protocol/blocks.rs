@@ -186,7 +186,7 @@ pub(super) async fn abandon_block<B: Backend>(
     request: &[u8],
 ) -> CallResult {
     let AbandonBlockRequestProto { b, src, holder, file_id } = decode(request)?;
-    let path = path::normalize(&src)?;
+    let path = path::normalize(src)?;
     let inode = opened_inode(call, &path, file_id).await?;
     call.write(Mutation::AbandonBlock { path, inode, holder, block: b.block_id }).await?;
     Ok(Vec::new())
@@ -207,7 +207,7 @@ pub(super) async fn additional_datanode<B: Backend>(
         existing_storage_uuids,
         file_id,
     } = decode(request)?;
-    let path = path::normalize(&src)?;
+    let path = path::normalize(src)?;
     let inode = opened_inode(call, &path, file_id).await?;
     let FileEnd { file, .. } = file_end(call, &path, inode).await?;
     check_storages(existings.len(), existing_storage_uuids.len())?;

@@ -13,7 +13,7 @@ use crate::proto::hdfs::{
 pub(super) async fn list<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let ListCorruptFileBlocksRequestProto { path: top, cookie } = decode(request)?;
     call.require_superuser()?;
-    let (top, cookie) = (path::normalize(&top)?, cookie.unwrap_or_default());
+    let (top, cookie) = (path::normalize(top)?, cookie.unwrap_or_default());
     let mut walk = match cookie.as_str() {
         "" => Walk::new(&top),
         last => Walk::resume(&top, &path::normalize(last)?),

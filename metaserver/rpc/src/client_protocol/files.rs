@@ -82,7 +82,7 @@ pub(super) async fn append<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     let path = path::normalize_file(&src)?;
     call.set_audit_path(&path);
     call.audit.status_of = Some(path.clone());
-    mover::prepare_append(&call.server.backend, &call.caller()?, &path).await?;
+    mover::prepare_append(&call.server.backend, &*call.caller()?, &path).await?;
     check_last_block(call, &path).await?;
     let mutation = Mutation::Append { path, holder: client_name, create: None };
     let stat = opened_status(call.write_at_most_once(mutation).await?);
@@ -137,7 +137,7 @@ fn last_block<B: Backend>(
 /// again.
 pub(super) async fn complete<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let CompleteRequestProto { src, client_name: holder, last, file_id } = decode(request)?;
-    let path = path::normalize(&src)?;
+    let path = path::normalize(src)?;
     call.set_audit_path(&path);
     let inode = opened_inode(call, &path, file_id).await?;
     let last = last.as_ref().map(datanodes::block);
@@ -173,7 +173,7 @@ async fn is_replicated<B: Backend>(
 /// Without a length it only checks the lease: acknowledged changes are always on disk.
 pub(super) async fn fsync<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let FsyncRequestProto { src, client: holder, last_block_length, file_id } = decode(request)?;
-    let path = path::normalize(&src)?;
+    let path = path::normalize(src)?;
     call.set_audit_path(&path);
     let length = u64::try_from(last_block_length.unwrap_or(-1)).unwrap_or(0);
     let inode = opened_inode(call, &path, file_id).await?;

@@ -33,7 +33,7 @@ fn not_found(path: &str) -> FsError {
 /// Returns the status of a file or directory. The response is empty if there is none.
 pub(super) async fn file_info<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let GetFileInfoRequestProto { src } = decode(request)?;
-    let src = path::normalize(&src)?;
+    let src = path::normalize(src)?;
     call.set_audit_path(&src);
     let found = call.read(|view, caller| view.find(caller, &src)).await?;
     Ok(found.as_deref().map(encoded::file_info).unwrap_or_default())
@@ -47,7 +47,7 @@ pub(super) async fn located_file_info<B: Backend>(
     request: &[u8],
 ) -> CallResult {
     let GetLocatedFileInfoRequestProto { src, need_block_token } = decode(request)?;
-    let src = path::normalize(&src.unwrap_or_default())?;
+    let src = path::normalize(src.unwrap_or_default())?;
     call.set_audit_path(&src);
     let found = call
         .read(|view, caller| {
@@ -151,7 +151,7 @@ fn entries(
 /// Returns a page of a directory listing.
 pub(super) async fn listing<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let GetListingRequestProto { src, start_after, need_location } = decode(request)?;
-    let src = path::normalize(&src)?;
+    let src = path::normalize(src)?;
     call.set_audit_path(&src);
     let limit = call.server.limits.list_page;
     let start = (!start_after.is_empty()).then_some(start_after);
@@ -200,8 +200,7 @@ pub(super) async fn batched_listing<B: Backend>(
         )));
     }
     call.set_audit_path(&paths.join(", "));
-    let paths: Vec<String> =
-        paths.into_iter().map(|src| path::normalize(&src)).collect::<Result<_, _>>()?;
+    let paths: Vec<String> = paths.into_iter().map(path::normalize).collect::<Result<_, _>>()?;
     let limit = call.server.limits.list_page;
     // One read for all, so that no part of the response waits in memory for the next read.
     let response = call
@@ -285,7 +284,7 @@ pub(super) async fn block_locations<B: Backend>(
     request: &[u8],
 ) -> CallResult {
     let GetBlockLocationsRequestProto { src, offset, length } = decode(request)?;
-    let src = path::normalize(&src)?;
+    let src = path::normalize(src)?;
     call.set_audit_path(&src);
     let locations = call
         .read(|view, caller| {
@@ -301,7 +300,7 @@ pub(super) async fn content_summary<B: Backend>(
     request: &[u8],
 ) -> CallResult {
     let GetContentSummaryRequestProto { path: src } = decode(request)?;
-    let src = path::normalize(&src)?;
+    let src = path::normalize(src)?;
     call.set_audit_path(&src);
     let summary = call.read(|view, caller| view.content_summary(caller, &src)).await?;
     encode(&GetContentSummaryResponseProto { summary: convert::content_summary(&summary) })
@@ -310,7 +309,7 @@ pub(super) async fn content_summary<B: Backend>(
 /// Returns quotas and their usage. Only the active server answers, as in HDFS.
 pub(super) async fn quota_usage<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let GetQuotaUsageRequestProto { path: src } = decode(request)?;
-    let src = path::normalize(&src)?;
+    let src = path::normalize(src)?;
     call.set_audit_path(&src);
     let summary = call.read_active(|view, caller| view.quota_usage(caller, &src)).await?;
     encode(&GetQuotaUsageResponseProto { usage: convert::quota_usage(&summary) })
@@ -348,7 +347,7 @@ pub(super) async fn is_file_closed<B: Backend>(
 
 pub(super) async fn check_access<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let CheckAccessRequestProto { path: src, mode } = decode(request)?;
-    let src = path::normalize(&src)?;
+    let src = path::normalize(src)?;
     call.set_audit_path(&src);
     let rwx = u8::try_from(mode & 7).unwrap_or_default();
     call.read(|view, caller| view.check_access(caller, &src, rwx)).await?;
@@ -396,7 +395,7 @@ pub(super) async fn encryption_zone<B: Backend>(
     request: &[u8],
 ) -> CallResult {
     let GetEzForPathRequestProto { src } = decode(request)?;
-    let src = path::normalize(&src)?;
+    let src = path::normalize(src)?;
     call.set_audit_path(&src);
     call.read(|view, caller| view.file_status(caller, &src)).await?;
     Ok(Vec::new())
@@ -408,7 +407,7 @@ pub(super) async fn enclosing_root<B: Backend>(
     request: &[u8],
 ) -> CallResult {
     let GetEnclosingRootRequestProto { filename } = decode(request)?;
-    path::normalize(&filename.unwrap_or_default())?;
+    path::normalize(filename.unwrap_or_default())?;
     call.read(|_, _| Ok(())).await?;
     encode(&GetEnclosingRootResponseProto { enclosing_root_path: Some("/".to_owned()) })
 }

@@ -75,7 +75,7 @@ pub(super) async fn rename2<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) 
 
 pub(super) async fn delete<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let DeleteRequestProto { src, recursive } = decode(request)?;
-    let path = path::normalize(&src)?;
+    let path = path::normalize(src)?;
     call.set_audit_path(&path);
     let result = succeeded(&call.write_at_most_once(Mutation::Delete { path, recursive }).await?);
     call.audit.denied = !result;
@@ -84,14 +84,13 @@ pub(super) async fn delete<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
 
 pub(super) async fn concat<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let ConcatRequestProto { trg, srcs } = decode(request)?;
-    let target = path::normalize(&trg)?;
-    let sources: Vec<String> =
-        srcs.into_iter().map(|src| path::normalize(&src)).collect::<Result<_, _>>()?;
+    let target = path::normalize(trg)?;
+    let sources: Vec<String> = srcs.into_iter().map(path::normalize).collect::<Result<_, _>>()?;
     call.set_audit_path(&sources.join(", "));
     call.audit.dst = Some(target.clone());
     call.audit.status_of = Some(target.clone());
     let mutation = Mutation::Concat { target, sources };
-    mover::prepare_concat(&call.server.backend, &call.caller()?, &mutation).await?;
+    mover::prepare_concat(&call.server.backend, &*call.caller()?, &mutation).await?;
     call.write_at_most_once(mutation).await?;
     Ok(Vec::new())
 }
@@ -104,7 +103,7 @@ pub(super) async fn truncate<B: Backend>(call: &mut Call<'_, B>, request: &[u8])
             "Cannot truncate to a negative file size: {length}."
         )));
     }
-    let path = path::normalize(&src)?;
+    let path = path::normalize(src)?;
     call.set_audit_path(&path);
     call.audit.status_of = Some(path.clone());
     let reply = call.write_at_most_once(Mutation::Truncate { path, length: new_length }).await?;
@@ -116,7 +115,7 @@ pub(super) async fn set_replication<B: Backend>(
     request: &[u8],
 ) -> CallResult {
     let SetReplicationRequestProto { src, replication } = decode(request)?;
-    let path = path::normalize(&src)?;
+    let path = path::normalize(src)?;
     call.set_audit_path(&path);
     let replication = u16::try_from(replication).unwrap_or(u16::MAX);
     let reply = call.write(Mutation::SetReplication { path, replication }).await?;

@@ -1,16 +1,15 @@
 //! Serves the calls of a connection.
 //!
-//! A poll reads what has arrived, starts the calls in it, and collects the finished ones. When
-//! nothing more is ready, it writes their responses together.
+//! A round reads what has arrived, starts the calls in it, collects the finished ones, and writes
+//! their responses together. Rounds follow each other until one has nothing to do.
 
 use std::future::{Future, poll_fn};
 use std::io;
 use std::pin::pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
-use futures::StreamExt as _;
-use futures::stream::FuturesUnordered;
+use metafs_frontend::burst::Burst;
 use metafs_frontend::deadline::DeadlineTimer;
 use metafs_frontend::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
 use metafs_frontend::{Backend, Client, HaService, MAX_REQUEST_COPIES, UNRESERVED_MEMORY};
@@ -19,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::close_reason::CloseReason;
 use super::headers::{error_header, is_full_report, parse_header, success_header};
+use super::in_progress::InProgress;
 use super::input::NextFrame;
 use super::transport::Transport;
 use crate::context::ConnectionContext;
@@ -53,7 +53,12 @@ struct CallLoop<'a, B, S, F> {
     client: &'a Client,
     /// Creates the future of a call.
     start: S,
-    in_progress: FuturesUnordered<F>,
+    burst: Burst,
+    /// Whether the task has yielded in the middle of a round, before it writes.
+    has_yielded: bool,
+    /// Whether all complete frames were taken from the input.
+    needs_input: bool,
+    in_progress: InProgress<F>,
     /// Bytes of memory that the calls in progress use.
     call_memory: usize,
     /// Set while the shared memory is exhausted. Then there is only one call at a time.
@@ -62,6 +67,8 @@ struct CallLoop<'a, B, S, F> {
     idle_since: Instant,
     /// When the last call arrived.
     last_call: Instant,
+    /// Whether the connection was idle, and its last call, as the limits of connections know them.
+    activity: Option<(bool, Instant)>,
     /// Limits the time for a request that is partly received.
     frame_timeout: TransferTimeout,
     timer: DeadlineTimer,
@@ -85,14 +92,18 @@ pub(super) async fn run<B: Backend + HaService>(
         transport,
         server,
         client,
-        start: |header, frame, memory| async move {
-            (memory, dispatch::answer(server, context, header, frame).await)
+        start: |header, frame, received, memory| async move {
+            (memory, dispatch::answer(server, context, header, frame, received).await)
         },
-        in_progress: FuturesUnordered::new(),
+        burst: Burst::default(),
+        has_yielded: false,
+        needs_input: false,
+        in_progress: InProgress::new(),
         call_memory: 0,
         memory_exhausted: false,
         idle_since: now,
         last_call: now,
+        activity: None,
         frame_timeout: TransferTimeout::new(server.limits.frame_timeout, MIN_TRANSFER_RATE),
         timer: DeadlineTimer::new(now + server.limits.idle_timeout),
         close_reason: None,
@@ -111,19 +122,23 @@ pub(super) async fn run<B: Backend + HaService>(
 impl<B, S, F> CallLoop<'_, B, S, F>
 where
     B: Backend + HaService,
-    S: Fn(RpcRequestHeaderProto, Bytes, usize) -> F,
+    S: Fn(RpcRequestHeaderProto, Bytes, Instant, usize) -> F,
     F: Future<Output = Finished>,
 {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<CloseReason> {
         loop {
-            let mut progress = self.start_calls();
-            progress |= self.read(cx);
-            progress |= self.collect_responses(cx);
-            if progress && self.transport.output.queued_bytes() < self.write_threshold() {
-                continue;
+            let progress = self.has_yielded || self.answer(cx);
+            if progress && self.transport.output.queued_bytes() > 0 {
+                self.has_yielded = true;
+                ready!(self.burst.poll_send(cx));
             }
+            self.has_yielded = false;
             let was_full = !self.accepts_calls();
             self.write(cx);
+            let idle = self.unanswered_calls() == 0;
+            if self.activity.replace((idle, self.last_call)) != Some((idle, self.last_call)) {
+                self.client.set_activity(!idle, self.last_call);
+            }
             if was_full && self.accepts_calls() {
                 self.idle_since = Instant::now();
                 continue;
@@ -131,12 +146,10 @@ where
             if progress || self.handle_timeout(cx) {
                 continue;
             }
-            let idle = self.unanswered_calls() == 0;
             if idle {
                 self.transport.output.shrink();
                 self.reserve(0);
             }
-            self.client.set_activity(!idle, self.last_call);
             return match self.close_reason.take() {
                 Some(reason) if idle => Poll::Ready(reason),
                 reason => {
@@ -145,6 +158,16 @@ where
                 }
             };
         }
+    }
+
+    /// The part of a round before the write. Returns false if there was nothing to do.
+    fn answer(&mut self, cx: &mut Context<'_>) -> bool {
+        let received = self.read(cx);
+        if received {
+            self.needs_input = false;
+            self.burst.on_request();
+        }
+        received | self.start_calls() | self.collect_responses(cx)
     }
 
     /// Returns the number of calls in progress and of responses that are not sent yet.
@@ -182,13 +205,13 @@ where
         length <= SMALL_RESPONSE || self.reserve(growth) || queued + length <= MAX_WITHOUT_MEMORY
     }
 
-    /// Starts the calls that have arrived. Returns false if there was none.
+    /// Starts the calls that have arrived. Returns false if there was no new input to examine.
     fn start_calls(&mut self) -> bool {
-        let mut started = false;
-        while self.accepts_calls() {
+        let mut examined = false;
+        while !self.needs_input && self.accepts_calls() {
+            examined = true;
             match self.transport.input.next_frame() {
                 Ok(NextFrame::Complete(frame)) => {
-                    started = true;
                     self.frame_timeout.finish();
                     self.transport.input.set_max_frame(self.server.limits.max_frame);
                     self.start_call(frame);
@@ -199,10 +222,9 @@ where
                     } else {
                         self.frame_timeout.start(self.idle_since);
                     }
-                    break;
+                    self.needs_input = true;
                 }
                 Ok(NextFrame::TooLong(length)) => {
-                    started = true;
                     let (input, limits) = (&mut self.transport.input, &self.server.limits);
                     let is_report = is_full_report(input.frame_head());
                     let limit = if is_report { limits.max_report } else { limits.max_frame };
@@ -216,7 +238,7 @@ where
                 Err(reason) => self.close_reason = Some(reason),
             }
         }
-        started
+        examined
     }
 
     fn start_call(&mut self, frame: Bytes) {
@@ -244,7 +266,7 @@ where
             return self.send_error(&header, &RpcError::busy());
         }
         self.call_memory += memory;
-        self.in_progress.push((self.start)(header, frame, memory));
+        self.in_progress.push((self.start)(header, frame, self.last_call, memory));
     }
 
     /// Sends an error for a frame that is partly received, and skips the rest of it.
@@ -258,7 +280,7 @@ where
 
     /// Reads available input. Returns false if there was none, or if no more calls are accepted.
     fn read(&mut self, cx: &mut Context<'_>) -> bool {
-        if !self.accepts_calls() {
+        if !self.needs_input || !self.accepts_calls() {
             return false;
         }
         let input = &self.transport.input;
@@ -291,9 +313,7 @@ where
     /// Moves finished responses to the output. Returns false if there was none.
     fn collect_responses(&mut self, cx: &mut Context<'_>) -> bool {
         let mut collected = false;
-        while let Poll::Ready(Some((memory, Response { header, result }))) =
-            self.in_progress.poll_next_unpin(cx)
-        {
+        while let Some((memory, Response { header, result })) = self.in_progress.poll_next(cx) {
             collected = true;
             self.call_memory -= memory;
             match result {

@@ -59,7 +59,7 @@ pub(super) async fn run<B: Backend + HaService>(
     }
     let user = handshake.receive_user().await?;
     transport.input.set_max_frame(max_frame);
-    Ok(Opening::Rpc(ConnectionContext { user, ip: client.peer().ip(), local: client.local() }))
+    Ok(Opening::Rpc(ConnectionContext::new(user, client.peer().ip(), client.local())))
 }
 
 /// Sends the error of a failed handshake.

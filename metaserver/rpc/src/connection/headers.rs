@@ -9,10 +9,10 @@ use crate::error::RpcError;
 use crate::proto::common::rpc_request_header_proto::OperationProto;
 use crate::proto::common::rpc_response_header_proto::RpcStatusProto as Status;
 use crate::proto::common::{
-    IpcConnectionContextProto, RequestHeaderProto, RpcRequestHeaderProto, RpcResponseHeaderProto,
+    IpcConnectionContextProto, RpcRequestHeaderProto, RpcResponseHeaderProto,
 };
 use crate::protocols::Protocol;
-use crate::wire;
+use crate::wire::{self, MethodHeader};
 
 /// Maximum length of a client id, because each response repeats it. Hadoop's ids have 16 bytes.
 const MAX_CLIENT_ID_LEN: usize = 64;
@@ -58,10 +58,9 @@ pub(super) fn parse_header(mut frame: Bytes) -> Result<ParsedRequest, InvalidHea
 
 /// Returns whether a frame that begins with `head` is the full block report of a DataNode.
 pub(super) fn is_full_report(head: Bytes) -> bool {
-    let Ok((_, mut rest)) = parse_header(head) else { return false };
-    wire::take_message(&mut rest).is_ok_and(|call: RequestHeaderProto| {
-        let protocol = Protocol::find(&call.declaring_class_protocol_name);
-        matches!(protocol, Some(Protocol::Datanode)) && call.method_name == "blockReport"
+    let Ok((_, rest)) = parse_header(head) else { return false };
+    MethodHeader::take(&mut &rest[..]).is_ok_and(|MethodHeader { method, protocol, .. }| {
+        matches!(Protocol::find(protocol), Some(Protocol::Datanode)) && method == "blockReport"
     })
 }
 

@@ -159,6 +159,8 @@ impl Input {
                 larger.extend_from_slice(&self.buffer);
                 self.buffer = larger;
             }
+        } else if present == 0 && self.buffer.try_reclaim(BUFFER_SIZE) {
+            // The next frame goes where the last one was, which is still in the CPU's cache.
         } else if self.buffer.capacity() - present < MIN_READ_SIZE {
             // This reuses the memory of frames that have been taken and dropped.
             self.buffer.reserve(BUFFER_SIZE.saturating_sub(present).max(MIN_READ_SIZE));

@@ -4,7 +4,7 @@
 //! finish before it.
 //!
 //! - [`handshake`]: everything up to the connection context, which names the user.
-//! - [`calls`]: the calls.
+//! - [`calls`], [`in_progress`]: the calls.
 //! - [`transport`], [`input`], [`output`]: the socket and its buffers.
 //! - [`headers`]: the headers of requests and responses.
 //!
@@ -15,6 +15,7 @@ mod calls;
 mod close_reason;
 mod handshake;
 mod headers;
+mod in_progress;
 mod input;
 mod output;
 mod transport;

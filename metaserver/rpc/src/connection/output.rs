@@ -8,7 +8,6 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use bytes::BytesMut;
 use metafs_frontend::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
 use prometheus_client::metrics::counter::Counter;
 use tokio::io::AsyncWrite as _;
@@ -24,7 +23,7 @@ const MAX_IDLE_BUFFER: usize = 16 << 10;
 /// Encoded responses.
 #[derive(Default)]
 struct Batch {
-    bytes: BytesMut,
+    bytes: Vec<u8>,
     responses: usize,
 }
 
@@ -47,7 +46,7 @@ impl Output {
     }
 
     /// Counts one more response, and returns the buffer for it.
-    pub(super) fn begin_response(&mut self) -> &mut BytesMut {
+    pub(super) fn begin_response(&mut self) -> &mut Vec<u8> {
         self.queued.responses += 1;
         &mut self.queued.bytes
     }
@@ -93,7 +92,7 @@ impl Output {
     pub(super) fn shrink(&mut self) {
         for batch in [&mut self.queued, &mut self.writing] {
             if batch.bytes.capacity() > MAX_IDLE_BUFFER && batch.bytes.is_empty() {
-                batch.bytes = BytesMut::new();
+                batch.bytes = Vec::new();
             }
         }
     }
@@ -133,7 +132,7 @@ impl Output {
             self.timeout.finish();
             self.writing.responses = 0;
             if self.writing.bytes.capacity() > MAX_REUSED_BUFFER {
-                self.writing.bytes = BytesMut::new();
+                self.writing.bytes = Vec::new();
             } else {
                 self.writing.bytes.clear();
             }
