@@ -154,7 +154,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.add_usage(&above, added.delta())?;
         let mut parent = resolved.inodes[existing - 1].clone();
         let user = actor.caller.user.as_str();
-        // Cached inodes then share the memory of the name.
+        // Cached inodes then share the memory of a long name.
         let owner = if *parent.owner == *user { parent.owner.clone() } else { user.into() };
         self.touch_directory(parent.id, 1, now)?;
         let mut leaf = Some(leaf);
