@@ -3,6 +3,7 @@
 //! The root has the directories `d00000`, `d00001`, ... The files `f000000`, `f000001`, ... are
 //! spread evenly over them. Larger trees have longer numbers. Each row is computed from its key.
 
+use std::borrow::Cow;
 use std::io::{self, Write};
 use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
@@ -207,13 +208,13 @@ impl Rows for Tree {
         self.walk(tag, first, visit)
     }
 
-    fn settings(&self) -> Result<Option<Arc<Settings>>, RowsError> {
-        Ok(None)
+    fn settings(&self) -> Result<Cow<'_, Option<Arc<Settings>>>, RowsError> {
+        Ok(Cow::Owned(None))
     }
 
-    fn state(&self) -> Result<State, RowsError> {
+    fn state(&self) -> Result<Cow<'_, State>, RowsError> {
         let next_inode = ROOT + 1 + self.directories + self.files;
-        Ok(State { next_inode, checksum: self.checksum, ..read_state(self)? })
+        Ok(Cow::Owned(State { next_inode, checksum: self.checksum, ..read_state(self)? }))
     }
 }
 

@@ -39,12 +39,15 @@ pub enum FatalReason {
 #[derive(Clone, Debug)]
 pub struct Fatal {
     reason: Arc<watch::Sender<Option<FatalReason>>>,
+    /// Whether there is a reason. Every request checks it, and so needs no lock.
+    is_set: Arc<AtomicBool>,
     stopping: Arc<AtomicBool>,
 }
 
 impl Default for Fatal {
     fn default() -> Self {
-        Self { reason: Arc::new(watch::Sender::new(None)), stopping: Arc::default() }
+        let reason = Arc::new(watch::Sender::new(None));
+        Self { reason, is_set: Arc::default(), stopping: Arc::default() }
     }
 }
 
@@ -57,6 +60,7 @@ impl Fatal {
             }
             tracing::error!(%reason, "stopped serving");
             *current = Some(reason);
+            self.is_set.store(true, Ordering::Release);
             true
         });
     }
@@ -86,7 +90,7 @@ impl Fatal {
     }
 
     pub fn reason(&self) -> Option<FatalReason> {
-        self.reason.borrow().clone()
+        if self.is_set.load(Ordering::Acquire) { self.reason.borrow().clone() } else { None }
     }
 
     /// Waits for a fatal error.

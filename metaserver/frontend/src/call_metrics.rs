@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use metafs_per_thread::PerThread;
 use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, NoLabelSet};
@@ -33,9 +33,6 @@ const BOUNDS: [f64; 15] = [
     f64::INFINITY,
 ];
 
-/// Threads share a shard only if there are more of them.
-const SHARDS: usize = 64;
-
 /// The names and descriptions of the metrics of a frontend.
 #[derive(Clone, Copy, Debug)]
 pub struct CallMetricNames {
@@ -50,12 +47,10 @@ pub struct CallMetricNames {
 #[derive(Clone, Debug)]
 pub struct CallMetrics {
     names: CallMetricNames,
-    shards: Arc<[Shard; SHARDS]>,
+    shards: Arc<PerThread<Shard>>,
 }
 
-/// Aligned, so that threads share no cache line.
 #[derive(Debug, Default)]
-#[repr(align(128))]
 struct Shard(Mutex<BTreeMap<[(usize, usize); 2], Series>>);
 
 /// An operation, a result, and their calls. The key in a shard is the address and length of the two
@@ -81,17 +76,13 @@ impl Durations {
 
 impl CallMetrics {
     pub fn new(names: CallMetricNames) -> Self {
-        Self { names, shards: Arc::new(std::array::from_fn(|_| Shard::default())) }
+        Self { names, shards: Arc::default() }
     }
 
     /// Records a finished call.
     pub fn observe(&self, operation: &'static str, result: &'static str, duration: Duration) {
-        static THREADS: AtomicUsize = AtomicUsize::new(0);
-        thread_local! {
-            static SHARD: usize = THREADS.fetch_add(1, Ordering::Relaxed) % SHARDS;
-        }
         let seconds = duration.as_secs_f64();
-        let mut shard = self.shards[SHARD.with(|shard| *shard)].0.lock();
+        let mut shard = self.shards.own().0.lock();
         let key = [operation, result].map(|name| (name.as_ptr().addr(), name.len()));
         let (.., durations) =
             shard.entry(key).or_insert_with(|| (operation, result, Durations::default()));
@@ -104,7 +95,7 @@ impl Collector for CallMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut counts = BTreeMap::<_, u64>::new();
         let mut histograms = BTreeMap::<_, Durations>::new();
-        for shard in self.shards.iter() {
+        for shard in self.shards.all() {
             for &(operation, result, ref durations) in shard.0.lock().values() {
                 *counts.entry((operation, result)).or_default() += durations.count();
                 histograms.entry(operation).or_default().add(durations);

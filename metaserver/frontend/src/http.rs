@@ -3,15 +3,18 @@
 use std::convert::Infallible;
 use std::io::{self, IoSlice};
 use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use http::{Request, Response};
 use http_body::{Body, Frame, SizeHint};
 use hyper::body::{Bytes, Incoming};
+use hyper::rt::{Sleep, Timer};
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
-use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
@@ -66,7 +69,7 @@ where
     let io = TokioIo::new(WriteTimeoutStream::new(stream, client.clone(), limits.write_timeout));
     let mut http = pin!(
         http1::Builder::new()
-            .timer(TokioTimer::new())
+            .timer(HeaderTimer::new(limits.header_timeout))
             .header_read_timeout(limits.header_timeout)
             .max_headers(limits.max_headers)
             .max_header_size(limits.max_header_bytes)
@@ -78,6 +81,47 @@ where
         () = shutdown.cancelled() => http.as_mut().graceful_shutdown(),
     }
     http.await
+}
+
+/// Times the heads of a connection's requests.
+///
+/// Hyper starts a sleep for each request. Here they share one timer, because starting and stopping
+/// one takes a lock of the whole runtime.
+struct HeaderTimer(Arc<Mutex<DeadlineTimer>>);
+
+struct HeaderSleep {
+    timer: Arc<Mutex<DeadlineTimer>>,
+    deadline: Instant,
+}
+
+impl HeaderTimer {
+    fn new(timeout: Duration) -> Self {
+        Self(Arc::new(Mutex::new(DeadlineTimer::new(Instant::now() + timeout))))
+    }
+}
+
+impl Timer for HeaderTimer {
+    fn sleep(&self, duration: Duration) -> Pin<Box<dyn Sleep>> {
+        self.sleep_until(self.now() + duration)
+    }
+
+    fn sleep_until(&self, deadline: std::time::Instant) -> Pin<Box<dyn Sleep>> {
+        Box::pin(HeaderSleep { timer: self.0.clone(), deadline: deadline.into() })
+    }
+
+    fn now(&self) -> std::time::Instant {
+        Instant::now().into_std()
+    }
+}
+
+impl Sleep for HeaderSleep {}
+
+impl Future for HeaderSleep {
+    type Output = ();
+
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
+        self.timer.lock().poll(self.deadline, cx)
+    }
 }
 
 /// A response body. Its request counts as in progress until the body is sent.

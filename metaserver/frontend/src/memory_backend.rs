@@ -107,6 +107,7 @@ impl Backend for MemoryBackend {
         let rows = self.rows.read();
         rows.settings()
             .map_err(storage_error)?
+            .into_owned()
             .ok_or_else(|| FsError::new(ErrorKind::Retriable, "The cluster is not formed yet"))
     }
 

@@ -1,12 +1,18 @@
 //! Prometheus metrics of a port that clients connect to.
 
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use metafs_per_thread::PerThread;
+use prometheus_client::encoding::{EncodeMetric, MetricEncoder, NoLabelSet};
+use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::Counter;
-use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
 #[derive(Clone, Debug, Default)]
 pub struct PortMetrics {
-    pub open: Gauge,
+    pub open: ActiveGauge,
     pub accepted: Counter,
     pub rejected: Counter,
     pub reclaimed: Counter,
@@ -46,19 +52,95 @@ impl PortMetrics {
     }
 }
 
-/// Increments a gauge, and decrements it when dropped. So a cancelled task is counted correctly.
-#[derive(Debug)]
-pub struct GaugeGuard<'a>(&'a Gauge);
+/// A number that each thread counts by itself. Clones share it.
+#[derive(Clone, Debug, Default)]
+struct Sum(Arc<PerThread<AtomicU64>>);
 
-impl<'a> GaugeGuard<'a> {
-    pub fn new(gauge: &'a Gauge) -> Self {
-        gauge.inc();
-        Self(gauge)
+impl Sum {
+    fn get(&self) -> u64 {
+        self.0.all().map(|part| part.load(Relaxed)).fold(0, u64::wrapping_add)
+    }
+}
+
+/// A counter for the bytes of requests or responses.
+#[derive(Clone, Debug, Default)]
+pub struct ByteCounter(Sum);
+
+impl ByteCounter {
+    pub fn inc_by(&self, bytes: u64) {
+        self.0.0.own().fetch_add(bytes, Relaxed);
+    }
+}
+
+impl EncodeMetric for ByteCounter {
+    fn encode(&self, mut encoder: MetricEncoder<'_>) -> fmt::Result {
+        encoder.encode_counter::<NoLabelSet, _, u64>(&self.0.get(), None)
+    }
+
+    fn metric_type(&self) -> MetricType {
+        MetricType::Counter
+    }
+}
+
+/// A gauge for the connections or calls that are in progress.
+#[derive(Clone, Debug, Default)]
+pub struct ActiveGauge(Sum);
+
+/// Decrements the gauge when it is dropped. So a cancelled task is counted correctly.
+#[derive(Debug)]
+pub struct GaugeGuard<'a>(&'a AtomicU64);
+
+impl ActiveGauge {
+    /// Counts one more until the guard is dropped.
+    pub fn begin(&self) -> GaugeGuard<'_> {
+        let part = self.0.0.own();
+        part.fetch_add(1, Relaxed);
+        GaugeGuard(part)
+    }
+
+    pub fn get(&self) -> u64 {
+        self.0.get()
     }
 }
 
 impl Drop for GaugeGuard<'_> {
     fn drop(&mut self) {
-        self.0.dec();
+        self.0.fetch_sub(1, Relaxed);
+    }
+}
+
+impl EncodeMetric for ActiveGauge {
+    fn encode(&self, mut encoder: MetricEncoder<'_>) -> fmt::Result {
+        encoder.encode_gauge(&self.get())
+    }
+
+    fn metric_type(&self) -> MetricType {
+        MetricType::Gauge
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn scrape_adds_up_the_counts_of_all_threads() {
+        let (bytes, calls) = (ByteCounter::default(), ActiveGauge::default());
+        let mut registry = Registry::default();
+        registry.register("bytes", "Bytes", bytes.clone());
+        registry.register("calls", "Calls", calls.clone());
+        bytes.inc_by(3);
+        let (_first, second) = (calls.begin(), calls.begin());
+        let in_other_thread = || {
+            bytes.inc_by(4);
+            drop(second);
+            calls.begin()
+        };
+        let _third = std::thread::scope(|scope| scope.spawn(in_other_thread).join().unwrap());
+        let mut text = String::new();
+        prometheus_client::encoding::text::encode(&mut text, &registry).unwrap();
+        for line in ["# TYPE bytes counter", "bytes_total 7", "# TYPE calls gauge", "calls 2"] {
+            assert!(text.lines().any(|found| found == line), "no {line} in {text}");
+        }
     }
 }

@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::connections::{Connection, Connections};
-use crate::metrics::{GaugeGuard, PortMetrics};
+use crate::metrics::PortMetrics;
 
 /// Pause after `accept` failed because file descriptors or memory ran out.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
@@ -113,7 +113,7 @@ pub async fn serve<H: Handler>(
         // Each poll of a token takes its lock, so connections do not share one.
         let shutdown = shutdown_token.child_token();
         let task = tasks.spawn(async move {
-            let _open = GaugeGuard::new(&metrics.open);
+            let _open = metrics.open.begin();
             catch_panic(&metrics.panics, handler.serve(stream, connection, shutdown)).await;
         });
         client.set_task(task);

@@ -95,12 +95,12 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
     /// # Errors
     /// If the state or the settings cannot be read.
     pub fn new(rows: &'a R) -> Result<Self, RowsError> {
-        let state = rows.state()?;
+        let state = rows.state()?.into_owned();
         Ok(Self {
             overlay: Overlay::new(rows),
             committed: state.clone(),
             state,
-            settings: rows.settings()?,
+            settings: rows.settings()?.into_owned(),
             settings_changed: false,
             removal_check: RemovalCheck::default(),
             max_entries_in_apply: MAX_ENTRIES_IN_APPLY,

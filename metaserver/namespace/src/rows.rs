@@ -2,6 +2,7 @@
 //!
 //! The consensus crate implements [`Rows`] over RocksDB, and [`crate::MemoryRows`] in memory.
 
+use std::borrow::Cow;
 use std::ops::{Bound, ControlFlow};
 use std::sync::{Arc, OnceLock};
 
@@ -49,12 +50,12 @@ pub trait Rows {
         read_children(self, directory)
     }
 
-    fn settings(&self) -> Result<Option<Arc<Settings>>, RowsError> {
-        read_settings(self)
+    fn settings(&self) -> Result<Cow<'_, Option<Arc<Settings>>>, RowsError> {
+        read_settings(self).map(Cow::Owned)
     }
 
-    fn state(&self) -> Result<State, RowsError> {
-        read_state(self)
+    fn state(&self) -> Result<Cow<'_, State>, RowsError> {
+        read_state(self).map(Cow::Owned)
     }
 }
 

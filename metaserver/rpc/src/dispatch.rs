@@ -1,7 +1,7 @@
 //! Answers requests: finds the method, runs its handler, and records metrics and the audit log.
 
 use bytes::Bytes;
-use metafs_frontend::{Backend, GaugeGuard, HaService, audit};
+use metafs_frontend::{Backend, HaService, audit};
 use metafs_namespace::{Caller, ErrorKind};
 use tokio::time::Instant;
 
@@ -28,7 +28,7 @@ pub(crate) async fn answer<B: Backend + HaService>(
     frame: Bytes,
     received: Instant,
 ) -> Response {
-    let _in_flight = GaugeGuard::new(&server.metrics.in_flight);
+    let _in_flight = server.metrics.in_flight.begin();
     let (method, audit) = (Method::UNKNOWN, AuditDetails::default());
     let settings = server.backend.settings();
     let mut call = Call { server, context, header: &header, settings, method, audit };

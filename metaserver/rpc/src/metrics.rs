@@ -1,8 +1,6 @@
 //! Prometheus metrics of the frontend.
 
-use metafs_frontend::{CallMetricNames, CallMetrics, PortMetrics};
-use prometheus_client::metrics::counter::Counter;
-use prometheus_client::metrics::gauge::Gauge;
+use metafs_frontend::{ActiveGauge, ByteCounter, CallMetricNames, CallMetrics, PortMetrics};
 use prometheus_client::registry::Registry;
 
 const NAMES: CallMetricNames = CallMetricNames {
@@ -15,20 +13,20 @@ const NAMES: CallMetricNames = CallMetricNames {
 #[derive(Clone, Debug)]
 pub struct RpcMetrics {
     pub(crate) calls: CallMetrics,
-    pub(crate) in_flight: Gauge,
+    pub(crate) in_flight: ActiveGauge,
     pub(crate) port: PortMetrics,
-    pub(crate) received: Counter,
-    pub(crate) sent: Counter,
+    pub(crate) received: ByteCounter,
+    pub(crate) sent: ByteCounter,
 }
 
 impl Default for RpcMetrics {
     fn default() -> Self {
         Self {
             calls: CallMetrics::new(NAMES),
-            in_flight: Gauge::default(),
+            in_flight: ActiveGauge::default(),
             port: PortMetrics::default(),
-            received: Counter::default(),
-            sent: Counter::default(),
+            received: ByteCounter::default(),
+            sent: ByteCounter::default(),
         }
     }
 }

@@ -72,10 +72,9 @@ impl RaftBackend {
             // Without a connection to the leader, waiting does not help.
             let is_isolated = self.node.since_leader_contact() > self.election_max();
             let timeout_ms = if is_isolated { 0 } else { self.settings()?.observer_wait_ms };
-            return self
-                .waiting_reads
-                .wait(seen, self.node.state_id_base(), Duration::from_millis(timeout_ms.into()))
-                .await;
+            let (base, applied) = (self.node.state_id_base(), self.node.applied_index());
+            let timeout = Duration::from_millis(timeout_ms.into());
+            return self.waiting_reads.wait(seen, base, applied, timeout).await;
         }
         self.node.wait_for_failover().await;
         let read = match freshness {
@@ -259,7 +258,7 @@ impl Backend for RaftBackend {
     }
 
     fn ha_state(&self) -> Role {
-        roles::ha_state(self.node.role().borrow().role, roles::declared(&self.node))
+        roles::ha_state(self.node.raft_role(), roles::declared(&self.node))
     }
 
     fn state_id(&self) -> u64 {

@@ -52,7 +52,7 @@ fn next_task(observed: Observed) -> Option<Op> {
 /// followers learn the time.
 async fn synchronise_clock(server: &ServerState, node: &Node) -> Result<(), RowsError> {
     let replicated_ms = node.view(|view| view.time_ms())?;
-    let role = node.role().borrow().role;
+    let role = node.raft_role();
     let leadership = match role {
         RaftRole::Leader { confirmed: true } => Leadership::Leading,
         RaftRole::Leader { confirmed: false } => Leadership::Isolated,
@@ -74,7 +74,7 @@ async fn synchronise_clock(server: &ServerState, node: &Node) -> Result<(), Rows
 }
 
 fn observe(server: &ServerState, node: &Node) -> Result<Observed, RowsError> {
-    let is_leader = matches!(node.role().borrow().role, RaftRole::Leader { confirmed: true });
+    let is_leader = matches!(node.raft_role(), RaftRole::Leader { confirmed: true });
     if !is_leader {
         return Ok(Observed {
             is_leader,

@@ -164,7 +164,7 @@ impl ReadWaitQueue {
     }
 
     /// Waits until this server has applied the state that the client has seen. `base` is the state
-    /// id of log index 0.
+    /// id of log index 0, and `applied` the index that is applied now.
     ///
     /// # Errors
     /// Standby if the client sends no state id, Retriable if the wait would exceed `timeout`.
@@ -172,9 +172,9 @@ impl ReadWaitQueue {
         &self,
         seen: Option<i64>,
         base: u64,
+        applied: u64,
         timeout: Duration,
     ) -> Result<(), FsError> {
-        let applied = *self.applied.borrow();
         let index = match required_index(seen, base, applied, timeout) {
             Ok(None) => return Ok(()),
             Ok(Some(index)) => index,
@@ -246,16 +246,16 @@ mod tests {
         let (apply, applied) = watch::channel(5);
         let queue = ReadWaitQueue::new(applied, ObserverMetrics::default());
         tokio::spawn(queue.clone().run());
-        queue.wait(Some(5), 0, TIMEOUT).await.unwrap();
+        queue.wait(Some(5), 0, 5, TIMEOUT).await.unwrap();
         let read = tokio::spawn({
             let queue = queue.clone();
-            async move { queue.wait(Some(8), 0, TIMEOUT).await }
+            async move { queue.wait(Some(8), 0, 5, TIMEOUT).await }
         });
         while queue.queue.lock().0.is_empty() {
             tokio::task::yield_now().await;
         }
         apply.send_replace(7);
-        let error = queue.wait(Some(9), 0, Duration::from_millis(20)).await.unwrap_err();
+        let error = queue.wait(Some(9), 0, 7, Duration::from_millis(20)).await.unwrap_err();
         assert_eq!(error.kind, ErrorKind::Retriable);
         assert!(!read.is_finished());
         apply.send_replace(8);

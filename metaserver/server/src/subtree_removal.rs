@@ -175,8 +175,7 @@ async fn check_on_thread(
         let mut should_continue = || {
             entries = entries.wrapping_add(1);
             !entries.is_multiple_of(CANCEL_CHECK_INTERVAL)
-                || !cancelled.is_cancelled()
-                    && matches!(node.role().borrow().role, RaftRole::Leader { .. })
+                || !cancelled.is_cancelled() && matches!(node.raft_role(), RaftRole::Leader { .. })
         };
         node.with_snapshot(|rows| {
             // Not earlier, as commands wait while the snapshot is taken. Without this the walk

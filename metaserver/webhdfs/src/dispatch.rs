@@ -14,7 +14,7 @@ use http::header::{
 use http::request::Parts;
 use http::{Method, Request, Response, StatusCode};
 use hyper::body::{Body as _, Incoming};
-use metafs_frontend::{Backend, Client, GaugeGuard, audit};
+use metafs_frontend::{Backend, Client, audit};
 use metafs_namespace::{Caller, ErrorKind};
 
 use crate::body::Body;
@@ -57,7 +57,7 @@ impl<B: Backend> WebHdfsServer<B> {
             return other_method_response(request.method());
         };
         let started = Instant::now();
-        let _in_flight = GaugeGuard::new(&self.metrics.in_flight);
+        let _in_flight = self.metrics.in_flight.begin();
         let (parts, body) = request.into_parts();
         let mut body = Some(body);
         let mut op_name = "invalid";

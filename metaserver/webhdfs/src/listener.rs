@@ -47,9 +47,9 @@ impl<B: Backend> Handler for WebHdfsServer<B> {
             header_timeout: self.limits.header_timeout,
             write_timeout: self.limits.write_timeout,
         };
-        let service = service_fn(|request| {
-            let (server, client) = (Arc::clone(&self), connection.client().clone());
-            async move { Ok::<_, Infallible>(server.respond(request, &client).await) }
+        let (server, client) = (&self, connection.client());
+        let service = service_fn(|request| async move {
+            Ok::<_, Infallible>(server.respond(request, client).await)
         });
         if let Err(error) = http::serve(stream, &connection, limits, service, shutdown).await {
             self.metrics.port.failed.inc();

@@ -1,10 +1,6 @@
 //! Prometheus metrics of the frontend.
 
-use std::sync::atomic::AtomicU64;
-
-use metafs_frontend::{CallMetricNames, CallMetrics, PortMetrics};
-use prometheus_client::metrics::counter::Counter;
-use prometheus_client::metrics::gauge::Gauge;
+use metafs_frontend::{ActiveGauge, ByteCounter, CallMetricNames, CallMetrics, PortMetrics};
 use prometheus_client::registry::Registry;
 
 const NAMES: CallMetricNames = CallMetricNames {
@@ -20,20 +16,20 @@ const NAMES: CallMetricNames = CallMetricNames {
 #[derive(Clone, Debug)]
 pub struct WebMetrics {
     pub(crate) requests: CallMetrics,
-    pub(crate) in_flight: Gauge,
+    pub(crate) in_flight: ActiveGauge,
     pub(crate) port: PortMetrics,
-    pub(crate) received: Counter<u64, AtomicU64>,
-    pub(crate) sent: Counter<u64, AtomicU64>,
+    pub(crate) received: ByteCounter,
+    pub(crate) sent: ByteCounter,
 }
 
 impl Default for WebMetrics {
     fn default() -> Self {
         Self {
             requests: CallMetrics::new(NAMES),
-            in_flight: Gauge::default(),
+            in_flight: ActiveGauge::default(),
             port: PortMetrics::default(),
-            received: Counter::default(),
-            sent: Counter::default(),
+            received: ByteCounter::default(),
+            sent: ByteCounter::default(),
         }
     }
 }

@@ -16,9 +16,11 @@ use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use futures::Stream;
+use openraft::EntryPayload;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use rocksdb::{DB, Direction, IteratorMode, ReadOptions};
@@ -61,6 +63,7 @@ struct Inner {
     committed: watch::Sender<Option<LogId>>,
     high_water: Arc<HighWaterMarks>,
     vote: SavedVote,
+    epoch: AtomicU64,
     writer: Writer,
 }
 
@@ -105,6 +108,7 @@ impl LogStore {
                 committed,
                 high_water,
                 vote: SavedVote::new(vote.map(Vote::from)),
+                epoch: AtomicU64::new(0),
                 writer,
             }),
         })
@@ -143,6 +147,17 @@ impl LogStore {
     /// Returns the last saved vote. No vote for another leader takes effect for [`VOTE_PROMISE`].
     pub fn promise_vote(&self) -> Option<Vote> {
         self.inner.vote.promise()
+    }
+
+    /// A number that changes with the vote and with the membership, before they take effect.
+    ///
+    /// [`LogStore::vote`] returns a new vote before this returns the new number.
+    pub fn epoch(&self) -> u64 {
+        self.inner.epoch.load(Ordering::SeqCst)
+    }
+
+    fn start_epoch(&self) {
+        self.inner.epoch.fetch_add(1, Ordering::SeqCst);
     }
 
     /// Whether nothing was ever written to the log.
@@ -320,8 +335,10 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let (done, wait) = oneshot::channel();
         self.inner.writer.send(Request::Vote(*vote, done));
         wait.await.map_err(io::Error::other)??;
+        let takes_effect = self.inner.vote.replace(*vote);
+        self.start_epoch();
         // Raft neither sends nor counts the vote before this returns.
-        self.inner.vote.replace(*vote).await;
+        takes_effect.await;
         Ok(())
     }
 
@@ -342,6 +359,9 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I::IntoIter: Send,
     {
         let entries: Vec<Entry> = entries.into_iter().collect();
+        if entries.iter().any(|entry| matches!(entry.payload, EntryPayload::Membership(_))) {
+            self.start_epoch();
+        }
         let mut ticket = self.inner.ticket.lock();
         *ticket += 1;
         {

@@ -57,6 +57,23 @@ fn indexes(entries: &[Entry]) -> Vec<(u64, u64)> {
     entries.iter().map(|e| (e.log_id.leader_id.term, e.log_id.index)).collect()
 }
 
+/// A read lease ends with its epoch.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn votes_and_memberships_start_an_epoch_and_commands_do_not() {
+    let dir = TempDir::new().unwrap();
+    let mut log = open(dir.path()).await.unwrap();
+    log.save_vote(&Vote::new(1, 1)).await.unwrap();
+    append(&mut log, vec![entry(1, 0, 10)]).await.unwrap();
+    assert_eq!(log.epoch(), 1);
+    let membership = EntryPayload::Membership(openraft::Membership::default());
+    let entries = vec![entry(1, 1, 10), Entry { log_id: id(1, 2), payload: membership }];
+    append(&mut log, entries).await.unwrap();
+    assert_eq!(log.epoch(), 2);
+    log.save_vote(&Vote::new(2, 2)).await.unwrap();
+    assert_eq!(log.epoch(), 3);
+    log.close().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn log_is_the_same_after_a_restart() {
     let dir = TempDir::new().unwrap();

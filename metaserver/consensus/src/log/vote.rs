@@ -36,15 +36,15 @@ impl SavedVote {
         state.vote
     }
 
-    /// Replaces the vote at once, so that the old one is not promised again. Returns when the new
-    /// one may take effect.
-    pub(super) async fn replace(&self, vote: Vote) {
-        let (old, promised_until) = {
-            let mut state = self.0.write();
-            (state.vote.replace(vote), state.promised_until)
-        };
-        if old.is_some_and(|old| old.leader_id != vote.leader_id) {
-            sleep_until(promised_until).await;
+    /// Replaces the vote at once, so that the old one is not promised again. The future is ready
+    /// when the new one may take effect.
+    pub(super) fn replace(&self, vote: Vote) -> impl Future<Output = ()> + use<> {
+        let mut state = self.0.write();
+        let (old, promised_until) = (state.vote.replace(vote), state.promised_until);
+        async move {
+            if old.is_some_and(|old| old.leader_id != vote.leader_id) {
+                sleep_until(promised_until).await;
+            }
         }
     }
 }

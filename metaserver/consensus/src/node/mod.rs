@@ -28,6 +28,7 @@ use std::time::Duration;
 
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::{Rows, RowsError, Settings, View};
+use metafs_per_thread::ShardedLock;
 use openraft::async_runtime::WatchReceiver;
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
@@ -75,6 +76,8 @@ pub struct Node {
     timings: Timings,
     fatal: Fatal,
     role: watch::Receiver<RoleState>,
+    /// The role in `role`. Each read on an observer checks it.
+    raft_role: Arc<ShardedLock<RaftRole>>,
     reads: read_index::ReadQueue,
     lease: Arc<ReadLease>,
     proposals: mpsc::UnboundedSender<write::Proposal>,
@@ -156,8 +159,9 @@ impl Node {
             timings,
             fatal: fatal.clone(),
             role,
+            raft_role: Arc::new(ShardedLock::new(RaftRole::Pristine)),
             reads,
-            lease: Arc::new(ReadLease::new(&raft, log.clone())),
+            lease: Arc::new(ReadLease::new(log.clone())),
             proposals,
             in_flight: Arc::new(Semaphore::new(write::MAX_IN_FLIGHT)),
             campaigns: Arc::new(AtomicBool::new(true)),
@@ -177,8 +181,9 @@ impl Node {
         node.spawn("the read queue", read_index::run(checker, read_queue));
         let writes = write::run(raft.clone(), log.clone(), fatal.clone(), proposal_queue);
         node.spawn("the write queue", writes);
+        let roles = (role_sender, node.raft_role.clone());
         let role_watcher =
-            watch_role(raft.clone(), store.clone(), timings, metrics, fatal.clone(), role_sender);
+            watch_role(raft.clone(), store.clone(), timings, metrics, fatal.clone(), roles);
         node.spawn("the role watcher", role_watcher);
         let high_water = high_water::run(raft.clone(), peers, context.clone(), timings);
         node.spawn("the sender of high-water marks", high_water);
@@ -273,6 +278,11 @@ impl Node {
     /// Watches the role, the term and the leader.
     pub fn role(&self) -> watch::Receiver<RoleState> {
         self.role.clone()
+    }
+
+    /// The current role of [`Node::role`].
+    pub fn raft_role(&self) -> RaftRole {
+        *self.raft_role.read()
     }
 
     /// The replicated settings; `None` before the cluster is formed.
@@ -419,7 +429,7 @@ async fn watch_role(
     timings: Timings,
     metrics: ConsensusMetrics,
     fatal: Fatal,
-    role: watch::Sender<RoleState>,
+    (role, raft_role): (watch::Sender<RoleState>, Arc<ShardedLock<RaftRole>>),
 ) {
     let mut server = raft.server_metrics();
     let mut applied = store.applied();
@@ -451,6 +461,7 @@ async fn watch_role(
                     leader = now.leader.as_ref().map(|(_, peer)| peer.name.as_str()),
                     "role changed"
                 );
+                *raft_role.write() = now.role;
                 *current = now;
             }
             changed

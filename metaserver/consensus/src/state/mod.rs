@@ -17,6 +17,7 @@ mod change_log;
 mod current;
 pub mod database;
 mod entry_cache;
+mod frequent;
 pub mod machine;
 mod name_filter;
 pub mod options;
@@ -37,8 +38,9 @@ use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::{Batch, RowsError, Settings, keys};
+use metafs_per_thread::{ShardedLock, ThreadCopies};
 use openraft::EntryPayload;
-use parking_lot::{Mutex, MutexGuard, RwLock};
+use parking_lot::{Mutex, MutexGuard};
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{FlushOptions, Options};
 use tokio::sync::watch;
@@ -60,10 +62,10 @@ pub struct StateStore {
     /// Held to change `current` or the database. So while its owner holds the read lock of
     /// `current`, no writer waits for that lock and keeps other readers out.
     writer: Mutex<()>,
-    current: RwLock<Current>,
+    current: ShardedLock<Current>,
     /// Updated under the write lock of `current`, so it is never behind the rows that a reader has
     /// seen.
-    summary: RwLock<Summary>,
+    summary: ShardedLock<Summary>,
     caches: Caches,
     applied: watch::Sender<u64>,
     /// The last state that is certainly on disk.
@@ -100,20 +102,21 @@ impl Total {
 }
 
 /// State that can be read while a batch is being written.
-#[derive(Clone)]
+#[derive(Default)]
 struct Summary {
     applied: Option<LogId>,
-    settings: Option<Arc<Settings>>,
+    settings: Option<ThreadCopies<Settings>>,
     /// See [`metafs_namespace::state::State::state_id_base`].
     state_id_base: u64,
 }
 
 impl Summary {
-    fn new(current: &Current) -> Self {
-        Self {
-            applied: current.meta.last_log_id,
-            settings: current.settings.clone(),
-            state_id_base: current.counters.state_id_base,
+    fn update(&mut self, current: &Current) {
+        self.applied = current.meta.last_log_id;
+        self.state_id_base = current.counters.state_id_base;
+        let copied = self.settings.as_ref().map(ThreadCopies::original);
+        if copied.map(Arc::as_ptr) != current.settings.as_ref().map(Arc::as_ptr) {
+            self.settings = current.settings.clone().map(ThreadCopies::new);
         }
     }
 }
@@ -143,6 +146,8 @@ impl StateStore {
         let current = Current::load(Database::open(&root, &options)?)?;
         let caches = Caches::new(sizes.rows);
         caches.reset(&current.counters);
+        let summary = ShardedLock::<Summary>::default();
+        summary.write().update(&current);
         let applied = watch::Sender::new(index(&current.meta));
         let flushed = watch::Sender::new(current.meta.clone());
         Ok(Self {
@@ -150,9 +155,9 @@ impl StateStore {
             options,
             applied,
             flushed,
-            summary: RwLock::new(Summary::new(&current)),
+            summary,
             writer: Mutex::default(),
-            current: RwLock::new(current),
+            current: ShardedLock::new(current),
             caches,
             applied_total: Total::default(),
             flushed_total: Total::default(),
@@ -175,7 +180,7 @@ impl StateStore {
 
     /// The replicated settings; `None` before the cluster is formed.
     pub fn settings(&self) -> Option<Arc<Settings>> {
-        self.summary.read().settings.clone()
+        self.summary.read().settings.as_ref().map(ThreadCopies::own)
     }
 
     /// Runs a long `scan` on a snapshot of the current rows. The scan does not block the apply
@@ -334,7 +339,7 @@ impl StateStore {
         }
         self.caches.publish(&mut changes);
         current.add(changes, last, membership).map_err(io::Error::other)?;
-        *self.summary.write() = Summary::new(&current);
+        self.summary.write().update(&current);
         drop(current);
 
         self.block_changes.lock().extend(blocks);
@@ -405,7 +410,7 @@ impl StateStore {
         current.database.retire();
         let old = std::mem::replace(&mut *current, new);
         self.caches.reset(&current.counters);
-        *self.summary.write() = Summary::new(&current);
+        self.summary.write().update(&current);
         drop((current, writer));
         // Closing the old database takes a while, so this happens after the lock is released.
         drop(old);

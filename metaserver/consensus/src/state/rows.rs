@@ -4,12 +4,13 @@
 //! directory entries and leases, then into the pending rows, and then into RocksDB. Long scans use
 //! [`SnapshotRows`], which reads a RocksDB snapshot without the caches.
 
+use std::borrow::Cow;
 use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
-use metafs_namespace::inode::{Dentry, Inode};
+use metafs_namespace::inode::{Dentry, Inode, ROOT};
 use metafs_namespace::state::State;
 use metafs_namespace::{
     Changes, Children, RowChange, Rows, RowsError, Settings, keys, read_child, read_children,
@@ -22,6 +23,7 @@ use rocksdb::{DB, DBAccess, DBRawIteratorWithThreadMode, ReadOptions, Snapshot};
 
 use super::change_log;
 use super::entry_cache::EntryCache;
+use super::frequent::FrequentRows;
 use super::name_filter::NameFilter;
 use super::path_cache::PathCache;
 use super::pending::{PendingRows, Visitor};
@@ -35,6 +37,8 @@ const MAX_LEASES: usize = 4096;
 /// The lock of the state machine keeps them equal to the rows. The apply thread updates them under
 /// the write lock, together with the rows. Readers add what they have read under the read lock.
 pub struct Caches {
+    /// In front of the others.
+    frequent: FrequentRows,
     inodes: Cache<u64, Arc<Inode>, InodeWeight>,
     entries: EntryCache,
     listings: Cache<u64, Listing, ListingWeight>,
@@ -84,6 +88,7 @@ impl Caches {
         // Listings and paths keep their inodes alive even if the inode cache has evicted them.
         let [entries, inodes, paths, listings] = [8, 3, 3, 2].map(|parts| bytes / 16 * parts);
         Self {
+            frequent: FrequentRows::default(),
             inodes: Cache::with_weighter(items(inodes), inodes, InodeWeight),
             entries: EntryCache::new(entries),
             // Assuming ten children in a listing.
@@ -97,6 +102,7 @@ impl Caches {
 
     /// Updates the caches with the changes of an applied batch.
     pub fn publish(&self, changes: &mut Changes) {
+        self.frequent.clear();
         if self.has_listings.load(Ordering::Relaxed) {
             self.invalidate_listings(changes);
         }
@@ -156,6 +162,7 @@ impl Caches {
 
     /// Removes all cached rows, but keeps the filter of the retry cache.
     pub fn clear(&self) {
+        self.frequent.clear();
         self.inodes.clear();
         self.entries.clear();
         self.listings.clear();
@@ -189,8 +196,9 @@ pub struct StateRows<'a> {
     pub(super) counters: &'a State,
 }
 
-impl Rows for StateRows<'_> {
-    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
+/// Reads through the caches that all threads share.
+impl StateRows<'_> {
+    fn shared_get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
         let hot = is_hot(key);
         if hot && let Some(value) = self.caches.hot.get(key) {
             return Ok(value);
@@ -208,18 +216,7 @@ impl Rows for StateRows<'_> {
         Ok(value)
     }
 
-    fn scan(
-        &self,
-        prefix: &[u8],
-        from: Bound<&[u8]>,
-        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
-    ) -> Result<(), RowsError> {
-        self.pending.scan(prefix, from, visit, |visit| {
-            scan(self.db.raw_iterator_opt(scan_options(prefix)), prefix, from, visit)
-        })
-    }
-
-    fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
+    fn shared_inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
         if let Some(inode) = self.caches.inodes.get(&id) {
             return Ok(Some(inode));
         }
@@ -230,21 +227,7 @@ impl Rows for StateRows<'_> {
         Ok(inode)
     }
 
-    fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
-        if self.names.is_absent(parent, name) {
-            return Ok(None);
-        }
-        if let Some(dentry) = self.caches.entries.dentry(parent, name) {
-            return Ok(Some(dentry));
-        }
-        let dentry = read_dentry(self, parent, name)?;
-        if dentry.is_some() {
-            self.caches.entries.set_dentry(parent, name, dentry);
-        }
-        Ok(dentry)
-    }
-
-    fn child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
+    fn shared_child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
         let Caches { paths, entries, .. } = self.caches;
         if let Some(inode) = paths.get(parent, name) {
             return Ok(Some(inode));
@@ -264,7 +247,7 @@ impl Rows for StateRows<'_> {
         Ok(Some(inode))
     }
 
-    fn children(&self, directory: u64) -> Result<Listing, RowsError> {
+    fn shared_children(&self, directory: u64) -> Result<Listing, RowsError> {
         if let Some(listing) = self.caches.listings.get(&directory) {
             return Ok(listing);
         }
@@ -274,13 +257,62 @@ impl Rows for StateRows<'_> {
         self.caches.listings.insert(directory, listing.clone());
         Ok(listing)
     }
+}
 
-    fn settings(&self) -> Result<Option<Arc<Settings>>, RowsError> {
-        Ok(self.settings.clone())
+impl Rows for StateRows<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
+        if key == keys::BLOCK_POOL_KEY {
+            return self.caches.frequent.block_pool(|| self.shared_get(key));
+        }
+        self.shared_get(key)
     }
 
-    fn state(&self) -> Result<State, RowsError> {
-        Ok(self.counters.clone())
+    fn scan(
+        &self,
+        prefix: &[u8],
+        from: Bound<&[u8]>,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<(), RowsError> {
+        self.pending.scan(prefix, from, visit, |visit| {
+            scan(self.db.raw_iterator_opt(scan_options(prefix)), prefix, from, visit)
+        })
+    }
+
+    fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
+        if id == ROOT {
+            return self.caches.frequent.root(|| self.shared_inode(id));
+        }
+        self.shared_inode(id)
+    }
+
+    fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
+        if self.names.is_absent(parent, name) {
+            return Ok(None);
+        }
+        if let Some(dentry) = self.caches.entries.dentry(parent, name) {
+            return Ok(Some(dentry));
+        }
+        let dentry = read_dentry(self, parent, name)?;
+        if dentry.is_some() {
+            self.caches.entries.set_dentry(parent, name, dentry);
+        }
+        Ok(dentry)
+    }
+
+    fn child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
+        self.caches.frequent.child(parent, name, || self.shared_child(parent, name))
+    }
+
+    fn children(&self, directory: u64) -> Result<Listing, RowsError> {
+        self.caches.frequent.children(directory, || self.shared_children(directory))
+    }
+
+    fn settings(&self) -> Result<Cow<'_, Option<Arc<Settings>>>, RowsError> {
+        Ok(Cow::Borrowed(self.settings))
+    }
+
+    fn state(&self) -> Result<Cow<'_, State>, RowsError> {
+        Ok(Cow::Borrowed(self.counters))
     }
 }
 

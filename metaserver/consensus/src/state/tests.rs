@@ -169,8 +169,8 @@ fn assert_caches_match(rows: &StateRows<'_>) {
             keys::table::INODE => {
                 let id = keys::trailing_id(key).unwrap();
                 assert_eq!(rows.inode(id).unwrap(), plain.inode(id).unwrap());
-                // The first call fills the cache, the second one reads it.
-                for _ in 0..2 {
+                // Two calls fill the caches, and the third one reads the thread's own.
+                for _ in 0..3 {
                     let cached = rows.children(id).unwrap();
                     assert_eq!(cached.inodes, plain.children(id).unwrap().inodes);
                 }
@@ -180,7 +180,8 @@ fn assert_caches_match(rows: &StateRows<'_>) {
                 let name = keys::dentry_name(key);
                 let cached = rows.dentry(parent, name).unwrap();
                 assert_eq!(cached, plain.dentry(parent, name).unwrap());
-                assert_eq!(rows.child(parent, name).unwrap(), plain.child(parent, name).unwrap());
+                let expected = plain.child(parent, name).unwrap();
+                (0..3).for_each(|_| assert_eq!(rows.child(parent, name).unwrap(), expected));
             }
             keys::table::LEASE => assert_eq!(rows.get(key).unwrap(), plain.get(key).unwrap()),
             _ => {}

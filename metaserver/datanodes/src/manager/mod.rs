@@ -23,7 +23,6 @@ use std::time::{Duration, Instant};
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::{Rows, RowsError, View};
-use parking_lot::RwLockWriteGuard;
 
 use crate::block_set::{BlockQueue, BlockSet};
 use crate::{BlockRisks, BlocksStatus, Datanodes, rules};
@@ -254,7 +253,7 @@ impl Manager {
             let mut state = datanodes.state.write();
             for (id, stored) in ids.iter().zip(&stored) {
                 self.check(&mut state, round, *id, stored.as_ref(), may_copy);
-                RwLockWriteGuard::bump(&mut state);
+                state.bump();
             }
         }
         Ok(())

@@ -34,8 +34,8 @@ pub use listing::Page;
 /// The committed namespace.
 pub struct View<'a, R: Rows + ?Sized> {
     rows: &'a R,
-    state: State,
-    settings: Option<Arc<Settings>>,
+    state: Cow<'a, State>,
+    settings: Cow<'a, Option<Arc<Settings>>>,
 }
 
 impl<'a, R: Rows + ?Sized> View<'a, R> {
@@ -49,7 +49,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
 
     /// The replicated settings; `None`: the cluster is not formed, and serves no clients.
     pub fn settings(&self) -> Option<Arc<Settings>> {
-        self.settings.clone()
+        Option::clone(&self.settings)
     }
 
     pub fn rows(&self) -> &'a R {
@@ -113,7 +113,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// If the state of the restore cannot be read.
     pub fn tablestore_mode(&self) -> Result<TablestoreMode, RowsError> {
-        let Some(settings) = &self.settings else { return Ok(TablestoreMode::Disabled) };
+        let Some(settings) = &*self.settings else { return Ok(TablestoreMode::Disabled) };
         let restore = self.relevant_restore_state(settings)?;
         Ok(backup::mode(settings, self.state.admission, restore.as_ref()))
     }
@@ -123,7 +123,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// Retriable while the namespace is being restored.
     pub fn check_readable(&self) -> Result<(), Failure> {
-        let Some(settings) = &self.settings else { return Err(not_formed().into()) };
+        let Some(settings) = &*self.settings else { return Err(not_formed().into()) };
         let restore = self.relevant_restore_state(settings)?;
         Ok(backup::check_readable(settings, self.state.admission, restore.as_ref())?)
     }
@@ -183,7 +183,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// If the leases cannot be read.
     pub fn leases_expired(&self, now_ms: i64) -> Result<bool, RowsError> {
-        let Some(settings) = &self.settings else {
+        let Some(settings) = &*self.settings else {
             return Ok(false);
         };
         let limit = i64::from(settings.lease_hard_limit_seconds) * 1000;
@@ -199,7 +199,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
 
     /// Looks up the groups and the privilege of a user. Without settings users have none.
     pub fn caller(&self, user: &str) -> Caller {
-        match &self.settings {
+        match &*self.settings {
             Some(settings) => settings.caller(user),
             None => Caller { user: user.to_owned(), groups: Vec::new(), superuser: false },
         }
@@ -223,7 +223,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     }
 
     fn effective_caller<'c>(&self, caller: &'c Caller) -> Result<Cow<'c, Caller>, FsError> {
-        match &self.settings {
+        match &*self.settings {
             Some(settings) => Ok(permission::effective_caller(caller, settings, None)),
             None => Err(not_formed()),
         }

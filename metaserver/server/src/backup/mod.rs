@@ -156,7 +156,7 @@ pub async fn run(
 }
 
 fn current_task(node: &Node) -> Task {
-    let is_leader = node.role().borrow().role == RaftRole::Leader { confirmed: true };
+    let is_leader = node.raft_role() == RaftRole::Leader { confirmed: true };
     if !is_leader {
         return Task::None;
     }

@@ -27,7 +27,7 @@ use crate::net::client::Peers;
 use crate::node::config::Timings;
 use crate::node::write::ProposeError;
 use crate::state::StateStore;
-use crate::types::{LogId, Raft, Vote};
+use crate::types::{Raft, Vote};
 
 /// Once in this many rounds the leader asks all members, to find out which ones answer fastest.
 ///
@@ -51,8 +51,6 @@ pub(in crate::node) struct LeadershipChecker {
 /// The leadership as this node sees it, before it is confirmed.
 struct Leadership {
     vote: Vote,
-    /// The log entry that has the voters.
-    membership: Option<LogId>,
     voters: Vec<BTreeSet<u64>>,
 }
 
@@ -78,13 +76,13 @@ impl LeadershipChecker {
         if accepts_lease && let Some(vote) = self.lease.check() {
             return self.wait_applied(&vote, deadline).await;
         }
+        let epoch = self.log.epoch();
         let leadership = self.leadership()?;
         let asked = boot_time();
         self.confirm_by_quorum(&leadership, deadline).await?;
         self.context.metrics.read_barriers.inc();
         if self.timings.read_leases {
-            let Leadership { vote, membership, .. } = leadership;
-            self.lease.renew(Confirmation { vote, membership, asked });
+            self.lease.renew(Confirmation { vote: leadership.vote, epoch, asked });
         }
         self.wait_applied(&leadership.vote, deadline).await
     }
@@ -105,11 +103,7 @@ impl LeadershipChecker {
             // These voters may be one membership change behind, but not two, because a change
             // starts only after the previous one is visible here. Quorums of successive memberships
             // overlap, so this is safe.
-            return Ok(Leadership {
-                vote,
-                membership: *metrics.membership_config.log_id(),
-                voters: membership.get_joint_config().clone(),
-            });
+            return Ok(Leadership { vote, voters: membership.get_joint_config().clone() });
         }
         let leader = metrics.current_leader.filter(|id| *id != self.context.identity.node_id());
         let leader = leader.and_then(|id| Some((id, membership.get_node(&id)?.clone())));

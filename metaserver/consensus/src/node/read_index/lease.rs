@@ -6,14 +6,11 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use openraft::RaftMetrics;
-use openraft::alias::WatchReceiverOf;
-use openraft::async_runtime::WatchReceiver;
-use parking_lot::RwLock;
+use metafs_per_thread::ShardedLock;
 use rustix::time::{ClockId, clock_gettime};
 
 use crate::log::{LogStore, VOTE_PROMISE};
-use crate::types::{LogId, Raft, TypeConfig, Vote};
+use crate::types::Vote;
 
 /// The time since the machine has booted. Unlike `Instant`, it includes the time of a suspension.
 pub(super) fn boot_time() -> Duration {
@@ -27,40 +24,32 @@ const RENEWAL_AGE: Duration = VOTE_PROMISE.checked_div(2).unwrap();
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Confirmation {
     pub vote: Vote,
-    /// The log entry of the membership whose voters have confirmed it.
-    pub membership: Option<LogId>,
-    /// The [`boot_time`] before the first of them was asked.
+    /// The [`LogStore::epoch`] before the vote and the voters were read.
+    pub epoch: u64,
+    /// The [`boot_time`] before the first voter was asked.
     pub asked: Duration,
 }
 
 impl Confirmation {
-    /// Whether it still proves the leadership of a node with this vote and membership. Pure.
-    fn is_valid(&self, vote: Vote, membership: Option<LogId>, now: Duration) -> bool {
+    /// Whether it still proves the leadership of a node in this epoch. Pure.
+    fn is_valid(&self, epoch: u64, now: Duration) -> bool {
         // The last fifth allows for clocks that run at different rates.
         let valid = self.asked..self.asked + VOTE_PROMISE * 4 / 5;
-        vote.leader_id == self.vote.leader_id
-            && membership == self.membership
-            && valid.contains(&now)
+        epoch == self.epoch && valid.contains(&now)
     }
 }
 
 /// Keeps the last confirmation.
 pub(in crate::node) struct ReadLease {
-    last: RwLock<Option<Confirmation>>,
+    last: ShardedLock<Option<Confirmation>>,
     /// Whether a read has asked for the renewal of `last`.
     is_renewing: AtomicBool,
     log: LogStore,
-    metrics: WatchReceiverOf<TypeConfig, RaftMetrics<TypeConfig>>,
 }
 
 impl ReadLease {
-    pub(in crate::node) fn new(raft: &Raft, log: LogStore) -> Self {
-        Self {
-            last: RwLock::default(),
-            is_renewing: AtomicBool::new(false),
-            log,
-            metrics: raft.metrics(),
-        }
+    pub(in crate::node) fn new(log: LogStore) -> Self {
+        Self { last: ShardedLock::default(), is_renewing: AtomicBool::new(false), log }
     }
 
     pub(super) fn renew(&self, confirmation: Confirmation) {
@@ -76,17 +65,18 @@ impl ReadLease {
     /// Like [`ReadLease::check`]. Calls `renew` once for each lease, when it is about to end.
     pub(super) fn check_and_renew(&self, renew: impl FnOnce()) -> Option<Vote> {
         let (vote, age) = self.check_age()?;
-        if age >= RENEWAL_AGE && !self.is_renewing.swap(true, Ordering::Relaxed) {
+        if age >= RENEWAL_AGE
+            && !self.is_renewing.load(Ordering::Relaxed)
+            && !self.is_renewing.swap(true, Ordering::Relaxed)
+        {
             renew();
         }
         Some(vote)
     }
 
     fn check_age(&self) -> Option<(Vote, Duration)> {
-        let last = (*self.last.read())?;
-        let membership = *self.metrics.borrow_watched().membership_config.log_id();
-        let (vote, now) = (self.log.vote()?, boot_time());
-        last.is_valid(vote, membership, now).then(|| (last.vote, now - last.asked))
+        let (last, now) = ((*self.last.read())?, boot_time());
+        last.is_valid(self.log.epoch(), now).then(|| (last.vote, now - last.asked))
     }
 }
 
@@ -95,13 +85,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lease_ends_before_the_promises_and_with_a_new_vote_or_membership() {
+    fn lease_ends_before_the_promises_and_with_its_epoch() {
         let (vote, asked) = (Vote::new_committed(1, 1), Duration::from_secs(9));
-        let confirmation = Confirmation { vote, membership: None, asked };
-        assert!(confirmation.is_valid(vote, None, asked + VOTE_PROMISE / 2));
-        assert!(!confirmation.is_valid(vote, None, asked + VOTE_PROMISE * 9 / 10));
-        assert!(!confirmation.is_valid(vote, None, asked / 2));
-        assert!(!confirmation.is_valid(Vote::new(2, 2), None, asked));
-        assert!(!confirmation.is_valid(vote, Some(LogId::new(vote.leader_id, 5)), asked));
+        let confirmation = Confirmation { vote, epoch: 3, asked };
+        assert!(confirmation.is_valid(3, asked + VOTE_PROMISE / 2));
+        assert!(!confirmation.is_valid(3, asked + VOTE_PROMISE * 9 / 10));
+        assert!(!confirmation.is_valid(3, asked / 2));
+        assert!(!confirmation.is_valid(4, asked));
     }
 }
