@@ -59,6 +59,8 @@ pub struct Options {
     pub simulated_disks: bool,
     /// Number of additional servers that are not started; see [`Cluster::take_spare`].
     pub spares: usize,
+    /// Whether the servers have 1, 2 and 4 threads in turn. Otherwise that depends on the cores.
+    pub mixed_threads: bool,
 }
 
 impl Default for Options {
@@ -81,6 +83,7 @@ impl Default for Options {
             addresses: None,
             simulated_disks: false,
             spares: 0,
+            mixed_threads: false,
         }
     }
 }
@@ -119,6 +122,7 @@ impl Cluster {
             addresses,
             simulated_disks,
             spares,
+            mixed_threads,
         } = options;
         let dir = match base_dir {
             Some(base) => TempDir::with_prefix_in("metafs-e2e-", base)?,
@@ -139,7 +143,8 @@ impl Cluster {
         let cluster_key = uuid::Uuid::new_v4().to_string();
         let mut servers = hosts
             .into_iter()
-            .map(|(address, netns)| {
+            .zip([1, 2, 4].into_iter().cycle())
+            .map(|((address, netns), threads)| {
                 Server::new(ServerConfig {
                     address,
                     dir: dir.path().join(address.to_string()),
@@ -150,6 +155,7 @@ impl Cluster {
                     trusted_certificates: trusted_certificates.clone(),
                     open_files_limit,
                     simulated_disk: simulated_disks,
+                    threads: mixed_threads.then_some(threads),
                 })
             })
             .collect::<anyhow::Result<Vec<_>>>()?;

@@ -66,6 +66,8 @@ pub struct ServerConfig {
     pub open_files_limit: Option<(u32, u32)>,
     /// Whether the data directory is on a simulated disk.
     pub simulated_disk: bool,
+    /// Number of threads that answer requests. By default, it depends on the cores.
+    pub threads: Option<usize>,
 }
 
 /// A server. Its process may run or not.
@@ -216,6 +218,9 @@ impl Server {
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]);
         command.arg("--config").arg(self.config_file()).args(["--name", &self.name()]);
+        if let Some(threads) = self.config.threads {
+            command.args(["--threads", &threads.to_string()]);
+        }
         if let Some(certificates) = &self.config.trusted_certificates {
             command.env("SSL_CERT_FILE", certificates);
         }

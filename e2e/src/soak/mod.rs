@@ -80,6 +80,7 @@ impl Capabilities {
         Options {
             network_namespaces: self.network,
             simulated_disks: self.disks,
+            mixed_threads: true,
             ..Options::default()
         }
     }
