@@ -33,7 +33,7 @@ jobs:
       - name: Pull the Hadoop client's image
         run: |
           source e2e/versions.env
-          docker exec metafs-control-plane crictl pull "apache/hadoop:$HADOOP_VERSION"
+          docker exec metafs-control-plane crictl pull "$APACHE_HADOOP_IMAGE"
       # docs/testing.md explains what the other tests need.
       - name: Run the tests
         env:

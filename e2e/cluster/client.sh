@@ -12,7 +12,7 @@ client_image() {
   if [[ -n ${HADOOP_IMAGE:-} ]]; then
     echo "$HADOOP_IMAGE"
   elif own_cluster; then
-    echo "apache/hadoop:$HADOOP_VERSION"
+    echo "$APACHE_HADOOP_IMAGE"
   else
     echo "$HADOOP_CLIENT_IMAGE"
   fi

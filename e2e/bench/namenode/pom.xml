@@ -8,7 +8,7 @@
   <packaging>pom</packaging>
   <properties>
     <!-- e2e/versions.env sets it. -->
-    <hadoop.version>3.4.2</hadoop.version>
+    <hadoop.version>3.4.3</hadoop.version>
   </properties>
   <dependencies>
     <dependency>

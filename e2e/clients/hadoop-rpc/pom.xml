@@ -8,7 +8,7 @@
   <version>1</version>
   <properties>
     <!-- e2e/versions.env sets it. -->
-    <hadoop.version>3.4.2</hadoop.version>
+    <hadoop.version>3.4.3</hadoop.version>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <rpc.target>${project.basedir}/target</rpc.target>
