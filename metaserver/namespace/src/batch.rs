@@ -75,8 +75,8 @@ impl<R: Rows + ?Sized> Tree for Batch<'_, R> {
         self.overlay.inode(id)
     }
 
-    fn dentry(&mut self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
-        self.overlay.dentry(parent, name)
+    fn child(&mut self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
+        self.overlay.child(parent, name)
     }
 
     fn entries(

@@ -31,6 +31,7 @@ pub mod principal;
 pub mod reply;
 mod resolve;
 mod retry_cache;
+mod row_map;
 pub mod rows;
 pub mod settings;
 pub mod state;
@@ -47,6 +48,7 @@ pub use command::{Command, Mutation, Op};
 pub use error::{ErrorKind, Failure, FsError, RowsError};
 pub use memory::MemoryRows;
 pub use reply::Reply;
+pub use row_map::RowMap;
 pub use rows::{
     Changes, Children, RowChange, Rows, read_child, read_children, read_dentry, read_inode,
     read_settings, read_state,

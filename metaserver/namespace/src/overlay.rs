@@ -2,7 +2,6 @@
 //!
 //! Inodes and directory entries are kept decoded. This module contains no rules of the file system.
 
-use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasherDefault, Hasher};
 use std::ops::{Bound, ControlFlow};
@@ -10,13 +9,18 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::Serialize;
+use smallvec::SmallVec;
 
 use crate::blocks::Blocks;
 use crate::checksum::{ChecksumChange, ChecksumUpdate};
 use crate::error::RowsError;
 use crate::inode::{Body, Dentry, DirectoryBody, EntryName, FileBody, Inode};
 use crate::keys::{self, is_covered, table};
-use crate::rows::{Changes, RowChange, Rows};
+use crate::row_map::RowMap;
+use crate::rows::{Changes, RowChange, Rows, follow};
+
+/// Number of inodes that a batch of a busy leader reads.
+const USUAL_INODES: usize = 100;
 
 /// A value, as committed and as changed by the batch.
 #[derive(Debug)]
@@ -82,8 +86,12 @@ impl Hasher for IdHasher {
     }
 }
 
-/// A directory's entries by name.
-type Entries = BTreeMap<EntryName, Slot<Dentry>>;
+/// Like [`keys::dentry`], without an allocation for usual names.
+fn dentry_key(parent: u64, name: &[u8]) -> SmallVec<[u8; 128]> {
+    let mut key = SmallVec::from_slice(&keys::head(table::DENTRY, parent));
+    key.extend_from_slice(name);
+    key
+}
 
 /// Called with key and value of each row of a scan.
 type ScanVisitor<'v> = dyn FnMut(&[u8], &[u8]) -> ControlFlow<()> + 'v;
@@ -97,10 +105,9 @@ pub(crate) struct Overlay<'a, R: ?Sized> {
     inodes: HashMap<u64, Slot<Arc<Inode>>, IdBuildHasher>,
     /// Inodes that were written again after the row of their ACL had changed.
     changed_acls: BTreeSet<u64>,
-    /// By directory and name.
-    dentries: HashMap<u64, Entries, IdBuildHasher>,
+    dentries: RowMap<Slot<Dentry>>,
     /// Encoded rows of all other tables.
-    raw: BTreeMap<Vec<u8>, Slot<Bytes>>,
+    raw: RowMap<Slot<Bytes>>,
     /// Prefixes of raw rows to delete.
     cleared: Vec<Vec<u8>>,
     /// All committed rows that the checksum covers are deleted, and must not be read.
@@ -115,10 +122,10 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     pub fn new(rows: &'a R) -> Self {
         Self {
             rows,
-            inodes: HashMap::default(),
+            inodes: HashMap::with_capacity_and_hasher(USUAL_INODES, IdBuildHasher::default()),
             changed_acls: BTreeSet::new(),
-            dentries: HashMap::default(),
-            raw: BTreeMap::new(),
+            dentries: RowMap::default(),
+            raw: RowMap::default(),
             cleared: Vec::new(),
             deleted_all: false,
             bulk_load: false,
@@ -137,8 +144,8 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     /// Deletes all rows that the checksum covers.
     pub fn delete_all(&mut self) {
         self.inodes.clear();
-        self.dentries.clear();
-        self.raw.retain(|key, _| !is_covered(key));
+        self.dentries = RowMap::default();
+        self.raw.retain(|key| !is_covered(key));
         self.cleared.extend((table::META + 1..=table::LAST).map(|tag| vec![tag]));
         self.deleted_all = true;
     }
@@ -155,16 +162,18 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         self.bulk_load
     }
 
-    fn committed_row(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
-        if self.deleted_all && is_covered(key) { Ok(None) } else { self.rows.get(key) }
+    /// Returns the slot of a directory entry, which it reads at first.
+    fn dentry_slot(&mut self, parent: u64, name: &[u8]) -> Result<&mut Slot<Dentry>, RowsError> {
+        self.dentries.get_or_try_insert(&dentry_key(parent, name), || {
+            let entry = if self.deleted_all { None } else { self.rows.dentry(parent, name)? };
+            Ok(Slot::unchanged(entry))
+        })
     }
 
-    fn committed_inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
-        if self.deleted_all { Ok(None) } else { self.rows.inode(id) }
-    }
-
-    fn committed_dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
-        if self.deleted_all { Ok(None) } else { self.rows.dentry(parent, name) }
+    /// Returns the slot of a raw row, which it reads at first.
+    fn raw_slot(&mut self, key: &[u8]) -> Result<&mut Slot<Bytes>, RowsError> {
+        let read = || committed_row(self.rows, self.deleted_all, key).map(Slot::unchanged);
+        self.raw.get_or_try_insert(key, read)
     }
 
     fn scan_committed(
@@ -180,12 +189,28 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     }
 
     pub fn inode(&mut self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
+        self.inode_from(id, |rows| rows.inode(id))
+    }
+
+    /// Returns an inode. `read` reads it from the committed rows, if this overlay lacks it.
+    fn inode_from(
+        &mut self,
+        id: u64,
+        read: impl FnOnce(&R) -> Result<Option<Arc<Inode>>, RowsError>,
+    ) -> Result<Option<Arc<Inode>>, RowsError> {
         if let Some(slot) = self.inodes.get(&id) {
             return Ok(slot.now.clone());
         }
-        let inode = self.committed_inode(id)?;
+        let inode = if self.deleted_all { None } else { read(self.rows)? };
         self.inodes.insert(id, Slot::unchanged(inode.clone()));
         Ok(inode)
+    }
+
+    /// Returns the inode that a directory entry points to.
+    pub fn child(&mut self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
+        follow(parent, name, self.dentry(parent, name)?, |entry| {
+            self.inode_from(entry.child, |rows| rows.inode_of(parent, name, entry))
+        })
     }
 
     /// Adds the slot of an inode that is about to be written.
@@ -229,15 +254,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     }
 
     pub fn dentry(&mut self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
-        if let Some(slot) = self.dentries.get(&parent).and_then(|entries| entries.get(name)) {
-            return Ok(slot.now);
-        }
-        let entry = self.committed_dentry(parent, name)?;
-        self.dentries
-            .entry(parent)
-            .or_default()
-            .insert(EntryName::from_slice(name), Slot::unchanged(entry));
-        Ok(entry)
+        Ok(self.dentry_slot(parent, name)?.now)
     }
 
     /// Puts (`Some`) or deletes a directory entry.
@@ -247,20 +264,14 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         name: &[u8],
         entry: Option<Dentry>,
     ) -> Result<(), RowsError> {
-        let entries = self.dentries.entry(parent).or_default();
-        if let Some(slot) = entries.get_mut(name) {
-            *slot.write() = entry;
-            return Ok(());
-        }
-        let before = if self.deleted_all { None } else { self.rows.dentry(parent, name)? };
-        entries.insert(EntryName::from_slice(name), Slot::written(before, entry));
+        *self.dentry_slot(parent, name)?.write() = entry;
         Ok(())
     }
 
     /// Adds a directory entry that does not exist.
     pub fn new_dentry(&mut self, parent: u64, name: &[u8], entry: Dentry) {
-        let slot = Slot::written(None, Some(entry));
-        self.dentries.entry(parent).or_default().insert(EntryName::from_slice(name), slot);
+        let slot = self.dentries.get_or_insert(&dentry_key(parent, name), || Slot::unchanged(None));
+        *slot = Slot::written(None, Some(entry));
     }
 
     /// Reads up to `limit` entries of a directory, sorted by name, after the name `after`. An empty
@@ -273,12 +284,11 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     ) -> Result<Vec<(Vec<u8>, Dentry)>, RowsError> {
         let prefix = keys::dentry_prefix(parent);
         let start = keys::dentry(parent, after);
-        let known = self.dentries.get(&parent);
         let mut found = BTreeMap::new();
         let mut failed = None;
         self.scan_committed(&prefix, Bound::Excluded(&start), &mut |key, value| {
             let name = keys::dentry_name(key);
-            if !known.is_some_and(|known| known.contains_key(name)) {
+            if self.dentries.get(key).is_none() {
                 match keys::decode::<Dentry>(key, value) {
                     Ok(entry) => found.insert(name.to_vec(), entry),
                     Err(error) => {
@@ -292,34 +302,31 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         if let Some(error) = failed {
             return Err(error);
         }
-        let live = known
-            .into_iter()
-            .flat_map(|known| known.range::<[u8], _>((Bound::Excluded(after), Bound::Unbounded)))
-            .filter_map(|(name, slot)| Some((name.to_vec(), slot.now?)));
+        let known = self.dentries.scan(&prefix, Bound::Excluded(&start));
+        let live =
+            known.filter_map(|(key, slot)| Some((keys::dentry_name(key).to_vec(), slot.now?)));
         found.extend(live.take(limit));
         Ok(found.into_iter().take(limit).collect())
     }
 
     pub fn raw(&mut self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
-        if let Some(slot) = self.raw.get(key) {
-            return Ok(slot.now.clone());
-        }
-        let value = self.committed_row(key)?;
-        self.raw.insert(key.to_vec(), Slot::unchanged(value.clone()));
-        Ok(value)
+        Ok(self.raw_slot(key)?.now.clone())
     }
 
     /// Like [`Overlay::raw`], without keeping the value: for rows that are rarely read again.
     pub fn peek_raw(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
         match self.raw.get(key) {
             Some(slot) => Ok(slot.now.clone()),
-            None => self.committed_row(key),
+            None => committed_row(self.rows, self.deleted_all, key),
         }
     }
 
     /// Puts (`Some`) or deletes a raw row.
     pub fn set_raw(&mut self, key: Vec<u8>, value: Option<Bytes>) -> Result<(), RowsError> {
-        let before = if self.raw.contains_key(&key) { None } else { self.committed_row(&key)? };
+        let before = match self.raw.get(&key) {
+            Some(_) => None,
+            None => committed_row(self.rows, self.deleted_all, &key)?,
+        };
         self.set_known_raw(key, before, value);
         Ok(())
     }
@@ -329,29 +336,21 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     pub fn set_known_raw(&mut self, key: Vec<u8>, before: Option<Bytes>, value: Option<Bytes>) {
         let length = |value: &Option<Bytes>| value.as_ref().map_or(0, Bytes::len);
         self.size += key.len() + length(&value);
-        match self.raw.entry(key) {
-            Entry::Occupied(slot) => {
-                let replaced = std::mem::replace(slot.into_mut().write(), value);
-                self.size += length(&replaced);
-            }
-            Entry::Vacant(free) => {
-                self.size += length(&before);
-                free.insert(Slot::written(before, value));
-            }
-        }
+        let slot = self.raw.get_or_insert(&key, || Slot::unchanged(before));
+        self.size += length(&std::mem::replace(slot.write(), value));
     }
 
     /// Adds a raw row that does not exist.
     pub fn new_raw(&mut self, key: Vec<u8>, value: Bytes) {
         self.size += key.len() + value.len();
-        self.raw.insert(key, Slot::written(None, Some(value)));
+        *self.raw.get_or_insert(&key, || Slot::unchanged(None)) = Slot::written(None, Some(value));
     }
 
     /// Deletes all raw rows with `prefix`.
     ///
     /// The checksum must not cover them, and this overlay must not use them again.
     pub fn delete_prefix(&mut self, prefix: Vec<u8>) {
-        self.raw.retain(|key, _| !key.starts_with(&prefix));
+        self.raw.retain(|key| !key.starts_with(&prefix));
         self.cleared.push(prefix);
     }
 
@@ -374,13 +373,13 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         let from = Bound::Included(from);
         let mut found = BTreeMap::new();
         self.scan_committed(prefix, from, &mut |key, value| {
-            if !self.raw.contains_key(key) {
+            if self.raw.get(key).is_none() {
                 found.insert(key.to_vec(), Bytes::copy_from_slice(value));
             }
             continue_if(found.len() < limit)
         })?;
-        let live = in_prefix(&self.raw, prefix, from)
-            .filter_map(|(key, slot)| Some((key.clone(), slot.now.clone()?)));
+        let known = self.raw.scan(prefix, from);
+        let live = known.filter_map(|(key, slot)| Some((key.to_vec(), slot.now.clone()?)));
         found.extend(live.take(limit));
         Ok(found.into_iter().take(limit).collect())
     }
@@ -398,12 +397,10 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         let mut reverted: Vec<_> = inodes.map(|(id, _)| keys::inode(*id)).collect();
         let is_reverted = |id: &&u64| !self.inodes.get(id).is_some_and(Slot::has_changed_large_acl);
         reverted.extend(self.changed_acls.iter().filter(is_reverted).map(|id| keys::acl(*id)));
-        for (parent, entries) in &self.dentries {
-            let entries = entries.iter().filter(|(_, slot)| slot.reverted());
-            reverted.extend(entries.map(|(name, _)| keys::dentry(*parent, name)));
-        }
+        let dentries = self.dentries.iter().filter(|(_, slot)| slot.reverted());
+        reverted.extend(dentries.map(|(key, _)| key.to_vec()));
         let raw = self.raw.iter().filter(|(_, slot)| slot.reverted());
-        reverted.extend(raw.map(|(key, _)| key.clone()));
+        reverted.extend(raw.map(|(key, _)| key.to_vec()));
         reverted
     }
 
@@ -424,7 +421,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         changes.is_bulk_load = self.bulk_load;
         if self.bulk_load {
             // Cached inodes lack the ACLs that were written now, and must be read again.
-            let acls = in_prefix(&self.raw, &[table::ACL], Bound::Included(&[table::ACL]));
+            let acls = self.raw.scan(&[table::ACL], Bound::Unbounded);
             let ids = acls.filter_map(|(key, _)| keys::trailing_id(key));
             let unchanged = ids.filter(|id| !self.inodes.get(id).is_some_and(Slot::changed));
             changes.inodes.extend(unchanged.map(|id| (id, None)));
@@ -432,10 +429,9 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         for (id, slot) in self.inodes.into_iter().filter(|(_, slot)| slot.changed()) {
             changes.inodes.push((id, slot.now.filter(|inode| !inode.lacks_large_acl())));
         }
-        for (parent, entries) in self.dentries {
-            for (name, slot) in entries.into_iter().filter(|(_, slot)| slot.changed()) {
-                changes.dentries.push((parent, name, slot.now));
-            }
+        for (key, slot) in self.dentries.iter().filter(|(_, slot)| slot.changed()) {
+            let name = EntryName::from_slice(keys::dentry_name(key));
+            changes.dentries.extend(keys::dentry_parent(key).map(|id| (id, name, slot.now)));
         }
         Ok((changes, update.change))
     }
@@ -450,14 +446,11 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
                 visit_encoded(keys::acl(id), before, now, visit)?;
             }
         }
-        for (parent, entries) in &self.dentries {
-            for (name, slot) in entries.iter().filter(|(_, slot)| slot.changed()) {
-                let key = keys::dentry(*parent, name);
-                visit_encoded(key, slot.before.as_ref(), slot.now.as_ref(), visit)?;
-            }
+        for (key, slot) in self.dentries.iter().filter(|(_, slot)| slot.changed()) {
+            visit_encoded(key.to_vec(), slot.before.as_ref(), slot.now.as_ref(), visit)?;
         }
         for (key, slot) in self.raw.iter().filter(|(_, slot)| slot.changed()) {
-            visit(key.clone(), slot.before.as_deref(), slot.now.clone());
+            visit(key.to_vec(), slot.before.as_deref(), slot.now.clone());
         }
         Ok(())
     }
@@ -483,13 +476,13 @@ fn continue_if(condition: bool) -> ControlFlow<()> {
     if condition { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
 }
 
-fn in_prefix<'m, T>(
-    map: &'m BTreeMap<Vec<u8>, T>,
-    prefix: &[u8],
-    from: Bound<&[u8]>,
-) -> impl Iterator<Item = (&'m Vec<u8>, &'m T)> {
-    map.range::<[u8], _>((from, Bound::Unbounded))
-        .take_while(move |(key, _)| key.starts_with(prefix))
+/// Reads a committed row, unless [`Overlay::delete_all`] has deleted it.
+fn committed_row<R: Rows + ?Sized>(
+    rows: &R,
+    deleted_all: bool,
+    key: &[u8],
+) -> Result<Option<Bytes>, RowsError> {
+    if deleted_all && is_covered(key) { Ok(None) } else { rows.get(key) }
 }
 
 /// Parts of an inode, for commands that know its kind.

@@ -9,7 +9,7 @@ use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::inode::{Dentry, Inode, ROOT};
 use crate::path;
 use crate::permission::{self, Checks, PathChain};
-use crate::rows::{Rows, follow, read_entries};
+use crate::rows::{Rows, read_entries};
 
 /// A path with fewer components is resolved without an allocation.
 const USUAL_DEPTH: usize = 8;
@@ -19,13 +19,8 @@ const USUAL_DEPTH: usize = 8;
 pub(crate) trait Tree {
     fn inode(&mut self, id: u64) -> Result<Option<Arc<Inode>>, RowsError>;
 
-    fn dentry(&mut self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError>;
-
     /// Reads the inode that a directory entry points to.
-    fn child(&mut self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
-        let entry = self.dentry(parent, name)?;
-        follow(parent, name, entry, |id| self.inode(id))
-    }
+    fn child(&mut self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError>;
 
     /// Reads up to `limit` entries of a directory, sorted by name, after the name `after`. An empty
     /// name precedes all others.
@@ -43,10 +38,6 @@ pub(crate) struct Committed<'a, R: ?Sized>(pub &'a R);
 impl<R: Rows + ?Sized> Tree for Committed<'_, R> {
     fn inode(&mut self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
         self.0.inode(id)
-    }
-
-    fn dentry(&mut self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
-        self.0.dentry(parent, name)
     }
 
     fn child(&mut self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {

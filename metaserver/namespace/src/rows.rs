@@ -40,6 +40,18 @@ pub trait Rows {
         read_dentry(self, parent, name)
     }
 
+    /// Like [`Rows::inode`], if the caller has the entry that points to the inode.
+    ///
+    /// The entry need not be committed. It only helps a cache to find the inode.
+    fn inode_of(
+        &self,
+        _parent: u64,
+        _name: &[u8],
+        entry: Dentry,
+    ) -> Result<Option<Arc<Inode>>, RowsError> {
+        self.inode(entry.child)
+    }
+
     /// The inode that a directory entry points to. Queries call it for each component of a path.
     fn child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
         read_child(self, parent, name)
@@ -173,7 +185,7 @@ pub fn read_child<R: Rows + ?Sized>(
     parent: u64,
     name: &[u8],
 ) -> Result<Option<Arc<Inode>>, RowsError> {
-    follow(parent, name, rows.dentry(parent, name)?, |id| rows.inode(id))
+    follow(parent, name, rows.dentry(parent, name)?, |entry| rows.inode(entry.child))
 }
 
 /// Reads the inode of `entry`, if there is an entry.
@@ -181,10 +193,10 @@ pub(crate) fn follow(
     parent: u64,
     name: &[u8],
     entry: Option<Dentry>,
-    read_inode: impl FnOnce(u64) -> Result<Option<Arc<Inode>>, RowsError>,
+    read_inode: impl FnOnce(Dentry) -> Result<Option<Arc<Inode>>, RowsError>,
 ) -> Result<Option<Arc<Inode>>, RowsError> {
-    let Some(Dentry { child, .. }) = entry else { return Ok(None) };
-    read_inode(child)?.ok_or_else(|| keys::dangling(parent, name, child)).map(Some)
+    let Some(entry) = entry else { return Ok(None) };
+    read_inode(entry)?.ok_or_else(|| keys::dangling(parent, name, entry.child)).map(Some)
 }
 
 /// Reads a block of a file.
@@ -234,7 +246,8 @@ pub(crate) fn read_page<R: Rows + ?Sized>(
     let found = read_entries(rows, directory, start_after.unwrap_or_default(), limit)?;
     let mut page = Vec::with_capacity(found.len());
     for (name, entry) in found {
-        page.extend(follow(directory, &name, Some(entry), |id| rows.inode(id))?);
+        let read = |entry| rows.inode_of(directory, &name, entry);
+        page.extend(follow(directory, &name, Some(entry), read)?);
     }
     Ok(page)
 }

@@ -83,7 +83,7 @@ impl Current {
         for row in changes.rows.iter().filter(|row| row.value.is_some()) {
             self.names.insert(&row.key);
         }
-        self.pending.add(changes.cleared, changes.rows);
+        self.pending.add(changes.cleared, &changes.rows);
         if let Some(settings) = changes.settings {
             self.settings = Some(settings);
         }

@@ -3,12 +3,10 @@
 //! Most rows change again soon: directories, counters, leases, open files. So the changes of many
 //! batches are collected here, and written together. See `docs/adr/0031-pending-rows.md`.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
-use std::ops::{Bound, ControlFlow};
+use std::ops::{Bound, ControlFlow, Range};
 
 use bytes::Bytes;
-use metafs_namespace::{RowChange, RowsError};
+use metafs_namespace::{RowChange, RowMap, RowsError};
 
 /// Number of rows at which they are written. Commands wait for that write, a few milliseconds.
 const MAX_ROWS: usize = 8192;
@@ -19,25 +17,17 @@ const MAX_BYTES: usize = 4 << 20;
 /// Takes a key and its value; breaks to end a scan.
 pub(super) type Visitor<'a> = dyn FnMut(&[u8], &[u8]) -> ControlFlow<()> + 'a;
 
-/// A key in the order of its bytes. Most comparisons need only its first 16 bytes, in `head`.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Key {
-    head: u128,
-    bytes: Vec<u8>,
-}
-
-impl Key {
-    fn new(bytes: Vec<u8>) -> Self {
-        let mut head = [0; 16];
-        let length = bytes.len().min(head.len());
-        head[..length].copy_from_slice(&bytes[..length]);
-        Self { head: u128::from_be_bytes(head), bytes }
-    }
+/// Returns a number that sorts like the first 16 bytes of `key`. It decides most comparisons.
+fn sort_prefix(key: &[u8]) -> u128 {
+    let mut head = [0; 16];
+    let length = key.len().min(head.len());
+    head[..length].copy_from_slice(&key[..length]);
+    u128::from_be_bytes(head)
 }
 
 struct Row {
-    /// `None`: deleted.
-    value: Option<Bytes>,
+    /// The place of the value in [`PendingRows::values`]; `None`: deleted.
+    value: Option<Range<usize>>,
     /// The database has no such row, so a deletion need not be written.
     is_new: bool,
 }
@@ -47,25 +37,36 @@ struct Row {
 pub(super) struct PendingRows {
     /// Prefixes under which all rows of the database are deleted.
     cleared: Vec<Vec<u8>>,
-    rows: BTreeMap<Key, Row>,
+    rows: RowMap<Row>,
+    values: Vec<u8>,
     bytes: usize,
 }
 
 impl PendingRows {
     /// Deletes all rows under the `cleared` prefixes, and then applies `changes`.
-    pub fn add(&mut self, cleared: Vec<Vec<u8>>, changes: Vec<RowChange>) {
+    pub fn add(&mut self, cleared: Vec<Vec<u8>>, changes: &[RowChange]) {
         for prefix in cleared {
-            self.rows.retain(|key, _| !key.bytes.starts_with(&prefix));
+            self.rows.retain(|key| !key.starts_with(&prefix));
             self.cleared.push(prefix);
         }
         for RowChange { key, value, is_new } in changes {
             self.bytes += key.len() + value.as_ref().map_or(0, Bytes::len);
-            match self.rows.entry(Key::new(key)) {
-                Entry::Vacant(free) => _ = free.insert(Row { value, is_new }),
-                Entry::Occupied(row) if value.is_none() && row.get().is_new => _ = row.remove(),
-                Entry::Occupied(row) => row.into_mut().value = value,
+            let row = self.rows.get_or_insert(key, || Row { value: None, is_new: *is_new });
+            match (value, &row.value) {
+                (None, _) => row.value = None,
+                (Some(value), Some(place)) if place.len() == value.len() => {
+                    self.values[place.clone()].copy_from_slice(value);
+                }
+                (Some(value), _) => {
+                    row.value = Some(self.values.len()..self.values.len() + value.len());
+                    self.values.extend_from_slice(value);
+                }
             }
         }
+    }
+
+    fn value(&self, row: &Row) -> Option<&[u8]> {
+        row.value.clone().map(|place| &self.values[place])
     }
 
     /// Whether the rows must be written before more are added.
@@ -80,7 +81,10 @@ impl PendingRows {
 
     /// The rows to put (`Some`) or to delete, sorted.
     pub fn changes(&self) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
-        self.rows.iter().map(|(key, row)| (key.bytes.as_slice(), row.value.as_deref()))
+        let rows = self.rows.iter().filter(|(_, row)| row.value.is_some() || !row.is_new);
+        let mut rows: Vec<_> = rows.map(|(key, row)| (sort_prefix(key), key, row)).collect();
+        rows.sort_unstable_by_key(|(prefix, key, _)| (*prefix, *key));
+        rows.into_iter().map(|(_, key, row)| (key, self.value(row)))
     }
 
     fn is_cleared(&self, key: &[u8]) -> bool {
@@ -93,8 +97,8 @@ impl PendingRows {
         key: &[u8],
         get_stored: impl FnOnce() -> Result<Option<Bytes>, RowsError>,
     ) -> Result<Option<Bytes>, RowsError> {
-        match self.rows.get(&Key::new(key.to_vec())) {
-            Some(row) => Ok(row.value.clone()),
+        match self.rows.get(key) {
+            Some(row) => Ok(self.value(row).map(Bytes::copy_from_slice)),
             None if self.is_cleared(key) => Ok(None),
             None => get_stored(),
         }
@@ -108,16 +112,8 @@ impl PendingRows {
         visit: &mut Visitor<'_>,
         scan_stored: impl FnOnce(&mut Visitor<'_>) -> Result<(), RowsError>,
     ) -> Result<(), RowsError> {
-        let start = match from {
-            Bound::Included(key) | Bound::Excluded(key) if key >= prefix => from,
-            _ => Bound::Included(prefix),
-        };
-        let mut pending = self
-            .rows
-            .range((start.map(|key| Key::new(key.to_vec())), Bound::Unbounded))
-            .map(|(key, row)| (key.bytes.as_slice(), row.value.as_deref()))
-            .take_while(|(key, _)| key.starts_with(prefix))
-            .peekable();
+        let rows = self.rows.scan(prefix, from);
+        let mut pending = rows.map(|(key, row)| (key, self.value(row))).peekable();
         let mut visit_present = |(key, value): (&[u8], Option<&[u8]>)| {
             value.map_or(ControlFlow::Continue(()), |value| visit(key, value))
         };
@@ -204,13 +200,14 @@ mod tests {
                     }
                     Step::Clear(prefix) => changes.cleared.push(prefix.clone()),
                     Step::Write => {
+                        prop_assert!(pending.changes().is_sorted());
                         let rows = pending.changes().map(|(key, value)| change(key, value, false));
                         let (rows, cleared) = (rows.collect(), pending.cleared().to_vec());
                         stored.apply(Changes { cleared, rows, ..Changes::default() });
                         prop_assert_eq!(&stored, &model);
                     }
                 }
-                pending.add(changes.cleared.clone(), changes.rows.clone());
+                pending.add(changes.cleared.clone(), &changes.rows);
                 model.apply(changes);
                 let value = pending.get(&key, || stored.get(&key)).unwrap();
                 prop_assert_eq!(value, model.get(&key).unwrap());
@@ -231,8 +228,8 @@ mod tests {
     #[test]
     fn row_that_is_created_and_deleted_is_never_written() {
         let mut pending = PendingRows::default();
-        pending.add(Vec::new(), vec![change(b"key", Some(b"value"), true)]);
-        pending.add(Vec::new(), vec![change(b"key", None, false)]);
+        pending.add(Vec::new(), &[change(b"key", Some(b"value"), true)]);
+        pending.add(Vec::new(), &[change(b"key", None, false)]);
         assert_eq!(pending.changes().count(), 0);
     }
 }

@@ -7,9 +7,11 @@
 //! The set starts empty, without a scan of the existing answers. Until their generations have
 //! expired, after ten to twenty minutes, their calls are looked up in RocksDB.
 
-use std::collections::{BTreeMap, HashSet};
-use std::hash::{BuildHasher, RandomState};
+use std::collections::BTreeMap;
+use std::hash::BuildHasher as _;
 
+use foldhash::HashMap;
+use foldhash::quality::RandomState;
 use metafs_namespace::keys;
 use metafs_namespace::state::State;
 
@@ -17,8 +19,8 @@ use metafs_namespace::state::State;
 pub struct RetryCacheFilter {
     /// First generation whose answers are all in `fingerprints`.
     complete_from: u64,
-    /// Hashes of the keys, by generation.
-    fingerprints: BTreeMap<u64, HashSet<u64>>,
+    /// The answered calls of each generation; see [`RetryCacheFilter::position`].
+    fingerprints: BTreeMap<u64, HashMap<u64, u64>>,
     /// Random, because clients choose the call ids that are hashed.
     hasher: RandomState,
 }
@@ -26,7 +28,11 @@ pub struct RetryCacheFilter {
 impl Default for RetryCacheFilter {
     /// Creates a filter that never reports a key as absent.
     fn default() -> Self {
-        Self { complete_from: u64::MAX, fingerprints: BTreeMap::new(), hasher: RandomState::new() }
+        Self {
+            complete_from: u64::MAX,
+            fingerprints: BTreeMap::new(),
+            hasher: RandomState::default(),
+        }
     }
 }
 
@@ -41,13 +47,22 @@ impl RetryCacheFilter {
         Self { complete_from, ..Self::default() }
     }
 
+    /// Returns the fingerprint of a call, and its bit in the word of that fingerprint.
+    ///
+    /// The key ends with the number of the call. So 64 consecutive calls of a client share a word,
+    /// which stays in the CPU's cache.
+    fn position(&self, key: &[u8]) -> (u64, u64) {
+        let (last, rest) = key.split_last().unwrap_or((&0, key));
+        (self.hasher.hash_one((rest, last / 64)), 1 << (last % 64))
+    }
+
     /// Whether `key` is a key of the retry cache and certainly absent.
     pub fn is_absent(&self, key: &[u8]) -> bool {
         match keys::retry_generation(key) {
             Some(generation) if generation >= self.complete_from => {
-                let fingerprint = self.hasher.hash_one(key);
-                let stored = self.fingerprints.get(&generation);
-                stored.is_none_or(|stored| !stored.contains(&fingerprint))
+                let (fingerprint, bit) = self.position(key);
+                let words = self.fingerprints.get(&generation);
+                words.and_then(|words| words.get(&fingerprint)).is_none_or(|word| word & bit == 0)
             }
             _ => false,
         }
@@ -56,8 +71,9 @@ impl RetryCacheFilter {
     /// Adds the key of a row that was written. Ignores rows of other tables.
     pub fn insert(&mut self, key: &[u8]) {
         if let Some(generation) = keys::retry_generation(key) {
-            let fingerprint = self.hasher.hash_one(key);
-            self.fingerprints.entry(generation).or_default().insert(fingerprint);
+            let (fingerprint, bit) = self.position(key);
+            let words = self.fingerprints.entry(generation).or_default();
+            *words.entry(fingerprint).or_default() |= bit;
         }
     }
 
@@ -96,6 +112,13 @@ mod tests {
         assert!(filter.is_absent(&key(5, 1)));
         filter.remove_prefix(&keys::retry_prefix(4));
         assert!(filter.is_absent(&key(4, 1)));
+    }
+
+    #[test]
+    fn calls_that_share_a_word_are_distinguished() {
+        let mut filter = RetryCacheFilter::new(&counters(4, 0));
+        (0..1000).rev().step_by(3).for_each(|call| filter.insert(&key(4, call)));
+        assert!((0..1000).all(|call| filter.is_absent(&key(4, call)) == (call % 3 != 0)));
     }
 
     #[test]

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
-use metafs_namespace::inode::{Dentry, Inode, ROOT};
+use metafs_namespace::inode::{Dentry, Inode, Kind, ROOT};
 use metafs_namespace::state::State;
 use metafs_namespace::{
     Changes, Children, RowChange, Rows, RowsError, Settings, keys, read_child, read_children,
@@ -121,10 +121,11 @@ impl Caches {
         drop(retry_cache);
         for (id, inode) in changes.inodes.drain(..) {
             match inode {
-                Some(inode) => self.inodes.insert(id, inode),
-                None => {
-                    self.inodes.remove(&id);
+                // The entry cache has closed files. Here they would displace the directories.
+                Some(inode) if inode.file().is_none_or(|file| file.lease.is_some()) => {
+                    self.inodes.insert(id, inode);
                 }
+                _ => _ = self.inodes.remove(&id),
             }
         }
     }
@@ -297,6 +298,21 @@ impl Rows for StateRows<'_> {
             self.caches.entries.set_dentry(parent, name, dentry);
         }
         Ok(dentry)
+    }
+
+    fn inode_of(
+        &self,
+        parent: u64,
+        name: &[u8],
+        entry: Dentry,
+    ) -> Result<Option<Arc<Inode>>, RowsError> {
+        if entry.kind == Kind::File
+            && let Some(inode) = self.caches.entries.file(parent, name)
+            && inode.id == entry.child
+        {
+            return Ok(Some(Arc::new(inode)));
+        }
+        self.inode(entry.child)
     }
 
     fn child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {

@@ -79,12 +79,15 @@ pub(crate) const RETRY_PREFIX: &[u8] = b"\x00retry";
 /// Value of rows whose key contains all information.
 pub(crate) const PRESENT: Bytes = Bytes::from_static(&[FORMAT_VERSION]);
 
+/// The start of most keys: the tag of a table, and an id.
+pub(crate) fn head(tag: u8, id: u64) -> [u8; 9] {
+    let mut head = [tag; 9];
+    head[1..].copy_from_slice(&id.to_be_bytes());
+    head
+}
+
 fn tagged(tag: u8, id: u64, rest: &[u8]) -> Vec<u8> {
-    let mut key = Vec::with_capacity(9 + rest.len());
-    key.push(tag);
-    key.extend_from_slice(&id.to_be_bytes());
-    key.extend_from_slice(rest);
-    key
+    [&head(tag, id), rest].concat()
 }
 
 /// Key of a directory entry.
