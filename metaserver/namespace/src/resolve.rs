@@ -94,6 +94,13 @@ impl<'p> ResolvedPath<'p> {
         &self.inodes[..self.inodes.len().min(self.names.len())]
     }
 
+    /// Returns the ids of [`ResolvedPath::ancestors`], and releases the inodes.
+    ///
+    /// A batch has to copy an inode before it changes it, unless nothing else refers to it.
+    pub fn into_ancestor_ids(self) -> SmallVec<[u64; USUAL_DEPTH]> {
+        self.ancestors().iter().map(|inode| inode.id).collect()
+    }
+
     /// The path of `inodes[index]`.
     pub fn path_of(&self, index: usize) -> String {
         self.chain().path_of(index)

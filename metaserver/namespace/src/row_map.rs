@@ -172,8 +172,6 @@ impl<V> RowMap<V> {
 
 #[cfg(test)]
 mod tests {
-    use std::ops::RangeBounds as _;
-
     use proptest::prelude::*;
 
     use super::*;
@@ -201,16 +199,16 @@ mod tests {
                 if step < 30 {
                     let from = &from[..];
                     for from in [Bound::Unbounded, Bound::Included(from), Bound::Excluded(from)] {
-                        let range = (from, Bound::Unbounded);
-                        let expected = model.iter().map(|(key, value)| (&key[..], value));
-                        let expected =
-                            expected.filter(|(key, _)| key.starts_with(&prefix) && range.contains(key));
+                        let expected = model
+                            .range::<[u8], _>((from, Bound::Unbounded))
+                            .filter(|(key, _)| key.starts_with(&prefix))
+                            .map(|(key, value)| (&key[..], value));
                         prop_assert!(map.scan(&prefix, from).eq(expected));
                     }
                 }
             }
-            let all: BTreeMap<_, _> = map.iter().map(|(key, value)| (key.to_vec(), *value)).collect();
-            prop_assert_eq!(all, model);
+            let all = map.iter().map(|(key, value)| (key.to_vec(), *value));
+            prop_assert_eq!(all.collect::<BTreeMap<_, _>>(), model);
         }
     }
 

@@ -20,7 +20,7 @@ use crate::supervise;
 use crate::types::{Entry, Outcome};
 
 /// Limit of commands that are applied on the runtime at once.
-const MAX_SHORT: usize = 64;
+const MAX_SHORT: usize = 16;
 
 /// After this time the thread gets the rest of them. Their rows may have to be read from disk.
 const MAX_SHORT_TIME: Duration = Duration::from_millis(1);

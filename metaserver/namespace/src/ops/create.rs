@@ -107,13 +107,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         // Missing parents get the mode of the directory that contains them.
         let above = resolved.ancestors().last().map_or(0o755, |i| i.permission);
         let mode = (options.permission, options.unmasked);
-        let inode = self.insert(
-            actor,
-            &resolved,
-            with_implicit_uwx((above, None)),
-            mode,
-            Leaf::File(file),
-        )?;
+        let inode =
+            self.insert(actor, resolved, with_implicit_uwx((above, None)), mode, Leaf::File(file))?;
         if !content.is_empty() {
             self.overlay.new_raw(keys::content(inode.id), keys::encode_raw(content));
         }

@@ -2,7 +2,7 @@
 //!
 //! Deleting a tree removes one directory entry. The reap queue removes the rows later.
 
-use super::{fail, ids};
+use super::fail;
 use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::error::{ErrorKind, Failure};
@@ -40,7 +40,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if resolved.is_root() {
             return Ok(Reply::Bool(false));
         }
-        self.unlink(&ids(resolved.ancestors()), &inode)?;
+        self.unlink(&resolved.into_ancestor_ids(), &inode)?;
         self.discard(&inode)?;
         Ok(Reply::Bool(true))
     }

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use super::{fail, ids, verify_entry};
+use smallvec::SmallVec;
+
+use super::{fail, verify_entry};
 use crate::access::Access;
 use crate::acl::storage;
 use crate::batch::{Actor, Batch};
@@ -131,7 +133,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             resolved.verify_parent()?;
         }
         verify_insert(actor.settings, &resolved, &Leaf::Directory)?;
-        self.insert(actor, &resolved, with_implicit_uwx(mode), mode, Leaf::Directory)?;
+        self.insert(actor, resolved, with_implicit_uwx(mode), mode, Leaf::Directory)?;
         Ok(Reply::Bool(true))
     }
 
@@ -140,19 +142,19 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn insert(
         &mut self,
         actor: &Actor<'_>,
-        resolved: &ResolvedPath<'_>,
+        resolved: ResolvedPath<'_>,
         parents: Mode,
         mode: Mode,
         leaf: Leaf,
     ) -> Result<Arc<Inode>, Failure> {
         let now = self.now();
         let existing = resolved.inodes.len().min(resolved.names.len());
-        let above = ids(resolved.ancestors());
-        let names = &resolved.names[existing - 1..];
+        let names = SmallVec::<[&str; 2]>::from_slice(&resolved.names[existing - 1..]);
+        let mut parent = resolved.inodes[existing - 1].clone();
+        let above = resolved.into_ancestor_ids();
         let mut added = leaf.usage();
         added.directories += names.len() as u64 - 1;
         self.add_usage(&above, added.delta())?;
-        let mut parent = resolved.inodes[existing - 1].clone();
         let user = actor.caller.user.as_str();
         // Cached inodes then share the memory of a long name.
         let owner = if *parent.owner == *user { parent.owner.clone() } else { user.into() };
