@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
+use bytes::{Buf as _, Bytes};
 use metafs_namespace::Command;
 use openraft::EntryPayload;
 use openraft::vote::RaftLeaderId;
@@ -197,7 +197,7 @@ pub fn encode_entry(entry: &Entry, out: &mut Vec<u8>) -> Result<(), CodecError> 
 }
 
 /// Decodes an entry's record. The payload shares the memory of `record`.
-pub fn decode_entry(record: Bytes) -> Result<Entry, CodecError> {
+pub fn decode_entry(mut record: Bytes) -> Result<Entry, CodecError> {
     const WHAT: &str = "log entry";
     let error = |e| CodecError::malformed(WHAT, e);
     let (head, rest): (EntryHead, _) =
@@ -207,13 +207,41 @@ pub fn decode_entry(record: Bytes) -> Result<Entry, CodecError> {
             return Err(CodecError::malformed(WHAT, "a blank entry with a payload"));
         }
         PayloadKind::Blank => EntryPayload::Blank,
-        PayloadKind::Command => EntryPayload::Normal(CommandBytes(record.slice_ref(rest))),
+        PayloadKind::Command => {
+            record.advance(record.len() - rest.len());
+            EntryPayload::Normal(CommandBytes(record))
+        }
         PayloadKind::Membership => {
             let code: MembershipCode = postcard::from_bytes(rest).map_err(error)?;
             EntryPayload::Membership(code.membership()?)
         }
     };
     Ok(Entry { log_id: head.id.into(), payload })
+}
+
+/// Appends the records of `entries` to `out`, each after its length.
+pub fn encode_entries(entries: &[Entry], out: &mut Vec<u8>) -> Result<(), CodecError> {
+    for entry in entries {
+        let at = out.len();
+        out.extend_from_slice(&[0; 4]);
+        encode_entry(entry, out)?;
+        let length = u32::try_from(out.len() - at - 4);
+        let length = length.map_err(|_| CodecError::malformed("log entry", "too long"))?;
+        out[at..at + 4].copy_from_slice(&length.to_be_bytes());
+    }
+    Ok(())
+}
+
+/// Decodes the output of [`encode_entries`]. The payloads share the memory of `records`.
+pub fn decode_entries(mut records: Bytes) -> Result<Vec<Entry>, CodecError> {
+    let mut entries = Vec::new();
+    while !records.is_empty() {
+        let length = records.try_get_u32().ok().map(|length| length as usize);
+        let length = length.filter(|length| *length <= records.len());
+        let length = length.ok_or_else(|| CodecError::malformed("log entry", "incomplete"))?;
+        entries.push(decode_entry(records.split_to(length))?);
+    }
+    Ok(entries)
 }
 
 /// Approximate size of an entry in memory and on the wire, in bytes.

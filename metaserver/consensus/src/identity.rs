@@ -20,7 +20,10 @@ use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 
 /// Version of the on-disk format of the whole volume.
-pub const FORMAT: u32 = 1;
+///
+/// Format 2 has several log entries in a row, and several replies of the retry cache. This version
+/// reads format 1 too.
+pub const FORMAT: u32 = 2;
 
 const FILE: &str = "identity.json";
 
@@ -82,7 +85,14 @@ impl Identity {
         fs::create_dir_all(dir).map_err(io(dir))?;
         let lock = lock(dir)?;
         let record = match read(dir)? {
-            Some(record) => record,
+            Some(record) if record.format == FORMAT => record,
+            Some(record) => {
+                // From now on, an earlier version would misread the volume.
+                let record = Record { format: FORMAT, ..record };
+                write(dir, &record)?;
+                tracing::info!(format = FORMAT, "upgraded the format of the volume");
+                record
+            }
             None => {
                 if dir.join("log").exists() || dir.join("state").exists() {
                     return Err(IdentityError::Missing(dir.to_owned()));
@@ -253,14 +263,23 @@ mod tests {
     }
 
     #[test]
+    fn volume_of_format_1_is_upgraded_and_keeps_its_identity() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join(FILE), r#"{"format":1,"nodeId":7,"clusterId":"one"}"#).unwrap();
+        assert_eq!(Identity::open(dir.path()).unwrap().node_id(), 7);
+        let upgraded = Record { format: 2, node_id: 7, cluster_id: Some("one".into()) };
+        assert_eq!(read(dir.path()).unwrap(), Some(upgraded));
+    }
+
+    #[test]
     fn unknown_format_and_damaged_identity_are_errors() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join(FILE);
-        fs::write(&file, r#"{"format":2,"nodeId":1,"shards":[]}"#).unwrap();
+        fs::write(&file, r#"{"format":3,"nodeId":1,"shards":[]}"#).unwrap();
         let error = Identity::open(dir.path()).unwrap_err();
         assert_eq!(
             error.to_string(),
-            "this volume was written by a newer version (format 2); this binary knows up to 1"
+            "this volume was written by a newer version (format 3); this binary knows up to 2"
         );
         for broken in ["", "{", r#"{"format":1}"#, r#"{"format":0,"nodeId":1}"#] {
             fs::write(&file, broken).unwrap();

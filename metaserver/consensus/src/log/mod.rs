@@ -5,6 +5,7 @@
 //! fsync for all that are waiting (group commit).
 
 pub mod rows;
+mod run;
 pub mod tail;
 pub mod vote;
 mod writer;
@@ -18,12 +19,11 @@ use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use bytes::Bytes;
 use futures::Stream;
 use openraft::EntryPayload;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
-use rocksdb::{DB, Direction, IteratorMode, ReadOptions};
+use rocksdb::DB;
 use serde::de::DeserializeOwned;
 use tokio::sync::{oneshot, watch};
 
@@ -33,7 +33,7 @@ use crate::high_water::HighWaterMarks;
 use crate::identity::Identity;
 use crate::metrics::ConsensusMetrics;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
-use rows::{COMMITTED, ENTRIES, HIGH_WATER, LogDb, META, PURGED, VOTE, entry_index, entry_key};
+use rows::{COMMITTED, ENTRIES, HIGH_WATER, LogDb, META, PURGED, VOTE};
 use tail::Tail;
 use vote::SavedVote;
 use writer::{Request, Shared, Writer};
@@ -79,11 +79,14 @@ impl LogStore {
         let committed: Option<LogIdCode> = read_meta(&db, "committed log id", COMMITTED)?;
         let purged: Option<LogIdCode> = read_meta(&db, "purged log id", PURGED)?;
         let purged = purged.map(LogId::from);
-        let last = last_entry(&db)?.map(|e| e.log_id).filter(|last| Some(*last) > purged);
+        let last = rows::last_entry(&db)?.map(|e| e.log_id).filter(|last| Some(*last) > purged);
         if let Some(last) = last {
             // The first entry after the purged ones must exist, otherwise there is a gap.
             let first = purged.map_or(0, |p| p.index + 1);
-            read_one(&db, first)?.ok_or_else(|| missing(first, last.index))?;
+            let run = rows::run_from(&db, first)?;
+            if run.first().is_none_or(|entry| entry.log_id.index > first) {
+                return Err(missing(first, last.index));
+            }
         }
         let tail = Arc::new(Mutex::new(Tail::new(TAIL_BUDGET, purged, last)));
         let committed = watch::Sender::new(committed.map(LogId::from));
@@ -404,68 +407,24 @@ fn read_meta<T: DeserializeOwned>(
     }
 }
 
-fn decode(index: u64, record: Bytes) -> io::Result<Entry> {
-    let corrupt = |reason: String| {
-        let message = format!("log entry {index} is corrupt: {reason}");
-        io::Error::new(io::ErrorKind::InvalidData, message)
-    };
-    let entry = codec::decode_entry(record).map_err(|e| corrupt(e.to_string()))?;
-    if entry.log_id.index != index {
-        return Err(corrupt(format!("the record is of entry {}", entry.log_id.index)));
-    }
-    Ok(entry)
-}
-
-fn bad_key(key: &[u8]) -> io::Error {
-    let message = format!("the log holds a row with a malformed key ({} bytes)", key.len());
-    io::Error::new(io::ErrorKind::InvalidData, message)
-}
-
-fn read_one(db: &DB, index: u64) -> io::Result<Option<Entry>> {
-    let family = rows::family(db, ENTRIES)?;
-    let record = db.get_cf(family, entry_key(index)).map_err(|e| unreadable(index, &e))?;
-    record.map(|record| decode(index, record.into())).transpose()
-}
-
-fn unreadable(index: u64, error: &rocksdb::Error) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("log entry {index}: {error}"))
-}
-
-fn last_entry(db: &DB) -> io::Result<Option<Entry>> {
-    let family = rows::family(db, ENTRIES)?;
-    let Some(row) = db.iterator_cf(family, IteratorMode::End).next() else {
-        return Ok(None);
-    };
-    let (key, record) = row.map_err(|e| {
-        let message = format!("the end of the log: {e}");
-        io::Error::new(io::ErrorKind::InvalidData, message)
-    })?;
-    let index = entry_index(&key).ok_or_else(|| bad_key(&key))?;
-    decode(index, Bytes::from(record.into_vec())).map(Some)
-}
-
 /// Reads at least one entry, and at most `max_bytes`. A gap is an error.
 fn read_range(db: &DB, start: u64, end: u64, max_bytes: usize) -> io::Result<Vec<Entry>> {
-    let family = rows::family(db, ENTRIES)?;
-    let mut options = ReadOptions::default();
-    options.set_iterate_upper_bound(entry_key(end));
-    options.set_readahead_size(256 << 10);
-    let from = entry_key(start);
-    let rows = db.iterator_cf_opt(family, options, IteratorMode::From(&from, Direction::Forward));
     let (mut out, mut bytes, mut expected) = (Vec::new(), 0usize, start);
-    for row in rows {
-        let (key, record) = row.map_err(|e| unreadable(expected, &e))?;
-        let index = entry_index(&key).ok_or_else(|| bad_key(&key))?;
-        if index != expected {
-            return Err(missing(expected, index));
+    'runs: for run in rows::runs_from(db, start)? {
+        for entry in run?.into_iter().filter(|entry| entry.log_id.index >= start) {
+            if entry.log_id.index != expected {
+                return Err(missing(expected, entry.log_id.index));
+            }
+            bytes += entry_size(&entry);
+            if !out.is_empty() && bytes > max_bytes {
+                break 'runs;
+            }
+            out.push(entry);
+            expected += 1;
+            if expected >= end {
+                break 'runs;
+            }
         }
-        let entry = decode(index, Bytes::from(record.into_vec()))?;
-        bytes += entry_size(&entry);
-        if !out.is_empty() && bytes > max_bytes {
-            break;
-        }
-        out.push(entry);
-        expected += 1;
     }
     if out.is_empty() {
         return Err(missing(start, end.saturating_sub(1)));

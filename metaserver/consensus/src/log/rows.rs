@@ -1,17 +1,20 @@
-//! Keys and options of the log's RocksDB.
+//! Keys and options of the log's RocksDB, and the readers of its entries.
 //!
-//! The column family `entries` maps an index, big-endian, to the record of an entry. The column
-//! family `meta` has a few single values, such as the vote.
+//! The column family `entries` maps an index, big-endian, to the [`run`] that ends with this entry.
+//! The column family `meta` has a few single values, such as the vote.
 
+use std::io;
 use std::ops::Deref;
 use std::sync::Arc;
 
 use rocksdb::{
     BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType,
-    DBRecoveryMode, Options,
+    DBRecoveryMode, Direction, IteratorMode, Options, ReadOptions,
 };
 
+use super::run;
 use crate::identity::Identity;
+use crate::types::Entry;
 
 /// Column family of the entries.
 pub const ENTRIES: &str = "entries";
@@ -29,15 +32,44 @@ pub fn entry_key(index: u64) -> [u8; 8] {
     index.to_be_bytes()
 }
 
-/// Returns the index of an entry's key; `None` if the key is malformed.
-pub fn entry_index(key: &[u8]) -> Option<u64> {
-    key.try_into().ok().map(u64::from_be_bytes)
+/// A key and its value, as an iterator returns them.
+type Row = Result<(Box<[u8]>, Box<[u8]>), rocksdb::Error>;
+
+/// Decodes a row of [`ENTRIES`]. `place` describes it in an error of RocksDB.
+fn decode(row: Row, place: impl std::fmt::Display) -> io::Result<Vec<Entry>> {
+    let invalid = |message: String| io::Error::new(io::ErrorKind::InvalidData, message);
+    let (key, value) = row.map_err(|e| invalid(format!("{place}: {e}")))?;
+    let last = key[..].try_into().map_err(|_| {
+        invalid(format!("the log holds a row with a malformed key ({} bytes)", key.len()))
+    })?;
+    run::decode(u64::from_be_bytes(last), value.into())
+}
+
+/// Reads all runs that end at `index` or later.
+pub fn runs_from(db: &DB, index: u64) -> io::Result<impl Iterator<Item = io::Result<Vec<Entry>>>> {
+    let mut options = ReadOptions::default();
+    options.set_readahead_size(256 << 10);
+    let from = IteratorMode::From(&entry_key(index), Direction::Forward);
+    let rows = db.iterator_cf_opt(family(db, ENTRIES)?, options, from);
+    Ok(rows.map(move |row| decode(row, format_args!("the log from entry {index} on"))))
+}
+
+/// Reads the first run of [`runs_from`]. The result is empty if there is none.
+pub fn run_from(db: &DB, index: u64) -> io::Result<Vec<Entry>> {
+    runs_from(db, index)?.next().unwrap_or(Ok(Vec::new()))
+}
+
+pub fn last_entry(db: &DB) -> io::Result<Option<Entry>> {
+    let Some(row) = db.iterator_cf(family(db, ENTRIES)?, IteratorMode::End).next() else {
+        return Ok(None);
+    };
+    Ok(decode(row, "the end of the log")?.pop())
 }
 
 /// Returns a column family.
-pub fn family<'a>(db: &'a DB, name: &str) -> Result<&'a ColumnFamily, std::io::Error> {
+pub fn family<'a>(db: &'a DB, name: &str) -> io::Result<&'a ColumnFamily> {
     db.cf_handle(name)
-        .ok_or_else(|| std::io::Error::other(format!("the log has no column family {name}")))
+        .ok_or_else(|| io::Error::other(format!("the log has no column family {name}")))
 }
 
 /// The log's database. The volume stays locked while it is open.

@@ -8,6 +8,7 @@ use openraft::vote::RaftLeaderId;
 use proptest::prelude::*;
 use tempfile::TempDir;
 
+use super::rows::entry_key;
 use super::*;
 use crate::node::common::copy;
 use crate::types::CommandBytes;
@@ -145,7 +146,9 @@ fn set_row(log: &LogStore, index: u64, record: Option<&[u8]>) {
 async fn error_of_a_damaged_entry_names_the_entry() {
     let dir = TempDir::new().unwrap();
     let mut log = open(dir.path()).await.unwrap();
-    append(&mut log, (0..5).map(|i| entry(1, i, 10)).collect()).await.unwrap();
+    for index in 0..5 {
+        append(&mut log, vec![entry(1, index, 10)]).await.unwrap();
+    }
     log.close().await;
     set_row(&log, 2, Some(&[9, 9, 9]));
     drop(log);
@@ -197,6 +200,57 @@ fn newest_wal(dir: &Path) -> std::path::PathBuf {
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
+
+    /// Truncations, purges and reads start in the middle of runs. The log starts in format 1.
+    #[test]
+    fn rows_have_the_entries_of_a_vector(
+        steps in prop::collection::vec((0..5u8, 1..9u64, any::<bool>()), 1..30),
+    ) {
+        tokio::runtime::Runtime::new().unwrap().block_on(async {
+            let dir = TempDir::new().unwrap();
+            let log = open(dir.path()).await.unwrap();
+            let mut model: Vec<_> = (0..5).map(|index| entry(1, index, 10)).collect();
+            for entry in &model {
+                let mut record = Vec::new();
+                codec::encode_entry(entry, &mut record).unwrap();
+                set_row(&log, entry.log_id.index, Some(&record));
+            }
+            log.close().await;
+            drop(log);
+            let (mut log, mut first) = (open(dir.path()).await.unwrap(), 0);
+            for ((step, count, reopens), term) in steps.into_iter().zip(2..) {
+                let end = model.len() as u64;
+                match step {
+                    0 => {
+                        model.truncate(end.saturating_sub(count).max(first) as usize);
+                        log.truncate_after(model.last().map(|e| e.log_id)).await.unwrap();
+                    }
+                    1 if first + count <= end => {
+                        first += count;
+                        log.purge(model[first as usize - 1].log_id).await.unwrap();
+                    }
+                    _ => {
+                        model.extend((end..end + count).map(|index| entry(term, index, 5000)));
+                        // It does not wait, so the next request may be in the same group.
+                        let entries = model[end as usize..].to_vec();
+                        log.append(entries, IOFlushed::noop()).await.unwrap();
+                    }
+                }
+                if reopens {
+                    log.close().await;
+                    drop(log);
+                    log = open(dir.path()).await.unwrap();
+                }
+                assert_eq!(log.last(), model.last().map(|e| e.log_id));
+                for start in first as usize..model.len() {
+                    let expected = &model[start..model.len().min(start + 7)];
+                    let found = log.try_get_log_entries(start as u64..start as u64 + 7).await;
+                    assert_eq!(found.unwrap(), expected);
+                }
+            }
+            log.close().await;
+        });
+    }
 
     /// A power failure loses any part of the unsynced data. All acknowledged entries must still
     /// exist, and the log must be a prefix of what was written.

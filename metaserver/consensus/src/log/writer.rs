@@ -18,6 +18,7 @@ use rocksdb::{WriteBatch, WriteOptions};
 use tokio::sync::{oneshot, watch};
 
 use super::rows::{self, COMMITTED, ENTRIES, HIGH_WATER, LogDb, META, PURGED, VOTE, entry_key};
+use super::run;
 use super::tail::Tail;
 use crate::codec::{self, LogIdCode, VoteCode, entry_size};
 use crate::fatal::{Fatal, FatalReason};
@@ -178,11 +179,7 @@ impl Worker {
         for request in group {
             match request {
                 Request::Append { entries, ticket: t, .. } => {
-                    for entry in entries {
-                        self.scratch.clear();
-                        codec::encode_entry(entry, &mut self.scratch)?;
-                        batch.put_cf(entries_family, entry_key(entry.log_id.index), &self.scratch);
-                    }
+                    self.put_entries(&mut batch, entries)?;
                     count += entries.len();
                     ticket = Some(*t);
                 }
@@ -190,7 +187,12 @@ impl Worker {
                     batch.put_cf(meta, VOTE, codec::encode("vote", &VoteCode::from(*vote))?);
                 }
                 Request::Truncate(from, _) => {
+                    // An earlier request of the group may have the run that is cut.
+                    db.write(std::mem::take(&mut batch)).map_err(io::Error::other)?;
+                    let mut kept = rows::run_from(&db, *from)?;
+                    kept.retain(|entry| entry.log_id.index < *from);
                     batch.delete_range_cf(entries_family, entry_key(*from), entry_key(u64::MAX));
+                    self.put_entries(&mut batch, &kept)?;
                 }
                 Request::Purge(upto) => {
                     let row = codec::encode("purged log id", &LogIdCode::from(*upto))?;
@@ -223,6 +225,17 @@ impl Worker {
             self.shared.tail.lock().set_written(ticket);
         }
         Ok(purged)
+    }
+
+    fn put_entries(&mut self, batch: &mut WriteBatch, entries: &[Entry]) -> io::Result<()> {
+        let family = rows::family(&self.shared.db, ENTRIES)?;
+        for entries in run::split(entries) {
+            if let Some(last) = entries.last() {
+                run::encode(entries, &mut self.scratch)?;
+                batch.put_cf(family, entry_key(last.log_id.index), &self.scratch);
+            }
+        }
+        Ok(())
     }
 
     /// Deletes the files that contain only purged entries.

@@ -80,14 +80,7 @@ pub fn encode_append(request: &AppendEntriesRequest<TypeConfig>, out: &mut Vec<u
         entries: request.entries.len().try_into().map_err(too_many)?,
     };
     out.extend_from_slice(&encode("append request", &head)?);
-    for entry in &request.entries {
-        let at = out.len();
-        out.extend_from_slice(&[0; 4]);
-        codec::encode_entry(entry, out)?;
-        let length = u32::try_from(out.len() - at - 4).map_err(|_| malformed("entry too long"))?;
-        out[at..at + 4].copy_from_slice(&length.to_be_bytes());
-    }
-    Ok(())
+    codec::encode_entries(&request.entries, out)
 }
 
 /// Decodes an append request. The entries share the memory of `body`.
@@ -95,19 +88,11 @@ pub fn decode_append(body: Bytes) -> Decoded<AppendEntriesRequest<TypeConfig>> {
     let Some((&codec::VERSION, versionless)) = body.split_first() else {
         return Err(malformed("empty or of another version"));
     };
-    let (head, mut rest): (AppendHead, &[u8]) =
+    let (head, rest): (AppendHead, &[u8]) =
         postcard::take_from_bytes(versionless).map_err(|e| malformed(&e.to_string()))?;
-    let mut entries = Vec::with_capacity((head.entries as usize).min(4096));
-    for _ in 0..head.entries {
-        let (length, after) = rest.split_first_chunk().ok_or_else(|| malformed("incomplete"))?;
-        let length = u32::from_be_bytes(*length) as usize;
-        let (record, after) =
-            after.split_at_checked(length).ok_or_else(|| malformed("incomplete"))?;
-        entries.push(codec::decode_entry(body.slice_ref(record))?);
-        rest = after;
-    }
-    if !rest.is_empty() {
-        return Err(malformed("trailing bytes"));
+    let entries = codec::decode_entries(body.slice_ref(rest))?;
+    if entries.len() != head.entries as usize {
+        return Err(malformed("wrong number of entries"));
     }
     let prev_log_id: Option<LogId> = head.prev.map(Into::into);
     let first = prev_log_id.map_or(0, |prev| prev.index.saturating_add(1));

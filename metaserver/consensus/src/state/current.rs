@@ -13,6 +13,7 @@ use super::database::{self, Database};
 use super::name_filter::NameFilter;
 use super::options;
 use super::pending::PendingRows;
+use super::reply_packs::ReplyPacks;
 use super::rows::{Caches, SnapshotRows, StateRows, successor};
 use crate::types::{LogId, SnapshotMeta, StoredMembership};
 
@@ -24,6 +25,7 @@ pub(super) struct Current {
     pub meta: SnapshotMeta,
     pub pending: PendingRows,
     names: NameFilter,
+    replies: ReplyPacks,
     changed_keys: PendingKeys,
     written: Written,
 }
@@ -55,11 +57,15 @@ impl Current {
             ControlFlow::Break(())
         })?;
         let change_log = change_log::read_extent(database.db())?;
+        let (replies, upgrade) = ReplyPacks::load(&rows)?;
+        let mut pending = PendingRows::default();
+        pending.add(upgrade.cleared, &upgrade.rows);
         Ok(Self {
             database: database.clone(),
             settings: read_settings(&rows)?,
             counters,
-            pending: PendingRows::default(),
+            pending,
+            replies,
             names: NameFilter::new(empty_from),
             changed_keys: PendingKeys::after(index(&meta)),
             written: Written { meta: meta.clone(), change_log },
@@ -68,18 +74,19 @@ impl Current {
     }
 
     pub fn rows<'a>(&'a self, caches: &'a Caches) -> StateRows<'a> {
-        let Self { database, pending, names, settings, counters, .. } = self;
-        StateRows { db: database.db(), pending, names, caches, settings, counters }
+        let Self { database, pending, names, replies, settings, counters, .. } = self;
+        StateRows { db: database.db(), pending, names, replies, caches, settings, counters }
     }
 
     /// Adds the changes of a batch that ends with the entry `last`.
     pub fn add(
         &mut self,
-        changes: Changes,
+        mut changes: Changes,
         last: LogId,
         membership: Option<StoredMembership>,
     ) -> Result<(), RowsError> {
         self.changed_keys.add(&changes, last.index)?;
+        self.replies.pack(&mut changes)?;
         for row in changes.rows.iter().filter(|row| row.value.is_some()) {
             self.names.insert(&row.key);
         }

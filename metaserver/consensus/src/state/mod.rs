@@ -23,7 +23,7 @@ mod name_filter;
 pub mod options;
 mod path_cache;
 mod pending;
-mod retry_cache_filter;
+mod reply_packs;
 pub mod rows;
 mod slots;
 
@@ -145,7 +145,6 @@ impl StateStore {
         let options = options::database(sizes);
         let current = Current::load(Database::open(&root, &options)?)?;
         let caches = Caches::new(sizes.rows);
-        caches.reset(&current.counters);
         let summary = ShardedLock::<Summary>::default();
         summary.write().update(&current);
         let applied = watch::Sender::new(index(&current.meta));
@@ -409,7 +408,7 @@ impl StateStore {
         let mut current = self.current.write();
         current.database.retire();
         let old = std::mem::replace(&mut *current, new);
-        self.caches.reset(&current.counters);
+        self.caches.clear();
         self.summary.write().update(&current);
         drop((current, writer));
         // Closing the old database takes a while, so this happens after the lock is released.

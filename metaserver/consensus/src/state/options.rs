@@ -10,7 +10,7 @@ use rocksdb::{
 };
 
 /// Minimum size of a row that is stored in a blob file, so that compactions do not rewrite it.
-const MIN_BLOB_SIZE: u64 = 4 << 10;
+pub(super) const MIN_BLOB_SIZE: u64 = 4 << 10;
 
 /// The first byte of a key is its table.
 const INSERT_HINTS: &str = "memtable_insert_with_hint_prefix_extractor=fixed:1";
@@ -71,6 +71,8 @@ pub fn database(caches: CacheSizes) -> Options {
     options.set_enable_write_thread_adaptive_yield(false);
     options.set_max_background_jobs(2);
     options.set_max_open_files(MAX_OPEN_FILES);
+    // Each flush spans all tables, so a compaction of level 0 rewrites the whole next level.
+    options.set_level_zero_file_num_compaction_trigger(8);
     options.set_max_bytes_for_level_base(128 << 20);
     options.set_target_file_size_base(32 << 20);
     // Write back steadily, so that the fsyncs of the Raft log do not wait behind a burst.

@@ -16,7 +16,6 @@ use metafs_namespace::{
     Changes, Children, RowChange, Rows, RowsError, Settings, keys, read_child, read_children,
     read_dentry, read_inode,
 };
-use parking_lot::Mutex;
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 use rocksdb::{DB, DBAccess, DBRawIteratorWithThreadMode, ReadOptions, Snapshot};
@@ -27,7 +26,7 @@ use super::frequent::FrequentRows;
 use super::name_filter::NameFilter;
 use super::path_cache::PathCache;
 use super::pending::{PendingRows, Visitor};
-use super::retry_cache_filter::RetryCacheFilter;
+use super::reply_packs::ReplyPacks;
 
 /// Number of cached leases. Each client that writes has one.
 const MAX_LEASES: usize = 4096;
@@ -45,8 +44,6 @@ pub struct Caches {
     paths: PathCache,
     /// The rows of [`is_hot`], including absent ones (`None`).
     hot: Cache<Vec<u8>, Option<Bytes>>,
-    /// Saves lookups in RocksDB for new calls, which the retry cache has no answer for.
-    retry_cache: Mutex<RetryCacheFilter>,
     /// Whether a listing was ever cached. If not, [`Caches::publish`] has none to invalidate.
     has_listings: AtomicBool,
 }
@@ -95,7 +92,6 @@ impl Caches {
             listings: Cache::with_weighter(items(listings) / 10, listings, ListingWeight),
             paths: PathCache::new(paths),
             hot: Cache::new(MAX_LEASES),
-            retry_cache: Mutex::default(),
             has_listings: AtomicBool::new(false),
         }
     }
@@ -107,24 +103,12 @@ impl Caches {
             self.invalidate_listings(changes);
         }
         self.update_paths(changes);
-        let mut retry_cache = self.retry_cache.lock();
-        for prefix in &changes.cleared {
-            retry_cache.remove_prefix(prefix);
+        for RowChange { key, value, .. } in changes.rows.iter().filter(|row| is_hot(&row.key)) {
+            self.hot.insert(key.clone(), value.clone());
         }
-        for RowChange { key, value, .. } in &changes.rows {
-            if is_hot(key) {
-                self.hot.insert(key.clone(), value.clone());
-            } else if value.is_some() {
-                retry_cache.insert(key);
-            }
-        }
-        drop(retry_cache);
         for (id, inode) in changes.inodes.drain(..) {
             match inode {
-                // The entry cache has closed files. Here they would displace the directories.
-                Some(inode) if inode.file().is_none_or(|file| file.lease.is_some()) => {
-                    self.inodes.insert(id, inode);
-                }
+                Some(inode) if is_in_use(&inode) => self.inodes.insert(id, inode),
                 _ => _ = self.inodes.remove(&id),
             }
         }
@@ -155,13 +139,6 @@ impl Caches {
         }
     }
 
-    /// Resets the caches for a newly opened database, which has these `counters`.
-    pub fn reset(&self, counters: &State) {
-        self.clear();
-        *self.retry_cache.lock() = RetryCacheFilter::new(counters);
-    }
-
-    /// Removes all cached rows, but keeps the filter of the retry cache.
     pub fn clear(&self) {
         self.frequent.clear();
         self.inodes.clear();
@@ -172,8 +149,13 @@ impl Caches {
     }
 }
 
-fn is_meta(key: &[u8]) -> bool {
-    key.first() == Some(&keys::table::META)
+/// Whether commands will probably need a changed inode again: an open file, or a directory with
+/// entries.
+///
+/// Other inodes would displace these, so only a read caches them. The entry cache has closed files.
+fn is_in_use(inode: &Inode) -> bool {
+    inode.file().is_some_and(|file| file.lease.is_some())
+        || inode.directory().is_some_and(|directory| directory.children > 0)
 }
 
 /// Whether a row is cached as it is stored.
@@ -193,6 +175,7 @@ pub struct StateRows<'a> {
     pub(super) caches: &'a Caches,
     pub(super) pending: &'a PendingRows,
     pub(super) names: &'a NameFilter,
+    pub(super) replies: &'a ReplyPacks,
     pub(super) settings: &'a Option<Arc<Settings>>,
     pub(super) counters: &'a State,
 }
@@ -203,9 +186,6 @@ impl StateRows<'_> {
         let hot = is_hot(key);
         if hot && let Some(value) = self.caches.hot.get(key) {
             return Ok(value);
-        }
-        if is_meta(key) && self.caches.retry_cache.lock().is_absent(key) {
-            return Ok(None);
         }
         let value = self.pending.get(key, || {
             let value = self.db.get_pinned(key).map_err(storage_error)?;
@@ -265,7 +245,10 @@ impl Rows for StateRows<'_> {
         if key == keys::BLOCK_POOL_KEY {
             return self.caches.frequent.block_pool(|| self.shared_get(key));
         }
-        self.shared_get(key)
+        match keys::split_retry(key) {
+            Some(call) => self.replies.reply(call, |pack| self.shared_get(pack)),
+            None => self.shared_get(key),
+        }
     }
 
     fn scan(

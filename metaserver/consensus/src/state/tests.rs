@@ -9,7 +9,9 @@ use metafs_namespace::acl::{AclChange, AclEntry, AclScope, AclType};
 use metafs_namespace::backup::is_backed_up;
 use metafs_namespace::command::{CreateOptions, IfExists, ImportChunk, RenameMode};
 use metafs_namespace::inode::ROOT;
-use metafs_namespace::{CallId, Caller, Command, MemoryRows, Mutation, Op, Rows, Settings, View};
+use metafs_namespace::{
+    CallId, Caller, Command, MemoryRows, Mutation, Op, Reply, Rows, Settings, View,
+};
 use openraft::vote::RaftLeaderId;
 use proptest::prelude::*;
 use tempfile::TempDir;
@@ -158,6 +160,7 @@ fn all_rows(rows: &impl Rows) -> BTreeMap<Vec<u8>, Bytes> {
         ControlFlow::Continue(())
     })
     .unwrap();
+    reply_packs::visit_replies(rows, |key, reply| _ = all.insert(key, reply.to_vec().into()));
     all
 }
 
@@ -279,6 +282,28 @@ fn change_log_starts_again_after_entries_without_a_backup() {
     set(1, Settings { tablestore: None, ..settings_with_backup() }).unwrap();
     set(2, settings_with_backup()).unwrap();
     assert!(!covers(0).unwrap() && covers(1).unwrap());
+}
+
+#[test]
+fn reply_of_format_1_answers_a_retry_after_each_restart() {
+    let dir = TempDir::new().unwrap();
+    let store = open(dir.path());
+    store.apply(&[entry(0, Op::SetSettings(Box::default()))]).unwrap();
+    let (call, reply) = (CallId { client: [9; 16], call: 5 }, Reply::Bool(true));
+    let key = keys::retry(0, call);
+    store.current.read().database.db().put(&key, keys::encode(&reply).unwrap()).unwrap();
+    store.flush().unwrap();
+    drop(store);
+    for index in 1..3 {
+        let store = open(dir.path());
+        // Without the cached reply, it returns false.
+        let delete = Mutation::Delete { path: "/missing".into(), recursive: false };
+        let retry = Op::AtMostOnce(call, Settings::default().caller("hdfs"), delete);
+        let outcomes = store.apply(&[entry(index, retry)]).unwrap();
+        assert_eq!(outcomes, [Outcome::Command(Ok(reply.clone()))]);
+        store.flush().unwrap();
+        assert_eq!(store.with_snapshot(|rows| rows.get(&key)).unwrap(), None);
+    }
 }
 
 #[test]

@@ -75,7 +75,7 @@ pub const DATANODES_KEY: &[u8] = b"\x00datanodes";
 /// Key of a row that exists while an administrator has turned safe mode on.
 pub const SAFE_MODE_KEY: &[u8] = b"\x00safemode";
 /// Prefix of the keys of the retry cache.
-pub(crate) const RETRY_PREFIX: &[u8] = b"\x00retry";
+pub const RETRY_PREFIX: &[u8] = b"\x00retry";
 /// Value of rows whose key contains all information.
 pub(crate) const PRESENT: Bytes = Bytes::from_static(&[FORMAT_VERSION]);
 
@@ -236,10 +236,12 @@ pub fn retry(generation: u64, call: CallId) -> Vec<u8> {
     key
 }
 
-/// The generation in a key of [`retry`] or a prefix of [`retry_prefix`]; `None` for other keys.
-pub fn retry_generation(key: &[u8]) -> Option<u64> {
-    let (generation, _) = key.strip_prefix(RETRY_PREFIX)?.split_first_chunk()?;
-    Some(u64::from_be_bytes(*generation))
+/// Splits a key of [`retry`] or a prefix of [`retry_prefix`] into the generation and the rest.
+///
+/// Returns `None` for other keys.
+pub fn split_retry(key: &[u8]) -> Option<(u64, &[u8])> {
+    let (generation, call) = key.strip_prefix(RETRY_PREFIX)?.split_first_chunk()?;
+    Some((u64::from_be_bytes(*generation), call))
 }
 
 /// The inode id at the end of a key, such as those of [`lease_file`], [`inode`] and [`reap`].
