@@ -162,18 +162,12 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         self.bulk_load
     }
 
-    /// Returns the slot of a directory entry, which it reads at first.
+    /// Returns the slot of a directory entry. The first call reads the committed entry.
     fn dentry_slot(&mut self, parent: u64, name: &[u8]) -> Result<&mut Slot<Dentry>, RowsError> {
         self.dentries.get_or_try_insert(&dentry_key(parent, name), || {
             let entry = if self.deleted_all { None } else { self.rows.dentry(parent, name)? };
             Ok(Slot::unchanged(entry))
         })
-    }
-
-    /// Returns the slot of a raw row, which it reads at first.
-    fn raw_slot(&mut self, key: &[u8]) -> Result<&mut Slot<Bytes>, RowsError> {
-        let read = || committed_row(self.rows, self.deleted_all, key).map(Slot::unchanged);
-        self.raw.get_or_try_insert(key, read)
     }
 
     fn scan_committed(
@@ -310,7 +304,8 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     }
 
     pub fn raw(&mut self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
-        Ok(self.raw_slot(key)?.now.clone())
+        let read = || committed_row(self.rows, self.deleted_all, key).map(Slot::unchanged);
+        Ok(self.raw.get_or_try_insert(key, read)?.now.clone())
     }
 
     /// Like [`Overlay::raw`], without keeping the value: for rows that are rarely read again.

@@ -12,7 +12,7 @@ use std::sync::{Mutex, PoisonError};
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 
-/// An empty map makes room for so many rows at once.
+/// Number of rows for which the first insert allocates.
 const MIN_ROWS: usize = 128;
 
 /// Bytes of a usual key.
@@ -28,7 +28,7 @@ struct Row<V> {
 /// The sorted keys of a table.
 #[derive(Default)]
 struct Order {
-    /// The rows from this position on are not sorted in yet.
+    /// The rows from this position on are not in `positions` yet.
     end: usize,
     positions: BTreeMap<Vec<u8>, usize>,
 }
@@ -67,13 +67,6 @@ impl<V> RowMap<V> {
         self.rows.is_empty()
     }
 
-    /// Makes room for `rows` more rows with keys of the usual size.
-    pub fn reserve(&mut self, rows: usize) {
-        self.keys.reserve(rows * USUAL_KEY);
-        self.rows.reserve(rows);
-        self.index.reserve(rows, |position| self.rows[*position].hash);
-    }
-
     fn hash(&self, key: &[u8]) -> u64 {
         let mut hasher = self.hasher.build_hasher();
         hasher.write(key);
@@ -92,7 +85,9 @@ impl<V> RowMap<V> {
     /// Adds a key that the map does not have. Returns its position.
     fn push(&mut self, hash: u64, key: &[u8], value: V) -> usize {
         if self.rows.is_empty() {
-            self.reserve(MIN_ROWS);
+            self.keys.reserve(MIN_ROWS * USUAL_KEY);
+            self.rows.reserve(MIN_ROWS);
+            self.index = HashTable::with_capacity(MIN_ROWS);
         }
         let (position, start) = (self.rows.len(), self.keys.len());
         self.keys.extend_from_slice(key);
@@ -154,7 +149,7 @@ impl<V> RowMap<V> {
             .take_while(move |(key, _)| key.starts_with(prefix))
     }
 
-    /// Returns the first row of a table from `from` on. Sorts the table's new keys in.
+    /// Returns the first row of a table from `from` on. Updates the table's order first.
     fn first(&self, table: Option<u8>, from: Bound<&[u8]>) -> Option<(&[u8], &V)> {
         let mut orders = self.orders.lock().unwrap_or_else(PoisonError::into_inner);
         let order = orders.entry(table).or_default();
@@ -195,7 +190,7 @@ mod tests {
                     *model.entry(key).or_insert(0) += u32::from(step);
                 }
                 prop_assert_eq!((map.get(&from), map.len()), (model.get(&from), model.len()));
-                // Most steps do not scan, so that several keys are sorted in at once.
+                // Most steps do not scan, so that a scan finds several new keys.
                 if step < 30 {
                     let from = &from[..];
                     for from in [Bound::Unbounded, Bound::Included(from), Bound::Excluded(from)] {
