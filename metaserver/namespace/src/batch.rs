@@ -18,7 +18,8 @@ use crate::permission;
 use crate::principal::check_name;
 use crate::reply::Reply;
 use crate::resolve::{Tree, not_formed};
-use crate::rows::{Changes, RowChange, Rows};
+use crate::row_changes::RowChange;
+use crate::rows::{Changes, Rows};
 use crate::settings::{Settings, TablestoreMode};
 use crate::state::State;
 use crate::subtree::MAX_ENTRIES_IN_APPLY;
@@ -109,6 +110,11 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         })
     }
 
+    /// Allocates the memory that so many usual commands need.
+    pub fn reserve(&mut self, commands: usize) {
+        self.overlay.reserve(commands);
+    }
+
     /// Whether the next command needs a new batch.
     ///
     /// That is so if this one is large enough, or contains rows of an import or a restore: other
@@ -192,12 +198,20 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         changes.blocks = self.block_changes;
         if self.state != self.committed {
             let value = keys::encode(&self.state)?;
-            changes.rows.push(RowChange::put(keys::STATE_KEY, value));
+            changes.rows.push(RowChange {
+                key: keys::STATE_KEY,
+                value: Some(&value),
+                is_new: false,
+            });
             changes.state = Some(self.state);
         }
         if let (true, Some(settings)) = (self.settings_changed, self.settings) {
             let value = keys::encode(&*settings)?;
-            changes.rows.push(RowChange::put(keys::SETTINGS_KEY, value));
+            changes.rows.push(RowChange {
+                key: keys::SETTINGS_KEY,
+                value: Some(&value),
+                is_new: false,
+            });
             changes.settings = Some(settings);
         }
         Ok(changes)

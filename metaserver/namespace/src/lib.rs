@@ -18,6 +18,7 @@ pub mod blocks;
 pub mod caller;
 mod checksum;
 pub mod command;
+pub mod encoding;
 pub mod error;
 pub mod export;
 pub mod inode;
@@ -31,6 +32,7 @@ pub mod principal;
 pub mod reply;
 mod resolve;
 mod retry_cache;
+mod row_changes;
 mod row_map;
 pub mod rows;
 pub mod settings;
@@ -48,10 +50,11 @@ pub use command::{Command, Mutation, Op};
 pub use error::{ErrorKind, Failure, FsError, RowsError};
 pub use memory::MemoryRows;
 pub use reply::Reply;
+pub use row_changes::{RowChange, RowChanges};
 pub use row_map::RowMap;
 pub use rows::{
-    Changes, Children, RowChange, Rows, read_child, read_children, read_dentry, read_inode,
-    read_settings, read_state,
+    Changes, Children, Rows, read_child, read_children, read_dentry, read_inode, read_settings,
+    read_state,
 };
 pub use settings::Settings;
 pub use view::{Page, View};

@@ -6,7 +6,8 @@ use std::ops::{Bound, ControlFlow};
 use bytes::Bytes;
 
 use crate::error::RowsError;
-use crate::rows::{Changes, RowChange, Rows};
+use crate::row_changes::RowChange;
+use crate::rows::{Changes, Rows};
 
 /// Rows in memory, by key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,10 +21,10 @@ impl MemoryRows {
         for prefix in &changes.cleared {
             self.rows.retain(|key, _| !key.starts_with(prefix));
         }
-        for RowChange { key, value, .. } in changes.rows {
+        for RowChange { key, value, .. } in changes.rows.iter() {
             match value {
-                Some(value) => self.rows.insert(key, value),
-                None => self.rows.remove(&key),
+                Some(value) => self.rows.insert(key.to_vec(), Bytes::copy_from_slice(value)),
+                None => self.rows.remove(key),
             };
         }
     }

@@ -2,25 +2,21 @@
 //!
 //! Inodes and directory entries are kept decoded. This module contains no rules of the file system.
 
+use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasherDefault, Hasher};
 use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use serde::Serialize;
-use smallvec::SmallVec;
 
 use crate::blocks::Blocks;
-use crate::checksum::{ChecksumChange, ChecksumUpdate};
+use crate::checksum::{ChecksumChange, RowEncoder};
 use crate::error::RowsError;
 use crate::inode::{Body, Dentry, DirectoryBody, EntryName, FileBody, Inode};
 use crate::keys::{self, is_covered, table};
 use crate::row_map::RowMap;
-use crate::rows::{Changes, RowChange, Rows, follow};
-
-/// Number of inodes that a batch of a busy leader reads.
-const USUAL_INODES: usize = 100;
+use crate::rows::{Changes, Rows, follow};
 
 /// A value, as committed and as changed by the batch.
 #[derive(Debug)]
@@ -66,7 +62,7 @@ impl Slot<Arc<Inode>> {
 #[derive(Default)]
 struct IdHasher(u64);
 
-type IdBuildHasher = BuildHasherDefault<IdHasher>;
+type InodeSlots = HashMap<u64, Slot<Arc<Inode>>, BuildHasherDefault<IdHasher>>;
 
 impl Hasher for IdHasher {
     fn finish(&self) -> u64 {
@@ -86,9 +82,11 @@ impl Hasher for IdHasher {
     }
 }
 
-/// Like [`keys::dentry`], without an allocation for usual names.
-fn dentry_key(parent: u64, name: &[u8]) -> SmallVec<[u8; 128]> {
-    let mut key = SmallVec::from_slice(&keys::head(table::DENTRY, parent));
+/// Like [`keys::dentry`], but reuses the memory of `key`.
+#[inline]
+fn dentry_key<'k>(parent: u64, name: &[u8], key: &'k mut Vec<u8>) -> &'k [u8] {
+    key.clear();
+    key.extend_from_slice(&keys::head(table::DENTRY, parent));
     key.extend_from_slice(name);
     key
 }
@@ -96,13 +94,10 @@ fn dentry_key(parent: u64, name: &[u8]) -> SmallVec<[u8; 128]> {
 /// Called with key and value of each row of a scan.
 type ScanVisitor<'v> = dyn FnMut(&[u8], &[u8]) -> ControlFlow<()> + 'v;
 
-/// Called with the key of a changed row, and its encoded values before and now.
-type ChangeVisitor<'v> = dyn FnMut(Vec<u8>, Option<&[u8]>, Option<Bytes>) + 'v;
-
 /// Changes of a batch over committed `rows`.
 pub(crate) struct Overlay<'a, R: ?Sized> {
     rows: &'a R,
-    inodes: HashMap<u64, Slot<Arc<Inode>>, IdBuildHasher>,
+    inodes: InodeSlots,
     /// Inodes that were written again after the row of their ACL had changed.
     changed_acls: BTreeSet<u64>,
     dentries: RowMap<Slot<Dentry>>,
@@ -116,13 +111,15 @@ pub(crate) struct Overlay<'a, R: ?Sized> {
     bulk_load: bool,
     /// See [`Overlay::size`].
     size: usize,
+    /// Memory for [`dentry_key`].
+    key: Vec<u8>,
 }
 
 impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     pub fn new(rows: &'a R) -> Self {
         Self {
             rows,
-            inodes: HashMap::with_capacity_and_hasher(USUAL_INODES, IdBuildHasher::default()),
+            inodes: HashMap::default(),
             changed_acls: BTreeSet::new(),
             dentries: RowMap::default(),
             raw: RowMap::default(),
@@ -130,7 +127,17 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             deleted_all: false,
             bulk_load: false,
             size: 0,
+            key: Vec::new(),
         }
+    }
+
+    /// Allocates the memory that so many usual commands need.
+    pub fn reserve(&mut self, commands: usize) {
+        /// The directories that the paths of most commands have in common.
+        const SHARED: usize = 8;
+        self.inodes.reserve(SHARED + 2 * commands);
+        self.dentries.reserve(SHARED + 3 * commands);
+        self.raw.reserve(SHARED + 4 * commands);
     }
 
     /// Estimates the bytes of the changed rows, with the former values, which the checksum needs.
@@ -164,7 +171,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
 
     /// Returns the slot of a directory entry. The first call reads the committed entry.
     fn dentry_slot(&mut self, parent: u64, name: &[u8]) -> Result<&mut Slot<Dentry>, RowsError> {
-        self.dentries.get_or_try_insert(&dentry_key(parent, name), || {
+        self.dentries.get_or_try_insert(dentry_key(parent, name, &mut self.key), || {
             let entry = if self.deleted_all { None } else { self.rows.dentry(parent, name)? };
             Ok(Slot::unchanged(entry))
         })
@@ -183,51 +190,44 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     }
 
     pub fn inode(&mut self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
-        self.inode_from(id, |rows| rows.inode(id))
+        Ok(self.inode_slot(id, |rows| rows.inode(id))?.now.clone())
     }
 
-    /// Returns an inode. `read` reads it from the committed rows, if this overlay lacks it.
-    fn inode_from(
+    /// Returns the slot of an inode. The first call uses `read` to read the committed inode.
+    fn inode_slot(
         &mut self,
         id: u64,
         read: impl FnOnce(&R) -> Result<Option<Arc<Inode>>, RowsError>,
-    ) -> Result<Option<Arc<Inode>>, RowsError> {
-        if let Some(slot) = self.inodes.get(&id) {
-            return Ok(slot.now.clone());
-        }
-        let inode = if self.deleted_all { None } else { read(self.rows)? };
-        self.inodes.insert(id, Slot::unchanged(inode.clone()));
-        Ok(inode)
+    ) -> Result<&mut Slot<Arc<Inode>>, RowsError> {
+        committed_inode(&mut self.inodes, id, (!self.deleted_all).then_some(self.rows), read)
     }
 
     /// Returns the inode that a directory entry points to.
     pub fn child(&mut self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
         follow(parent, name, self.dentry(parent, name)?, |entry| {
-            self.inode_from(entry.child, |rows| rows.inode_of(parent, name, entry))
+            let slot = self.inode_slot(entry.child, |rows| rows.inode_of(parent, name, entry))?;
+            Ok(slot.now.clone())
         })
     }
 
-    /// Adds the slot of an inode that is about to be written.
-    fn prepare_write(&mut self, id: u64) -> Result<(), RowsError> {
-        match self.inodes.get(&id) {
-            Some(slot) if slot.has_changed_large_acl() => _ = self.changed_acls.insert(id),
-            Some(_) => {}
-            None => _ = self.inode(id)?,
+    /// Returns the place of an inode that is about to be written.
+    fn write_inode(&mut self, id: u64) -> Result<&mut Option<Arc<Inode>>, RowsError> {
+        let rows = (!self.deleted_all).then_some(self.rows);
+        let slot = committed_inode(&mut self.inodes, id, rows, |rows| rows.inode(id))?;
+        if slot.has_changed_large_acl() {
+            self.changed_acls.insert(id);
         }
-        Ok(())
+        if !slot.written {
+            // Its copy shares the ACL, which is written only if it changes.
+            self.size += size_of::<Inode>();
+        }
+        Ok(slot.write())
     }
 
     /// Returns an existing inode for changes.
     pub fn edit(&mut self, id: u64) -> Result<&mut Inode, RowsError> {
-        self.prepare_write(id)?;
-        match self.inodes.get_mut(&id).and_then(|slot| slot.write().as_mut()) {
-            Some(inode) => {
-                if Arc::strong_count(inode) > 1 {
-                    // The clone shares the ACL, which is written only if it changes.
-                    self.size += size_of::<Inode>();
-                }
-                Ok(Arc::make_mut(inode))
-            }
+        match self.write_inode(id)? {
+            Some(inode) => Ok(Arc::make_mut(inode)),
             None => Err(keys::corrupt(&keys::inode(id), "missing".into())),
         }
     }
@@ -240,10 +240,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
 
     /// Puts (`Some`) or deletes an inode.
     pub fn set_inode(&mut self, id: u64, inode: Option<Arc<Inode>>) -> Result<(), RowsError> {
-        self.prepare_write(id)?;
-        if let Some(slot) = self.inodes.get_mut(&id) {
-            *slot.write() = inode;
-        }
+        *self.write_inode(id)? = inode;
         Ok(())
     }
 
@@ -264,7 +261,9 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
 
     /// Adds a directory entry that does not exist.
     pub fn new_dentry(&mut self, parent: u64, name: &[u8], entry: Dentry) {
-        let slot = self.dentries.get_or_insert(&dentry_key(parent, name), || Slot::unchanged(None));
+        let slot = self
+            .dentries
+            .get_or_insert(dentry_key(parent, name, &mut self.key), || Slot::unchanged(None));
         *slot = Slot::written(None, Some(entry));
     }
 
@@ -336,9 +335,9 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     }
 
     /// Adds a raw row that does not exist.
-    pub fn new_raw(&mut self, key: Vec<u8>, value: Bytes) {
+    pub fn new_raw(&mut self, key: &[u8], value: Bytes) {
         self.size += key.len() + value.len();
-        *self.raw.get_or_insert(&key, || Slot::unchanged(None)) = Slot::written(None, Some(value));
+        *self.raw.get_or_insert(key, || Slot::unchanged(None)) = Slot::written(None, Some(value));
     }
 
     /// Deletes all raw rows with `prefix`.
@@ -381,9 +380,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
 
     /// How the changes so far change the checksums.
     pub fn checksum_change(&self) -> Result<ChecksumChange, RowsError> {
-        let mut update = ChecksumUpdate::default();
-        self.visit_changes(&mut |key, before, now| update.replace(&key, before, now.as_deref()))?;
-        Ok(update.change)
+        Ok(self.encode()?.1)
     }
 
     /// See [`Changes::reverted`].
@@ -401,17 +398,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
 
     /// Returns all rows that differ from the committed ones, and how they change the checksums.
     pub fn finish(self) -> Result<(Changes, ChecksumChange), RowsError> {
-        let mut changes = Changes::default();
-        changes.rows.reserve(2 * self.inodes.len() + self.raw.len() + 1);
-        changes.inodes.reserve(self.inodes.len());
-        changes.dentries.reserve(self.inodes.len());
-        let mut update = ChecksumUpdate::default();
-        self.visit_changes(&mut |key, before, now| {
-            update.replace(&key, before, now.as_deref());
-            // A bulk load does not always read the rows that it replaces.
-            let is_new = before.is_none() && !self.bulk_load;
-            changes.rows.push(RowChange { key, value: now, is_new });
-        })?;
+        let (mut changes, checksum) = self.encode()?;
         changes.cleared = self.cleared;
         changes.is_bulk_load = self.bulk_load;
         if self.bulk_load {
@@ -421,50 +408,52 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             let unchanged = ids.filter(|id| !self.inodes.get(id).is_some_and(Slot::changed));
             changes.inodes.extend(unchanged.map(|id| (id, None)));
         }
-        for (id, slot) in self.inodes.into_iter().filter(|(_, slot)| slot.changed()) {
-            changes.inodes.push((id, slot.now.filter(|inode| !inode.lacks_large_acl())));
+        Ok((changes, checksum))
+    }
+
+    /// Returns the changed rows, inodes and entries, and how they change the checksums.
+    fn encode(&self) -> Result<(Changes, ChecksumChange), RowsError> {
+        let mut changes = Changes::default();
+        changes.inodes.reserve(self.inodes.len());
+        changes.dentries.reserve(self.dentries.len());
+        let rows = self.inodes.len() + self.dentries.len() + self.raw.len();
+        let mut encoder = RowEncoder::new(rows, !self.bulk_load);
+        for (&id, slot) in self.inodes.iter().filter(|(_, slot)| slot.changed()) {
+            let (before, now) = (slot.before.as_deref(), slot.now.as_deref());
+            encoder.replace(&keys::head(table::INODE, id), (before, now), keys::append)?;
+            let (before, now) = (before.and_then(Inode::large_acl), now.and_then(Inode::large_acl));
+            if before != now && !self.bulk_load {
+                encoder.replace(&keys::acl(id), (before, now), keys::append)?;
+            }
+            changes.inodes.push((id, slot.now.clone().filter(|inode| !inode.lacks_large_acl())));
         }
         for (key, slot) in self.dentries.iter().filter(|(_, slot)| slot.changed()) {
+            encoder.replace(key, (slot.before.as_ref(), slot.now.as_ref()), keys::append)?;
             let name = EntryName::from_slice(keys::dentry_name(key));
             changes.dentries.extend(keys::dentry_parent(key).map(|id| (id, name, slot.now)));
         }
-        Ok((changes, update.change))
-    }
-
-    /// Encodes each changed row for `visit`.
-    fn visit_changes(&self, visit: &mut ChangeVisitor<'_>) -> Result<(), RowsError> {
-        for (&id, slot) in self.inodes.iter().filter(|(_, slot)| slot.changed()) {
-            let (before, now) = (slot.before.as_deref(), slot.now.as_deref());
-            visit_encoded(keys::inode(id), before, now, visit)?;
-            let (before, now) = (before.and_then(Inode::large_acl), now.and_then(Inode::large_acl));
-            if before != now && !self.bulk_load {
-                visit_encoded(keys::acl(id), before, now, visit)?;
-            }
-        }
-        for (key, slot) in self.dentries.iter().filter(|(_, slot)| slot.changed()) {
-            visit_encoded(key.to_vec(), slot.before.as_ref(), slot.now.as_ref(), visit)?;
-        }
         for (key, slot) in self.raw.iter().filter(|(_, slot)| slot.changed()) {
-            visit(key.to_vec(), slot.before.as_deref(), slot.now.clone());
+            encoder.replace(key, (slot.before.as_ref(), slot.now.as_ref()), |value, out| {
+                out.extend_from_slice(value);
+                Ok(())
+            })?;
         }
-        Ok(())
+        changes.rows = encoder.rows;
+        Ok((changes, encoder.checksum))
     }
 }
 
-fn visit_encoded<T: Serialize>(
-    key: Vec<u8>,
-    before: Option<&T>,
-    now: Option<&T>,
-    visit: &mut ChangeVisitor<'_>,
-) -> Result<(), RowsError> {
-    let now = now.map(keys::encode).transpose()?;
-    match before {
-        Some(before) => keys::with_encoded(before, |before| visit(key, Some(before), now)),
-        None => {
-            visit(key, None, now);
-            Ok(())
-        }
-    }
+/// Returns the slot of an inode. If there is none yet, `read` reads the inode from `rows`.
+fn committed_inode<'s, R: ?Sized>(
+    inodes: &'s mut InodeSlots,
+    id: u64,
+    rows: Option<&R>,
+    read: impl FnOnce(&R) -> Result<Option<Arc<Inode>>, RowsError>,
+) -> Result<&'s mut Slot<Arc<Inode>>, RowsError> {
+    Ok(match inodes.entry(id) {
+        Entry::Occupied(slot) => slot.into_mut(),
+        Entry::Vacant(place) => place.insert(Slot::unchanged(rows.map_or(Ok(None), read)?)),
+    })
 }
 
 fn continue_if(condition: bool) -> ControlFlow<()> {
@@ -519,7 +508,7 @@ mod tests {
         let mut overlay = Overlay::new(&rows);
         overlay.start_bulk_load();
         for key in [keys::RESTORE_KEY.to_vec(), keys::acl(7), keys::content(8)] {
-            overlay.new_raw(key, Bytes::from_static(b"row"));
+            overlay.new_raw(&key, Bytes::from_static(b"row"));
         }
         let (changes, _) = overlay.finish().unwrap();
         assert_eq!(changes.inodes, [(7, None)]);

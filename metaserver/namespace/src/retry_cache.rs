@@ -74,7 +74,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         self.state.retry_cache.replies += 1;
         let key = keys::retry(self.state.retry_cache.current, call);
-        self.overlay.new_raw(key, keys::encode(reply)?);
+        self.overlay.new_raw(&key, keys::encode(reply)?);
         Ok(())
     }
 }

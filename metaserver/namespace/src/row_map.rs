@@ -12,9 +12,6 @@ use std::sync::{Mutex, PoisonError};
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 
-/// Number of rows for which the first insert allocates.
-const MIN_ROWS: usize = 128;
-
 /// Bytes of a usual key.
 const USUAL_KEY: usize = 32;
 
@@ -67,6 +64,21 @@ impl<V> RowMap<V> {
         self.rows.is_empty()
     }
 
+    /// Allocates memory for `more` rows.
+    pub fn reserve(&mut self, more: usize) {
+        self.keys.reserve(more * USUAL_KEY);
+        self.rows.reserve(more);
+        self.index.reserve(more, |position| self.rows[*position].hash);
+    }
+
+    /// Removes all rows, and keeps their memory.
+    pub fn clear(&mut self) {
+        self.keys.clear();
+        self.rows.clear();
+        self.index.clear();
+        self.orders = Mutex::default();
+    }
+
     fn hash(&self, key: &[u8]) -> u64 {
         let mut hasher = self.hasher.build_hasher();
         hasher.write(key);
@@ -84,11 +96,6 @@ impl<V> RowMap<V> {
 
     /// Adds a key that the map does not have. Returns its position.
     fn push(&mut self, hash: u64, key: &[u8], value: V) -> usize {
-        if self.rows.is_empty() {
-            self.keys.reserve(MIN_ROWS * USUAL_KEY);
-            self.rows.reserve(MIN_ROWS);
-            self.index = HashTable::with_capacity(MIN_ROWS);
-        }
         let (position, start) = (self.rows.len(), self.keys.len());
         self.keys.extend_from_slice(key);
         self.rows.push(Row { key: start..self.keys.len(), hash, value });
@@ -185,6 +192,9 @@ mod tests {
                 if step == 0 {
                     map.retain(|other| !other.starts_with(&key));
                     model.retain(|other: &Vec<u8>, _| !other.starts_with(&key));
+                } else if step == 1 {
+                    map.clear();
+                    model.clear();
                 } else {
                     *map.get_or_insert(&key, || 0) += u32::from(step);
                     *model.entry(key).or_insert(0) += u32::from(step);

@@ -14,6 +14,7 @@ use crate::blocks::{BlockChanges, FileBlock};
 use crate::error::RowsError;
 use crate::inode::{Dentry, EntryName, Inode};
 use crate::keys;
+use crate::row_changes::RowChanges;
 use crate::settings::Settings;
 use crate::state::State;
 
@@ -94,30 +95,13 @@ impl Children {
     }
 }
 
-/// A row to put or to delete.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RowChange {
-    pub key: Vec<u8>,
-    /// `None`: deleted.
-    pub value: Option<Bytes>,
-    /// Whether the row certainly did not exist before.
-    pub is_new: bool,
-}
-
-impl RowChange {
-    /// Puts a row that may exist.
-    pub(crate) fn put(key: &[u8], value: Bytes) -> Self {
-        Self { key: key.to_vec(), value: Some(value), is_new: false }
-    }
-}
-
 /// The changes of a batch of commands, to be written atomically.
 #[derive(Debug, Default)]
 pub struct Changes {
     /// Prefixes of rows to delete before anything else is written.
     pub cleared: Vec<Vec<u8>>,
     /// Each key comes once.
-    pub rows: Vec<RowChange>,
+    pub rows: RowChanges,
     /// The changed inodes, for caches; `None`: deleted, or to be read again.
     pub inodes: Vec<(u64, Option<Arc<Inode>>)>,
     /// The changed directory entries, for caches; `None`: deleted.
@@ -189,6 +173,7 @@ pub fn read_child<R: Rows + ?Sized>(
 }
 
 /// Reads the inode of `entry`, if there is an entry.
+#[inline]
 pub(crate) fn follow(
     parent: u64,
     name: &[u8],

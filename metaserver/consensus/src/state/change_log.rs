@@ -129,7 +129,11 @@ impl PendingKeys {
         }
         (self.enabled, self.span.1) = (true, last);
         self.backed_up_index = self.backed_up_index.max(changes.backed_up_index);
-        let changed = changes.rows.iter().map(|row| &row.key).chain(&changes.reverted);
+        let changed = changes
+            .rows
+            .iter()
+            .map(|row| row.key)
+            .chain(changes.reverted.iter().map(Vec::as_slice));
         for key in changed.filter(|key| is_backed_up(key)) {
             let length = u16::try_from(key.len()).map_err(error)?;
             self.keys.extend_from_slice(&length.to_le_bytes());

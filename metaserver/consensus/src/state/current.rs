@@ -88,7 +88,7 @@ impl Current {
         self.changed_keys.add(&changes, last.index)?;
         self.replies.pack(&mut changes)?;
         for row in changes.rows.iter().filter(|row| row.value.is_some()) {
-            self.names.insert(&row.key);
+            self.names.insert(row.key);
         }
         self.pending.add(changes.cleared, &changes.rows);
         if let Some(settings) = changes.settings {
@@ -137,10 +137,10 @@ impl Current {
         Ok(Some(Written { meta: self.meta.clone(), change_log }))
     }
 
-    /// Takes out the rows that [`Current::write`] has written.
-    pub fn set_written(&mut self, written: Written) -> PendingRows {
+    /// Drops the pending rows, which [`Current::write`] has written.
+    pub fn set_written(&mut self, written: Written) {
         self.changed_keys = PendingKeys::after(index(&written.meta));
         self.written = written;
-        std::mem::take(&mut self.pending)
+        self.pending.clear();
     }
 }

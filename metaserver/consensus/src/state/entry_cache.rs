@@ -4,20 +4,26 @@
 //! files fit into the default size. See `docs/adr/0036-path-caches.md`.
 //!
 //! The hash of directory and name selects a bucket. A bucket is a sequence of records, oldest
-//! first. A record has its length, one byte of the hash, and a [`Head`] or a whole inode.
+//! first. A record is a [`Head`] or a whole inode. The bucket lists the length of each record and
+//! one byte of its hash, so a lookup reads only the record that it needs.
 
-use std::ops::Range;
+use std::cell::RefCell;
 
+use metafs_namespace::encoding;
 use metafs_namespace::inode::{Dentry, Inode, Kind};
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 
 use super::slots::{Slots, hash_entry};
 
 /// Maximum size of a bucket in bytes. When it is full, its oldest records are dropped.
 const BUCKET_SIZE: usize = 1 << 10;
 
-/// Bytes of the length and the hash of a record.
-const PREFIX: usize = 2;
+/// Maximum number of records in a bucket.
+const MAX_RECORDS: usize = 40;
+
+/// The tag of a record that was removed. Its space is reused when the bucket needs it.
+const REMOVED: u8 = 0;
 
 /// Maximum size of a record, because its length has one byte.
 const MAX_RECORD: usize = u8::MAX as usize;
@@ -59,53 +65,112 @@ impl<'a> Key<'a> {
     fn new(parent: u64, name: &'a [u8]) -> Self {
         Self { parent, name, hash: hash_entry(parent, name) }
     }
+
+    fn tag(&self) -> u8 {
+        (self.hash as u8).max(REMOVED + 1)
+    }
+}
+
+#[derive(Clone, Copy, Default)]
+struct Label {
+    tag: u8,
+    length: u8,
 }
 
 #[derive(Default)]
-struct Bucket(Vec<u8>);
+struct Bucket {
+    /// One for each record.
+    labels: SmallVec<[Label; MAX_RECORDS]>,
+    records: Vec<u8>,
+}
 
 impl Bucket {
-    /// Returns the place of an entry's record, and its head.
-    fn find(&self, key: Key<'_>) -> Option<(Range<usize>, Head<'_>)> {
-        let mut start = 0;
-        while let Some(&[length, hash]) = self.0.get(start..)?.first_chunk() {
-            let end = start + usize::from(length);
-            if hash == key.hash as u8
-                && let Ok(head) = postcard::from_bytes::<Head>(self.0.get(start + PREFIX..end)?)
+    /// Returns the number of an entry's record, its head, and its bytes.
+    fn find(&self, key: Key<'_>) -> Option<(usize, Head<'_>, &[u8])> {
+        let (mut start, tag) = (0, key.tag());
+        for (number, label) in self.labels.iter().enumerate() {
+            let end = start + usize::from(label.length);
+            if label.tag == tag
+                && let Some(record) = self.records.get(start..end)
+                && let Ok(head) = postcard::from_bytes::<Head>(record)
                 && (head.parent, head.name) == (key.parent, key.name)
             {
-                return Some((start..end, head));
+                return Some((number, head, record));
             }
             start = end;
         }
         None
     }
 
-    fn remove(&mut self, key: Key<'_>) {
-        if let Some((record, _)) = self.find(key) {
-            self.0.drain(record);
+    fn remove(&mut self, number: usize) {
+        self.labels[number].tag = REMOVED;
+        while let Some(&Label { tag: REMOVED, length }) = self.labels.last() {
+            self.labels.pop();
+            self.records.truncate(self.records.len() - usize::from(length));
         }
     }
 
-    /// Appends a record. Returns false if it is too large.
-    fn push(&mut self, key: Key<'_>, content: &impl Serialize) -> bool {
-        let mut space = [0; MAX_RECORD - PREFIX];
-        let Ok(content) = postcard::to_slice(content, &mut space) else { return false };
-        let (length, mut dropped) = (PREFIX + content.len(), 0);
-        while self.0.len() - dropped + length > BUCKET_SIZE {
-            dropped += usize::from(self.0[dropped]);
+    /// Appends a record, unless it is too large.
+    fn push(&mut self, key: Key<'_>, record: &[u8]) {
+        let Ok(length) = u8::try_from(record.len()) else { return };
+        let free = self.records.capacity() - self.records.len();
+        if free < record.len() || self.labels.len() == MAX_RECORDS {
+            self.make_room(record.len());
         }
-        self.0.drain(..dropped);
-        self.0.reserve_exact((self.0.len() + length).next_power_of_two() - self.0.len());
-        self.0.extend_from_slice(&[length as u8, key.hash as u8]);
-        self.0.extend_from_slice(content);
-        true
+        self.labels.push(Label { tag: key.tag(), length });
+        self.records.extend_from_slice(record);
     }
 
-    fn push_entry(&mut self, key: Key<'_>, Dentry { child: id, kind }: Dentry) {
+    /// Drops the removed records, and the oldest ones that leave no room for one of `length` bytes.
+    fn make_room(&mut self, length: usize) {
+        let live = self.labels.iter().filter(|label| label.tag != REMOVED);
+        let mut count = live.clone().count();
+        let mut size = live.map(|label| usize::from(label.length)).sum::<usize>();
+        let (mut start, mut kept) = (0, 0);
+        self.labels.retain(|label| {
+            let record = start..start + usize::from(label.length);
+            start = record.end;
+            if label.tag == REMOVED {
+                return false;
+            }
+            if count == MAX_RECORDS || size + length > BUCKET_SIZE {
+                (count, size) = (count - 1, size - record.len());
+                return false;
+            }
+            if kept != record.start {
+                self.records.copy_within(record.clone(), kept);
+            }
+            kept += record.len();
+            true
+        });
+        self.records.truncate(kept);
+        self.records.reserve_exact((kept + length).next_power_of_two() - kept);
+    }
+
+    fn push_entry(
+        &mut self,
+        key: Key<'_>,
+        Dentry { child: id, kind }: Dentry,
+        space: &mut Vec<u8>,
+    ) {
         let form = if kind == Kind::Directory { Form::Directory } else { Form::File };
-        self.push(key, &Head { form, id, parent: key.parent, name: key.name });
+        if let Some(record) = encode(&Head { form, id, parent: key.parent, name: key.name }, space)
+        {
+            self.push(key, record);
+        }
     }
+}
+
+/// Encodes a record in `space`; `None` if it is too large.
+fn encode<'s>(content: &impl Serialize, space: &'s mut Vec<u8>) -> Option<&'s [u8]> {
+    space.clear();
+    encoding::append(content, space).ok()?;
+    (space.len() <= MAX_RECORD).then_some(space)
+}
+
+thread_local! {
+    /// Saves an allocation for each record that is encoded.
+    static SPACE: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
 pub(super) struct EntryCache(Slots<Bucket>);
@@ -118,15 +183,18 @@ impl EntryCache {
 
     pub fn dentry(&self, parent: u64, name: &[u8]) -> Option<Dentry> {
         let key = Key::new(parent, name);
-        self.0.get(key.hash)?.find(key).map(|(_, head)| head.dentry())
+        self.0.get(key.hash)?.find(key).map(|(_, head, _)| head.dentry())
     }
 
     /// Returns the inode of a file.
     pub fn file(&self, parent: u64, name: &[u8]) -> Option<Inode> {
         let key = Key::new(parent, name);
         let bucket = self.0.get(key.hash)?;
-        let (record, _) = bucket.find(key).filter(|(_, head)| head.form == Form::FileWithInode)?;
-        let (_, inode): (Form, _) = postcard::from_bytes(&bucket.0[record][PREFIX..]).ok()?;
+        let (_, head, record) = bucket.find(key)?;
+        if head.form != Form::FileWithInode {
+            return None;
+        }
+        let (_, inode): (Form, _) = postcard::from_bytes(record).ok()?;
         Some(inode)
     }
 
@@ -134,9 +202,11 @@ impl EntryCache {
     pub fn set_dentry(&self, parent: u64, name: &[u8], dentry: Option<Dentry>) {
         let key = Key::new(parent, name);
         let mut bucket = self.0.fill(key.hash);
-        bucket.remove(key);
+        if let Some((number, ..)) = bucket.find(key) {
+            bucket.remove(number);
+        }
         if let Some(dentry) = dentry {
-            bucket.push_entry(key, dentry);
+            SPACE.with_borrow_mut(|space| bucket.push_entry(key, dentry, space));
         }
     }
 
@@ -150,15 +220,23 @@ impl EntryCache {
         }
         let key = Key::new(inode.parent, inode.name.as_bytes());
         let Some(mut bucket) = self.0.get(key.hash) else { return };
-        let found = bucket.find(key).map(|(record, head)| (record, head.dentry()));
-        let Some((record, dentry)) = found.filter(|(_, dentry)| dentry.child == inode.id) else {
+        let Some((number, head, _)) = bucket.find(key).filter(|found| found.1.id == inode.id)
+        else {
             return;
         };
-        bucket.0.drain(record);
-        // The encoded form lacks a large ACL.
-        if inode.acl.is_some() || !bucket.push(key, &(Form::FileWithInode, inode)) {
-            bucket.push_entry(key, dentry);
+        // The encoded form lacks a large ACL. An open file changes soon.
+        let is_kept = inode.acl.is_none() && inode.file().is_some_and(|file| file.lease.is_none());
+        if !is_kept && head.form != Form::FileWithInode {
+            return;
         }
+        let dentry = head.dentry();
+        bucket.remove(number);
+        SPACE.with_borrow_mut(|space| {
+            match is_kept.then(|| encode(&(Form::FileWithInode, inode), space)).flatten() {
+                Some(record) => bucket.push(key, record),
+                None => bucket.push_entry(key, dentry, space),
+            }
+        });
     }
 
     pub fn clear(&self) {
@@ -205,6 +283,20 @@ mod tests {
         assert!(files().filter(is_cached).count() > 9_000);
     }
 
+    #[test]
+    fn full_bucket_drops_removed_records_before_the_oldest_ones() {
+        let (cache, limit) = (EntryCache::new(0), MAX_RECORDS as u64);
+        let set = |id, is_present: bool| {
+            let dentry = Dentry { child: id, kind: Kind::Directory };
+            cache.set_dentry(id, b"name", is_present.then_some(dentry));
+        };
+        let cached = || (0..99).filter(|id| cache.dentry(*id, b"name").is_some());
+        (0..limit).for_each(|id| set(id, true));
+        set(5, false);
+        (limit..limit + 3).for_each(|id| set(id, true));
+        assert!(cached().eq((2..limit + 3).filter(|id| *id != 5)));
+    }
+
     proptest! {
         /// One bucket, so that records are dropped. Some names and owners are too long for one.
         #[test]
@@ -234,7 +326,7 @@ mod tests {
                         }
                     }
                 }
-                prop_assert!(cache.0.fill(0).0.capacity() <= BUCKET_SIZE);
+                prop_assert!(cache.0.fill(0).records.capacity() <= BUCKET_SIZE);
                 for (parent, length) in (0..21).map(|key| (key % 3, 1 + key as usize / 3 * 42)) {
                     let name = "n".repeat(length);
                     let expected = model.get(&(parent, name.clone()));

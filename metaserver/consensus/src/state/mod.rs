@@ -299,6 +299,7 @@ impl StateStore {
         let current = self.current.read();
         let rows = current.rows(&self.caches);
         let mut batch = Batch::new(&rows).map_err(io::Error::other)?;
+        batch.reserve(entries.len());
         let mut outcomes = Vec::with_capacity(entries.len());
         let (mut last, mut membership, mut bytes) = (None, None, 0);
         for entry in entries {
@@ -353,9 +354,7 @@ impl StateStore {
     fn write_pending(&self, _writer: &Writer<'_>) -> io::Result<(Arc<Database>, SnapshotMeta)> {
         let written = self.current.read().write().inspect_err(|e| self.fail(e))?;
         if let Some(written) = written {
-            let rows = self.current.write().set_written(written);
-            // Freeing them takes a while, so this happens after the lock is released.
-            drop(rows);
+            self.current.write().set_written(written);
         }
         let current = self.current.read();
         Ok((current.database.clone(), current.meta.clone()))

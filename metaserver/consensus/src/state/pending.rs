@@ -6,7 +6,7 @@
 use std::ops::{Bound, ControlFlow, Range};
 
 use bytes::Bytes;
-use metafs_namespace::{RowChange, RowMap, RowsError};
+use metafs_namespace::{RowChange, RowChanges, RowMap, RowsError};
 
 /// Number of rows at which they are written. Commands wait for that write, a few milliseconds.
 const MAX_ROWS: usize = 8192;
@@ -44,14 +44,14 @@ pub(super) struct PendingRows {
 
 impl PendingRows {
     /// Deletes all rows under the `cleared` prefixes, and then applies `changes`.
-    pub fn add(&mut self, cleared: Vec<Vec<u8>>, changes: &[RowChange]) {
+    pub fn add(&mut self, cleared: Vec<Vec<u8>>, changes: &RowChanges) {
         for prefix in cleared {
             self.rows.retain(|key| !key.starts_with(&prefix));
             self.cleared.push(prefix);
         }
-        for RowChange { key, value, is_new } in changes {
-            self.bytes += key.len() + value.as_ref().map_or(0, Bytes::len);
-            let row = self.rows.get_or_insert(key, || Row { value: None, is_new: *is_new });
+        for RowChange { key, value, is_new } in changes.iter() {
+            self.bytes += key.len() + value.map_or(0, <[u8]>::len);
+            let row = self.rows.get_or_insert(key, || Row { value: None, is_new });
             match (value, &row.value) {
                 (None, _) => row.value = None,
                 (Some(value), Some(place)) if place.len() == value.len() => {
@@ -63,6 +63,17 @@ impl PendingRows {
                 }
             }
         }
+    }
+
+    /// Removes all changes. Keeps their memory for the next ones, unless there were unusually many.
+    pub fn clear(&mut self) {
+        if self.rows.len() > 2 * MAX_ROWS || self.bytes > MAX_BYTES {
+            *self = Self::default();
+        }
+        self.cleared.clear();
+        self.rows.clear();
+        self.values.clear();
+        self.bytes = 0;
     }
 
     fn value(&self, row: &Row) -> Option<&[u8]> {
@@ -167,8 +178,8 @@ mod tests {
         ]
     }
 
-    fn change(key: &[u8], value: Option<&[u8]>, is_new: bool) -> RowChange {
-        RowChange { key: key.to_vec(), value: value.map(Bytes::copy_from_slice), is_new }
+    fn change<'a>(key: &'a [u8], value: Option<&'a [u8]>, is_new: bool) -> RowChange<'a> {
+        RowChange { key, value, is_new }
     }
 
     fn first_rows(
@@ -219,7 +230,7 @@ mod tests {
                     prop_assert_eq!(found, expected);
                 }
                 if matches!(step, Step::Write) {
-                    pending = PendingRows::default();
+                    pending.clear();
                 }
             }
         }
@@ -228,8 +239,8 @@ mod tests {
     #[test]
     fn row_that_is_created_and_deleted_is_never_written() {
         let mut pending = PendingRows::default();
-        pending.add(Vec::new(), &[change(b"key", Some(b"value"), true)]);
-        pending.add(Vec::new(), &[change(b"key", None, false)]);
+        pending.add(Vec::new(), &[change(b"key", Some(b"value"), true)].into_iter().collect());
+        pending.add(Vec::new(), &[change(b"key", None, false)].into_iter().collect());
         assert_eq!(pending.changes().count(), 0);
     }
 }

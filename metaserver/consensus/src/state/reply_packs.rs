@@ -16,7 +16,7 @@ use bytes::Bytes;
 use foldhash::HashMap;
 use foldhash::quality::RandomState;
 use metafs_namespace::keys::{self, table};
-use metafs_namespace::{Changes, RowChange, Rows, RowsError};
+use metafs_namespace::{Changes, RowChange, Rows, RowsError, encoding};
 
 use super::options::MIN_BLOB_SIZE;
 
@@ -121,7 +121,8 @@ impl Generation {
     fn packs(&self, call: Call<'_>) -> impl Iterator<Item = u32> {
         let (word, bit) = self.bit(call);
         let is_known = self.words.get(&word).is_some_and(|word| word & bit != 0);
-        let (calls, hash) = (if is_known { &self.calls[..] } else { &[] }, self.hash(call));
+        let (calls, hash) =
+            if is_known { (&self.calls[..], self.hash(call)) } else { (&[][..], 0) };
         calls.iter().rev().filter(move |(other, _)| *other == hash).map(|(_, pack)| *pack)
     }
 
@@ -150,8 +151,7 @@ impl ReplyPacks {
         })?;
         let mut changes = Changes::default();
         try_scan(rows, keys::RETRY_PREFIX, |key, reply| {
-            let value = Some(Bytes::copy_from_slice(reply));
-            changes.rows.push(RowChange { key: key.to_vec(), value, is_new: false });
+            changes.rows.push(RowChange { key, value: Some(reply), is_new: false });
             Ok(())
         })?;
         if !changes.rows.is_empty() {
@@ -173,26 +173,25 @@ impl ReplyPacks {
         }
         // The generation, the number and the value of each new pack.
         let mut packs: Vec<(u64, u32, Vec<u8>)> = Vec::new();
-        for RowChange { key, value, .. } in &changes.rows {
+        for RowChange { key, value, .. } in changes.rows.iter() {
             let (Some((generation, call)), Some(reply)) = (keys::split_retry(key), value) else {
                 continue;
             };
             let index = self.generations.entry(generation).or_default();
             let open = packs.pop_if(|(of, _, pack)| *of == generation && pack.len() < FULL_PACK);
-            let (number, pack) = match open {
+            let (number, mut pack) = match open {
                 Some((_, number, pack)) => (number, pack),
                 None => (index.next_pack()?, Vec::with_capacity(MIN_BLOB_SIZE as usize)),
             };
             index.insert(call, number);
-            let pair = (Slice(call), Slice(reply));
-            packs.push((generation, number, postcard::to_extend(&pair, pack).map_err(error)?));
+            encoding::append(&(Slice(call), Slice(reply)), &mut pack).map_err(error)?;
+            packs.push((generation, number, pack));
         }
-        changes.rows.retain(|row| keys::split_retry(&row.key).is_none());
-        changes.rows.extend(packs.into_iter().map(|(generation, number, pack)| RowChange {
-            key: pack_key(generation, number),
-            value: Some(pack.into()),
-            is_new: true,
-        }));
+        changes.rows.retain(|key| keys::split_retry(key).is_none());
+        for (generation, number, pack) in packs {
+            let key = &pack_key(generation, number);
+            changes.rows.push(RowChange { key, value: Some(&pack), is_new: true });
+        }
         Ok(())
     }
 
@@ -233,16 +232,17 @@ mod tests {
     use super::*;
 
     fn key(generation: u64, call: i32) -> Vec<u8> {
-        keys::retry(generation, CallId { client: [3; 16], call })
+        keys::retry(generation, CallId { client: [3; 16], call }).to_vec()
     }
 
     /// Returns the changes of a batch with replies of these calls. Their sizes differ.
     fn replies(calls: impl IntoIterator<Item = (u64, i32)>) -> Changes {
-        let change = |(generation, call): (u64, i32)| {
-            let value = Some(vec![call as u8; call as usize].into());
-            RowChange { key: key(generation, call), value, is_new: true }
-        };
-        Changes { rows: calls.into_iter().map(change).collect(), ..Changes::default() }
+        let mut changes = Changes::default();
+        for (generation, call) in calls {
+            let (key, value) = (&key(generation, call), vec![call as u8; call as usize]);
+            changes.rows.push(RowChange { key, value: Some(&value), is_new: true });
+        }
+        changes
     }
 
     fn load(rows: &mut MemoryRows) -> ReplyPacks {
@@ -312,10 +312,11 @@ mod tests {
     fn pack_has_the_bytes_of_format_2() {
         let mut changes = replies([(4, 1), (4, 2)]);
         ReplyPacks::default().pack(&mut changes).unwrap();
-        let [RowChange { key, value: Some(pack), .. }] = &changes.rows[..] else { panic!() };
+        let rows: Vec<_> = changes.rows.iter().collect();
+        let [RowChange { key, value: Some(pack), .. }] = rows[..] else { panic!() };
         assert_eq!(key, b"\xF0r\0\0\0\0\0\0\0\x04\0\0\0\0");
         let call = [&[20][..], &[3; 16], &[0; 3]].concat();
-        assert_eq!(*pack, [&call[..], &[1, 1, 1], &call, &[2, 2, 2, 2]].concat());
+        assert_eq!(pack, [&call[..], &[1, 1, 1], &call, &[2, 2, 2, 2]].concat());
     }
 
     #[test]

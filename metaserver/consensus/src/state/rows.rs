@@ -103,8 +103,8 @@ impl Caches {
             self.invalidate_listings(changes);
         }
         self.update_paths(changes);
-        for RowChange { key, value, .. } in changes.rows.iter().filter(|row| is_hot(&row.key)) {
-            self.hot.insert(key.clone(), value.clone());
+        for RowChange { key, value, .. } in changes.rows.iter().filter(|row| is_hot(row.key)) {
+            self.hot.insert(key.to_vec(), value.map(Bytes::copy_from_slice));
         }
         for (id, inode) in changes.inodes.drain(..) {
             match inode {

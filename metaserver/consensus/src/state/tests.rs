@@ -291,7 +291,7 @@ fn reply_of_format_1_answers_a_retry_after_each_restart() {
     store.apply(&[entry(0, Op::SetSettings(Box::default()))]).unwrap();
     let (call, reply) = (CallId { client: [9; 16], call: 5 }, Reply::Bool(true));
     let key = keys::retry(0, call);
-    store.current.read().database.db().put(&key, keys::encode(&reply).unwrap()).unwrap();
+    store.current.read().database.db().put(key, keys::encode(&reply).unwrap()).unwrap();
     store.flush().unwrap();
     drop(store);
     for index in 1..3 {

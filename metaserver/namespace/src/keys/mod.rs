@@ -15,15 +15,15 @@ use serde::de::DeserializeOwned;
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::caller::CallId;
+use crate::encoding;
 use crate::error::RowsError;
 use crate::xattr::{XAttrName, XAttrNamespace};
 
 /// The version byte before each value.
 pub const FORMAT_VERSION: u8 = 1;
 
-/// A buffer of this size holds nearly all encoded values. It saves reallocations: a growing vector
-/// would move an inode's bytes five times.
-const USUAL_VALUE: usize = 512;
+/// A buffer of this size holds most encoded values.
+const USUAL_VALUE: usize = 96;
 
 /// Tags of the tables: the first byte of each key.
 pub mod table {
@@ -80,6 +80,7 @@ pub const RETRY_PREFIX: &[u8] = b"\x00retry";
 pub(crate) const PRESENT: Bytes = Bytes::from_static(&[FORMAT_VERSION]);
 
 /// The start of most keys: the tag of a table, and an id.
+#[inline]
 pub(crate) fn head(tag: u8, id: u64) -> [u8; 9] {
     let mut head = [tag; 9];
     head[1..].copy_from_slice(&id.to_be_bytes());
@@ -101,11 +102,13 @@ pub fn dentry_prefix(parent: u64) -> Vec<u8> {
 }
 
 /// The directory in the key of an entry; `None` for keys of other tables.
+#[inline]
 pub fn dentry_parent(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(*key.strip_prefix(&[table::DENTRY])?.first_chunk()?))
 }
 
 /// The name in a key of [`dentry`].
+#[inline]
 pub fn dentry_name(key: &[u8]) -> &[u8] {
     key.get(9..).unwrap_or_default()
 }
@@ -222,23 +225,24 @@ pub fn lease_time_parts(key: &[u8]) -> Option<(i64, &str)> {
 
 /// Prefix of the keys of one generation of the retry cache.
 pub fn retry_prefix(generation: u64) -> Vec<u8> {
-    let mut key = Vec::with_capacity(RETRY_PREFIX.len() + 28);
-    key.extend_from_slice(RETRY_PREFIX);
-    key.extend_from_slice(&generation.to_be_bytes());
-    key
+    [RETRY_PREFIX, &generation.to_be_bytes()].concat()
 }
 
 /// Key of a call's reply in the retry cache.
-pub fn retry(generation: u64, call: CallId) -> Vec<u8> {
-    let mut key = retry_prefix(generation);
-    key.extend_from_slice(&call.client);
-    key.extend_from_slice(&call.call.to_be_bytes());
+#[inline]
+pub fn retry(generation: u64, call: CallId) -> [u8; 34] {
+    let mut key = [0; 34];
+    key[..6].copy_from_slice(RETRY_PREFIX);
+    key[6..14].copy_from_slice(&generation.to_be_bytes());
+    key[14..30].copy_from_slice(&call.client);
+    key[30..].copy_from_slice(&call.call.to_be_bytes());
     key
 }
 
 /// Splits a key of [`retry`] or a prefix of [`retry_prefix`] into the generation and the rest.
 ///
 /// Returns `None` for other keys.
+#[inline]
 pub fn split_retry(key: &[u8]) -> Option<(u64, &[u8])> {
     let (generation, call) = key.strip_prefix(RETRY_PREFIX)?.split_first_chunk()?;
     Some((u64::from_be_bytes(*generation), call))
@@ -252,37 +256,15 @@ pub fn trailing_id(key: &[u8]) -> Option<u64> {
 
 /// Encodes a value as version byte and postcard.
 pub fn encode<T: Serialize>(value: &T) -> Result<Bytes, RowsError> {
-    let mut space = [0; USUAL_VALUE];
-    match encode_within(value, &mut space) {
-        Some(bytes) => Ok(Bytes::copy_from_slice(bytes)),
-        None => encode_large(value).map(Bytes::from),
-    }
+    let mut bytes = Vec::with_capacity(USUAL_VALUE);
+    append(value, &mut bytes)?;
+    Ok(bytes.into())
 }
 
-/// Encodes like [`encode`], but only lends the bytes to `visit`, which saves an allocation.
-pub(crate) fn with_encoded<T: Serialize, O>(
-    value: &T,
-    visit: impl FnOnce(&[u8]) -> O,
-) -> Result<O, RowsError> {
-    let mut space = [0; USUAL_VALUE];
-    match encode_within(value, &mut space) {
-        Some(bytes) => Ok(visit(bytes)),
-        None => encode_large(value).map(|bytes| visit(&bytes)),
-    }
-}
-
-/// Encodes into `space`, if it is large enough.
-fn encode_within<'s, T: Serialize>(value: &T, space: &'s mut [u8]) -> Option<&'s [u8]> {
-    let (version, body) = space.split_first_mut()?;
-    *version = FORMAT_VERSION;
-    let length = postcard::to_slice(value, body).ok()?.len();
-    space.get(..=length)
-}
-
-fn encode_large<T: Serialize>(value: &T) -> Result<Vec<u8>, RowsError> {
-    // There is no I/O, so only a faulty Serialize can fail here.
-    postcard::to_extend(value, vec![FORMAT_VERSION])
-        .map_err(|e| RowsError::Storage(format!("encoding a row: {e}")))
+/// Like [`encode`], but appends the bytes to `out`.
+pub(crate) fn append<T: Serialize>(value: &T, out: &mut Vec<u8>) -> Result<(), RowsError> {
+    out.push(FORMAT_VERSION);
+    encoding::append(value, out).map_err(|e| RowsError::Storage(format!("encoding a row: {e}")))
 }
 
 /// Decodes a value of [`encode`].
@@ -358,15 +340,22 @@ pub(crate) fn dangling(parent: u64, name: &[u8], child: u64) -> RowsError {
 }
 
 /// Whether checksum and exports cover the row's table.
+#[inline]
 pub fn is_covered(key: &[u8]) -> bool {
     matches!(key.first(), Some(&tag) if tag > table::META && tag <= table::LAST)
 }
 
 /// Computes a row's part of the checksum. Callers reuse `scratch` to save allocations.
 pub fn row_hash(key: &[u8], value: &[u8], scratch: &mut Vec<u8>) -> u128 {
-    scratch.clear();
-    scratch.extend_from_slice(&(key.len() as u32).to_le_bytes());
-    scratch.extend_from_slice(key);
+    start_hashed_row(key, scratch);
     scratch.extend_from_slice(value);
     xxh3_128(scratch)
+}
+
+/// Replaces `row` by what [`row_hash`] hashes before the value.
+#[inline]
+pub(crate) fn start_hashed_row(key: &[u8], row: &mut Vec<u8>) {
+    row.clear();
+    row.extend_from_slice(&(key.len() as u32).to_le_bytes());
+    row.extend_from_slice(key);
 }

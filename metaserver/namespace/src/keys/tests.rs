@@ -83,7 +83,7 @@ fn keys_keep_their_bytes() {
         (block(16400, 2), "0a000000000000401000000002"),
         (block_owner(LAST_RESERVED_BLOCK + 1), "0b0000000040000001"),
         (
-            retry(5, CallId { client: [7; 16], call: 3 }),
+            retry(5, CallId { client: [7; 16], call: 3 }).to_vec(),
             "007265747279000000000000000507070707070707070707070707070707000000\
              03",
         ),
@@ -170,8 +170,9 @@ fn values_of_all_sizes_have_the_same_format() {
         let mut expected = vec![FORMAT_VERSION];
         expected.extend(postcard::to_stdvec(&text).unwrap());
         assert_eq!(encode(&text).unwrap(), expected, "{length}");
-        let lent = with_encoded(&text, <[u8]>::to_vec).unwrap();
-        assert_eq!(lent, expected, "{length}");
+        let mut appended = vec![7];
+        append(&text, &mut appended).unwrap();
+        assert_eq!(appended[1..], expected, "{length}");
     }
 }
 

@@ -235,7 +235,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let value = keys::encode(&FileBlock::written(block, pipeline.to_vec()))?;
         self.overlay.set_known_raw(keys::block(id, count), None, Some(value));
         let owner = keys::encode(&BlockOwner { file: id, index: count })?;
-        self.overlay.new_raw(keys::block_owner(block.id), owner);
+        self.overlay.new_raw(&keys::block_owner(block.id), owner);
         self.overlay.edit(id)?.set_blocks(count.saturating_add(1), offset)?;
         Ok(Reply::BlockAdded(Box::new(AddedBlock { block, offset, pipeline: pipeline.to_vec() })))
     }

@@ -110,7 +110,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let inode =
             self.insert(actor, resolved, with_implicit_uwx((above, None)), mode, Leaf::File(file))?;
         if !content.is_empty() {
-            self.overlay.new_raw(keys::content(inode.id), keys::encode_raw(content));
+            self.overlay.new_raw(&keys::content(inode.id), keys::encode_raw(content));
         }
         if let Some(holder) = holder {
             self.open_lease(holder, inode.id)?;

@@ -242,7 +242,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.overlay.set_raw(key.to_vec(), value.cloned())?;
             }
             Row::Raw => match value {
-                Some(value) if fresh => self.overlay.new_raw(key.to_vec(), value.clone()),
+                Some(value) if fresh => self.overlay.new_raw(key, value.clone()),
                 value => self.overlay.set_raw(key.to_vec(), value.cloned())?,
             },
         }

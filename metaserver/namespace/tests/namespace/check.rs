@@ -37,18 +37,18 @@ pub fn reap(rows: &mut MemoryRows, step: u32) {
 /// Checks that changed rows are unique, that new ones are not in `before`, and that the decoded
 /// values equal them.
 pub fn check_changes(before: &MemoryRows, changes: &Changes) {
-    let rows: BTreeMap<_, _> = changes.rows.iter().map(|row| (&row.key, &row.value)).collect();
+    let rows: BTreeMap<_, _> = changes.rows.iter().map(|row| (row.key, row.value)).collect();
     assert_eq!(rows.len(), changes.rows.len(), "{:?}", changes.rows);
     for row in changes.rows.iter().filter(|row| row.is_new) {
-        assert!(!before.rows.contains_key(&row.key), "{row:?}");
+        assert!(!before.rows.contains_key(row.key), "{row:?}");
     }
     for (id, inode) in &changes.inodes {
-        let row = rows[&keys::inode(*id)].as_ref();
+        let row = rows[&*keys::inode(*id)];
         let decoded: Option<Inode> = row.map(|v| keys::decode(b"", v).expect("decodes"));
         assert_eq!(decoded.as_ref(), inode.as_deref());
     }
     for (parent, name, entry) in &changes.dentries {
-        let row = rows[&keys::dentry(*parent, name)].as_ref();
+        let row = rows[&*keys::dentry(*parent, name)];
         let decoded: Option<Dentry> = row.map(|v| keys::decode(b"", v).expect("decodes"));
         assert_eq!(decoded.as_ref(), entry.as_ref());
     }
