@@ -1,7 +1,7 @@
 //! Damaged or foreign volumes, and invalid configurations. The server must end with an error.
 
 use std::fs::OpenOptions;
-use std::io::{Read as _, Seek as _, SeekFrom, Write as _};
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -39,16 +39,12 @@ fn largest(directory: &Path, suffix: &str) -> anyhow::Result<PathBuf> {
     Ok(files.pop().with_context(|| format!("no *{suffix} in {}", directory.display()))?.1)
 }
 
-/// Inverts a few bytes in the middle of a file.
+/// Inverts a few bytes in the middle of a file's content. Zeros at its end do not count.
 fn damage(path: &Path) -> anyhow::Result<()> {
-    let mut file = OpenOptions::new().read(true).write(true).open(path)?;
-    let middle = file.metadata()?.len() / 2;
-    let mut bytes = [0; 16];
-    file.seek(SeekFrom::Start(middle))?;
-    file.read_exact(&mut bytes)?;
-    file.seek(SeekFrom::Start(middle))?;
-    file.write_all(&bytes.map(|byte| !byte))?;
-    Ok(())
+    let mut bytes = std::fs::read(path)?;
+    let middle = bytes.iter().rposition(|byte| *byte != 0).context("the file is empty")? / 2;
+    bytes.iter_mut().skip(middle).take(16).for_each(|byte| *byte = !*byte);
+    Ok(std::fs::write(path, bytes)?)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -82,7 +78,7 @@ async fn a_damaged_raft_log_is_rejected() {
             client.create(&format!("/files/{number}"), b"some content", false).await?;
         }
         cluster.server_mut(0).kill().await?;
-        damage(&largest(&cluster.server(0).data_dir().join("log"), ".log")?)?;
+        damage(&largest(&cluster.server(0).data_dir().join("log"), ".segment")?)?;
         let log = start_fails(cluster, 0).await?;
         ensure!(log.to_lowercase().contains("corrupt"), "{log}");
         Ok(())
@@ -99,9 +95,10 @@ async fn an_incomplete_entry_at_the_end_of_the_raft_log_is_ignored() {
         }
         let follower = cluster.follower().await?;
         cluster.server_mut(follower).kill().await?;
-        let path = largest(&cluster.server(follower).data_dir().join("log"), ".log")?;
-        let file = OpenOptions::new().append(true).open(&path)?;
-        (&file).write_all(&[0x5a; 5])?;
+        let path = largest(&cluster.server(follower).data_dir().join("log"), ".segment")?;
+        // The last record may end with a few zeros of its own.
+        let end = std::fs::read(&path)?.iter().rposition(|byte| *byte != 0).unwrap_or(0) + 600;
+        OpenOptions::new().write(true).open(&path)?.write_all_at(&[0x5a; 5], end as u64)?;
         cluster.server_mut(follower).start()?;
         cluster.server_mut(follower).wait_for_admin_api(TIMEOUT).await?;
         cluster.wait_until_ready().await?;

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::{Buf as _, Bytes};
-use metafs_namespace::Command;
+use metafs_namespace::{Command, encoding};
 use openraft::EntryPayload;
 use openraft::vote::RaftLeaderId;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -121,26 +121,37 @@ impl TryFrom<MembershipCode> for StoredMembership {
 
 /// Encodes the version byte, followed by a value.
 pub fn encode<T: Serialize>(what: &'static str, value: &T) -> Result<Vec<u8>, CodecError> {
-    // Nearly all values fit into this buffer. A growing vector would be reallocated several times.
-    let mut space = [VERSION; 512];
-    let length =
-        space.get_mut(1..).and_then(|body| Some(postcard::to_slice(value, body).ok()?.len()));
-    match length.and_then(|length| space.get(..=length)) {
-        Some(bytes) => Ok(bytes.to_vec()),
-        None => {
-            postcard::to_extend(value, vec![VERSION]).map_err(|e| CodecError::malformed(what, e))
-        }
-    }
+    // Nearly all values fit into this. A growing vector would be reallocated several times.
+    let mut bytes = Vec::with_capacity(256);
+    append(what, value, &mut bytes)?;
+    Ok(bytes)
+}
+
+/// Like [`encode`], but appends the bytes to `out`.
+pub fn append<T: Serialize>(
+    what: &'static str,
+    value: &T,
+    out: &mut Vec<u8>,
+) -> Result<(), CodecError> {
+    out.push(VERSION);
+    encoding::append(value, out).map_err(|e| CodecError::malformed(what, e))
 }
 
 /// Decodes the output of [`encode`]. Fails if bytes follow the value.
 pub fn decode<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T, CodecError> {
-    let (value, rest) = postcard::take_from_bytes(body(what, bytes)?)
-        .map_err(|e| CodecError::malformed(what, e))?;
+    let (value, rest) = decode_first(what, bytes)?;
     if !rest.is_empty() {
         return Err(CodecError::malformed(what, format!("{} trailing bytes", rest.len())));
     }
     Ok(value)
+}
+
+/// Decodes the value at the start of `bytes`. Returns it with the bytes that follow.
+pub fn decode_first<'a, T: DeserializeOwned>(
+    what: &'static str,
+    bytes: &'a [u8],
+) -> Result<(T, &'a [u8]), CodecError> {
+    postcard::take_from_bytes(body(what, bytes)?).map_err(|e| CodecError::malformed(what, e))
 }
 
 fn body<'a>(what: &'static str, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
@@ -181,16 +192,12 @@ pub fn encode_entry(entry: &Entry, out: &mut Vec<u8>) -> Result<(), CodecError> 
         EntryPayload::Normal(_) => PayloadKind::Command,
         EntryPayload::Membership(_) => PayloadKind::Membership,
     };
-    out.push(VERSION);
-    let head = EntryHead { id: entry.log_id.into(), kind };
-    let mut buffer = [0u8; 32];
-    out.extend_from_slice(postcard::to_slice(&head, &mut buffer).map_err(error)?);
+    append("log entry", &EntryHead { id: entry.log_id.into(), kind }, out)?;
     match &entry.payload {
         EntryPayload::Blank => {}
         EntryPayload::Normal(command) => out.extend_from_slice(&command.0),
         EntryPayload::Membership(m) => {
-            let code = MembershipCode::new(None, m);
-            out.extend_from_slice(&postcard::to_stdvec(&code).map_err(error)?);
+            encoding::append(&MembershipCode::new(None, m), out).map_err(error)?;
         }
     }
     Ok(())
@@ -200,8 +207,7 @@ pub fn encode_entry(entry: &Entry, out: &mut Vec<u8>) -> Result<(), CodecError> 
 pub fn decode_entry(mut record: Bytes) -> Result<Entry, CodecError> {
     const WHAT: &str = "log entry";
     let error = |e| CodecError::malformed(WHAT, e);
-    let (head, rest): (EntryHead, _) =
-        postcard::take_from_bytes(body(WHAT, &record)?).map_err(error)?;
+    let (head, rest): (EntryHead, _) = decode_first(WHAT, &record)?;
     let payload = match head.kind {
         PayloadKind::Blank if !rest.is_empty() => {
             return Err(CodecError::malformed(WHAT, "a blank entry with a payload"));
@@ -221,6 +227,7 @@ pub fn decode_entry(mut record: Bytes) -> Result<Entry, CodecError> {
 
 /// Appends the records of `entries` to `out`, each after its length.
 pub fn encode_entries(entries: &[Entry], out: &mut Vec<u8>) -> Result<(), CodecError> {
+    out.reserve(entries.iter().map(entry_size).sum());
     for entry in entries {
         let at = out.len();
         out.extend_from_slice(&[0; 4]);

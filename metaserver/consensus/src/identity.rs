@@ -6,7 +6,7 @@
 //! ```text
 //! DIR/identity.json   node id and cluster id; written atomically
 //! DIR/LOCK            locked while a process uses the volume
-//! DIR/log/            RocksDB of the Raft log
+//! DIR/log/            segments of the Raft log
 //! DIR/state/          RocksDB of the state machine; CURRENT names the directory in use
 //! DIR/incoming/       snapshots being received; emptied at the start
 //! DIR/snapshots/      checkpoints being sent; emptied at the start
@@ -21,9 +21,9 @@ use serde::{Deserialize, Serialize};
 
 /// Version of the on-disk format of the whole volume.
 ///
-/// Format 2 has several log entries in a row, and several replies of the retry cache. This version
-/// reads format 1 too.
-pub const FORMAT: u32 = 2;
+/// Format 2 has several replies of the retry cache in a row. Format 3 has the Raft log in files of
+/// its own, not in RocksDB. This version reads the earlier formats too.
+pub const FORMAT: u32 = 3;
 
 const FILE: &str = "identity.json";
 
@@ -267,7 +267,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join(FILE), r#"{"format":1,"nodeId":7,"clusterId":"one"}"#).unwrap();
         assert_eq!(Identity::open(dir.path()).unwrap().node_id(), 7);
-        let upgraded = Record { format: 2, node_id: 7, cluster_id: Some("one".into()) };
+        let upgraded = Record { format: 3, node_id: 7, cluster_id: Some("one".into()) };
         assert_eq!(read(dir.path()).unwrap(), Some(upgraded));
     }
 
@@ -275,11 +275,11 @@ mod tests {
     fn unknown_format_and_damaged_identity_are_errors() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join(FILE);
-        fs::write(&file, r#"{"format":3,"nodeId":1,"shards":[]}"#).unwrap();
+        fs::write(&file, r#"{"format":4,"nodeId":1,"shards":[]}"#).unwrap();
         let error = Identity::open(dir.path()).unwrap_err();
         assert_eq!(
             error.to_string(),
-            "this volume was written by a newer version (format 3); this binary knows up to 2"
+            "this volume was written by a newer version (format 4); this binary knows up to 3"
         );
         for broken in ["", "{", r#"{"format":1}"#, r#"{"format":0,"nodeId":1}"#] {
             fs::write(&file, broken).unwrap();

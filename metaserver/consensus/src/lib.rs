@@ -1,8 +1,8 @@
 //! Replicates the namespace between the members of a cluster with Raft (openraft).
 //!
-//! The server crate runs one [`Node`]. Each node keeps the Raft log and the state machine in two
-//! RocksDB instances on one volume. The rules of the file system are in `metafs-namespace`: this
-//! crate passes it the committed commands and stores the changed rows that it returns.
+//! The server crate runs one [`Node`]. Each node keeps the Raft log in files, and the state machine
+//! in RocksDB, on one volume. The rules of the file system are in `metafs-namespace`: this crate
+//! passes it the committed commands and stores the changed rows that it returns.
 //!
 //! - [`types`], [`codec`]: the replicated types and their encoding on disk and on the wire.
 //! - [`identity`], [`space`]: a volume's node id, cluster id, directory layout and free space.
@@ -50,4 +50,4 @@ pub const CONNECTIONS: usize = 64;
 
 /// Maximum number of files that the databases of a server keep open.
 pub const OPEN_FILES: usize =
-    (log::rows::MAX_OPEN_FILES + state::options::MAX_OPEN_FILES).unsigned_abs() as usize;
+    (log::MAX_OPEN_FILES + state::options::MAX_OPEN_FILES).unsigned_abs() as usize;

@@ -15,7 +15,7 @@ pub struct Space {
     pub total: u64,
 }
 
-/// Space that must stay free: enough to flush RocksDB's write buffers and to close the databases.
+/// Space that must stay free: enough to flush RocksDB's write buffers and to close the database.
 const RESERVE: u64 = 96 << 20;
 
 impl Space {

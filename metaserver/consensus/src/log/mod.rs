@@ -1,12 +1,14 @@
-//! The Raft log, in its own RocksDB at `DIR/log`.
+//! The Raft log, in the files of `DIR/log` ([`segments`]).
 //!
 //! [`LogStore`] implements openraft's log storage. An append returns at once, and its entries can
 //! be read at once from memory ([`tail`]). One thread ([`writer`]) writes them to disk, with one
 //! fsync for all that are waiting (group commit).
 
-pub mod rows;
-mod run;
+mod appender;
+mod record;
+mod segments;
 pub mod tail;
+mod upgrade;
 pub mod vote;
 mod writer;
 
@@ -23,17 +25,16 @@ use futures::Stream;
 use openraft::EntryPayload;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
-use rocksdb::DB;
-use serde::de::DeserializeOwned;
 use tokio::sync::{oneshot, watch};
 
-use crate::codec::{self, LogIdCode, VoteCode, entry_size};
 use crate::fatal::Fatal;
 use crate::high_water::HighWaterMarks;
 use crate::identity::Identity;
 use crate::metrics::ConsensusMetrics;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
-use rows::{COMMITTED, ENTRIES, HIGH_WATER, LogDb, META, PURGED, VOTE};
+use appender::{Appender, EncodedEntries};
+use record::State;
+use segments::Segments;
 use tail::Tail;
 use vote::SavedVote;
 use writer::{Request, Shared, Writer};
@@ -45,6 +46,9 @@ pub use vote::VOTE_PROMISE;
 /// A single entry may be larger.
 pub const MAX_PAYLOAD: usize = 1 << 20;
 
+/// Files that the log may have open: the newest segment, and one for each reader.
+pub const MAX_OPEN_FILES: i32 = 64;
+
 /// Bytes of entries kept in memory for followers and for the state machine.
 const TAIL_BUDGET: usize = 16 << 20;
 
@@ -55,7 +59,7 @@ pub struct LogStore {
 }
 
 struct Inner {
-    db: Arc<LogDb>,
+    segments: Arc<Segments>,
     tail: Arc<Mutex<Tail>>,
     /// Number of the last append request. Locked while the request is queued, so that requests are
     /// queued in the order of their numbers.
@@ -68,44 +72,34 @@ struct Inner {
 }
 
 impl LogStore {
-    /// Opens the log. Checks its first and last entry; the others are checked when they are read.
+    /// Opens the log. Checks its newest segment; the others are checked when they are read.
     pub fn open(
         volume: Arc<Identity>,
         fatal: Fatal,
         metrics: ConsensusMetrics,
     ) -> io::Result<Self> {
-        let db = Arc::new(rows::open(volume).map_err(io::Error::other)?);
-        let vote: Option<VoteCode> = read_meta(&db, "vote", VOTE)?;
-        let committed: Option<LogIdCode> = read_meta(&db, "committed log id", COMMITTED)?;
-        let purged: Option<LogIdCode> = read_meta(&db, "purged log id", PURGED)?;
+        upgrade::run(&volume)?;
+        let segments = Segments::list(volume)?;
+        let appender = Appender::open(segments.clone())?;
+        appender.delete_purged();
+        let State { last, purged, committed, vote, high_water: marks } = appender.state.clone();
         let purged = purged.map(LogId::from);
-        let last = rows::last_entry(&db)?.map(|e| e.log_id).filter(|last| Some(*last) > purged);
-        if let Some(last) = last {
-            // The first entry after the purged ones must exist, otherwise there is a gap.
-            let first = purged.map_or(0, |p| p.index + 1);
-            let run = rows::run_from(&db, first)?;
-            if run.first().is_none_or(|entry| entry.log_id.index > first) {
-                return Err(missing(first, last.index));
-            }
-        }
+        let last = last.map(LogId::from).filter(|last| Some(*last) > purged);
         let tail = Arc::new(Mutex::new(Tail::new(TAIL_BUDGET, purged, last)));
         let committed = watch::Sender::new(committed.map(LogId::from));
         let high_water = Arc::new(HighWaterMarks::default());
-        if let Some(marks) =
-            db.get_cf(rows::family(&db, META)?, HIGH_WATER).map_err(io::Error::other)?
-        {
+        if !marks.is_empty() {
             high_water.raise_encoded(&marks)?;
         }
         let shared = Shared {
-            db: db.clone(),
             tail: tail.clone(),
             committed: committed.subscribe(),
             high_water: high_water.clone(),
         };
-        let writer = Writer::start(shared, fatal, metrics)?;
+        let writer = Writer::start(appender, shared, fatal, metrics)?;
         Ok(Self {
             inner: Arc::new(Inner {
-                db,
+                segments,
                 tail,
                 ticket: Mutex::new(0),
                 committed,
@@ -168,39 +162,20 @@ impl LogStore {
         self.last().is_none() && self.vote().is_none()
     }
 
-    pub fn db(&self) -> &DB {
-        &self.inner.db
-    }
-
-    /// Average size of the newest entries in bytes.
+    /// Average size of an entry in bytes: of the newest ones, or on disk if that is more.
     pub fn entry_bytes(&self) -> u64 {
-        self.inner.tail.lock().entry_bytes()
+        let end = self.last().map_or(0, |last| last.index + 1);
+        let count = end.saturating_sub(self.inner.segments.first_index());
+        let on_disk = self.disk_bytes().checked_div(count).unwrap_or(0);
+        self.inner.tail.lock().entry_bytes().max(on_disk)
     }
 
-    /// Approximate size of the entries on disk in bytes.
+    /// Size of the files in bytes.
     pub fn disk_bytes(&self) -> u64 {
-        self.entries_property("rocksdb.total-sst-files-size")
-            + self.entries_property("rocksdb.cur-size-all-mem-tables")
+        self.inner.segments.size()
     }
 
-    /// Whether RocksDB is still compacting.
-    ///
-    /// Until then some entries are in files of the first level, whose space a purge cannot free.
-    pub fn is_compacting(&self) -> bool {
-        self.entries_property("rocksdb.compaction-pending")
-            + self.entries_property("rocksdb.num-running-compactions")
-            > 0
-    }
-
-    /// Reads a RocksDB property of the entries' column family; 0 if it is not available.
-    fn entries_property(&self, name: &str) -> u64 {
-        rows::family(&self.inner.db, ENTRIES)
-            .ok()
-            .and_then(|f| self.inner.db.property_int_value_cf(f, name).ok().flatten())
-            .unwrap_or(0)
-    }
-
-    /// Writes all queued requests to disk, then ends the writer and RocksDB's background threads.
+    /// Writes all queued requests to disk, then ends the writer.
     ///
     /// Later writes fail.
     pub async fn close(&self) {
@@ -208,11 +183,7 @@ impl LogStore {
         self.inner.writer.send(Request::Stop(done));
         let _ = wait.await;
         let inner = self.inner.clone();
-        let ended = tokio::task::spawn_blocking(move || {
-            inner.writer.join();
-            inner.db.cancel_all_background_work(true);
-        });
-        if ended.await.is_err() {
+        if tokio::task::spawn_blocking(move || inner.writer.join()).await.is_err() {
             tracing::error!("closing the log failed");
         }
     }
@@ -222,8 +193,8 @@ impl LogStore {
         match self.read_cached(start, end) {
             Ok(entries) => Ok(entries),
             Err(end) => {
-                let db = self.inner.db.clone();
-                tokio::task::spawn_blocking(move || read_range(&db, start, end, MAX_PAYLOAD))
+                let segments = self.inner.segments.clone();
+                tokio::task::spawn_blocking(move || segments.read(start, end))
                     .await
                     .map_err(io::Error::other)?
             }
@@ -232,8 +203,7 @@ impl LogStore {
 
     /// Like [`LogStore::read`], but blocks.
     pub fn read_blocking(&self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
-        self.read_cached(start, end)
-            .or_else(|end| read_range(&self.inner.db, start, end, MAX_PAYLOAD))
+        self.read_cached(start, end).or_else(|end| self.inner.segments.read(start, end))
     }
 
     /// Reads entries from memory. An error means that they are on disk, and is the end of the range
@@ -365,22 +335,27 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         if entries.iter().any(|entry| matches!(entry.payload, EntryPayload::Membership(_))) {
             self.start_epoch();
         }
+        let mut parts = EncodedEntries::split(&entries)?;
         let mut ticket = self.inner.ticket.lock();
         *ticket += 1;
         {
             let mut tail = self.inner.tail.lock();
-            for entry in &entries {
-                tail.push(entry.clone(), *ticket).map_err(io::Error::other)?;
+            for entry in entries {
+                tail.push(entry, *ticket).map_err(io::Error::other)?;
             }
         }
-        self.inner.writer.send(Request::Append { entries, ticket: *ticket, callback });
+        let last = parts.pop();
+        for entries in parts {
+            self.inner.writer.send(Request::Append { entries: Some(entries), end: None });
+        }
+        self.inner.writer.send(Request::Append { entries: last, end: Some((*ticket, callback)) });
         Ok(())
     }
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
         self.inner.tail.lock().truncate(last);
         let (done, wait) = oneshot::channel();
-        self.inner.writer.send(Request::Truncate(last.map_or(0, |l| l.index + 1), done));
+        self.inner.writer.send(Request::Truncate(last, done));
         wait.await.map_err(io::Error::other)?
     }
 
@@ -394,40 +369,4 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 fn missing(index: u64, last: u64) -> io::Error {
     let message = format!("log entry {index} is missing (the log goes up to {last})");
     io::Error::new(io::ErrorKind::InvalidData, message)
-}
-
-fn read_meta<T: DeserializeOwned>(
-    db: &DB,
-    what: &'static str,
-    key: &[u8],
-) -> io::Result<Option<T>> {
-    match db.get_cf(rows::family(db, META)?, key).map_err(io::Error::other)? {
-        None => Ok(None),
-        Some(bytes) => Ok(Some(codec::decode(what, &bytes)?)),
-    }
-}
-
-/// Reads at least one entry, and at most `max_bytes`. A gap is an error.
-fn read_range(db: &DB, start: u64, end: u64, max_bytes: usize) -> io::Result<Vec<Entry>> {
-    let (mut out, mut bytes, mut expected) = (Vec::new(), 0usize, start);
-    'runs: for run in rows::runs_from(db, start)? {
-        for entry in run?.into_iter().filter(|entry| entry.log_id.index >= start) {
-            if entry.log_id.index != expected {
-                return Err(missing(expected, entry.log_id.index));
-            }
-            bytes += entry_size(&entry);
-            if !out.is_empty() && bytes > max_bytes {
-                break 'runs;
-            }
-            out.push(entry);
-            expected += 1;
-            if expected >= end {
-                break 'runs;
-            }
-        }
-    }
-    if out.is_empty() {
-        return Err(missing(start, end.saturating_sub(1)));
-    }
-    Ok(out)
 }

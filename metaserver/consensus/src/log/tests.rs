@@ -1,15 +1,16 @@
 //! Tests of the log on disk: restarts, damage and crashes.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use openraft::EntryPayload;
 use openraft::vote::RaftLeaderId;
 use proptest::prelude::*;
+use rocksdb::{DB, Options};
 use tempfile::TempDir;
 
-use super::rows::entry_key;
 use super::*;
+use crate::codec::{self, LogIdCode, VoteCode};
 use crate::node::common::copy;
 use crate::types::CommandBytes;
 
@@ -122,130 +123,259 @@ async fn purge_frees_disk_space() {
     assert!(full > 64 << 20, "{full}");
     log.purge(id(1, 150)).await.unwrap();
     append(&mut log, vec![entry(1, 160, 10)]).await.unwrap();
-    let (mut freed, deadline) = (log.disk_bytes(), std::time::Instant::now());
-    while freed > full / 2 && deadline.elapsed().as_secs() < 30 {
-        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-        log.purge(id(1, 150)).await.unwrap();
-        freed = log.disk_bytes();
-    }
-    assert!(freed <= full / 2, "{freed} of {full}");
+    let mut log = reopen(log, dir.path()).await;
+    let left: u64 = segments(dir.path()).iter().map(|path| path.metadata().unwrap().len()).sum();
+    assert!(left <= full / 4 && left == log.disk_bytes(), "{left} of {full}");
     assert_eq!(log.try_get_log_entries(..).await.unwrap().len(), 10);
     log.close().await;
 }
 
-/// Changes the row of an entry directly in the database.
-fn set_row(log: &LogStore, index: u64, record: Option<&[u8]>) {
-    let family = rows::family(log.db(), ENTRIES).unwrap();
-    match record {
-        Some(record) => log.db().put_cf(family, entry_key(index), record).unwrap(),
-        None => log.db().delete_cf(family, entry_key(index)).unwrap(),
+async fn reopen(log: LogStore, dir: &Path) -> LogStore {
+    log.close().await;
+    drop(log);
+    open(dir).await.unwrap()
+}
+
+/// All files of the log, oldest first.
+fn segments(dir: &Path) -> Vec<PathBuf> {
+    let files = fs::read_dir(Identity::log_dir(dir)).unwrap();
+    let mut paths: Vec<_> = files.map(|file| file.unwrap().path()).collect();
+    paths.sort();
+    paths
+}
+
+fn flip_bit(path: &Path, position: usize) {
+    let mut bytes = fs::read(path).unwrap();
+    bytes[position] ^= 1;
+    fs::write(path, bytes).unwrap();
+}
+
+/// Writes a log of three segments, with entries of 1,000 bytes: 0 to 9, 10 to 19, and 20 to 29.
+async fn three_segments() -> (TempDir, [PathBuf; 3]) {
+    let dir = TempDir::new().unwrap();
+    let mut log = open(dir.path()).await.unwrap();
+    for index in 0..30 {
+        if index == 10 || index == 20 {
+            append(&mut log, vec![entry(1, index, 1)]).await.unwrap();
+            log.truncate_after(Some(id(1, index - 1))).await.unwrap();
+        }
+        append(&mut log, vec![entry(1, index, 1000)]).await.unwrap();
     }
+    log.close().await;
+    let segments = segments(dir.path()).try_into().unwrap();
+    (dir, segments)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn error_of_a_damaged_entry_names_the_entry() {
-    let dir = TempDir::new().unwrap();
-    let mut log = open(dir.path()).await.unwrap();
-    for index in 0..5 {
-        append(&mut log, vec![entry(1, index, 10)]).await.unwrap();
-    }
-    log.close().await;
-    set_row(&log, 2, Some(&[9, 9, 9]));
-    drop(log);
-
+async fn error_of_a_damaged_entry_names_the_entry_and_the_file() {
+    let (dir, [oldest, ..]) = three_segments().await;
+    flip_bit(&oldest, 2500);
     let mut log = open(dir.path()).await.unwrap();
     let error = log.try_get_log_entries(0..5).await.unwrap_err().to_string();
-    assert!(error.contains("log entry 2 is corrupt: format version 9"), "{error}");
-    set_row(&log, 2, None);
-    let error = log.try_get_log_entries(1..5).await.unwrap_err().to_string();
-    assert!(error.contains("log entry 2 is missing"), "{error}");
-    let mut other = Vec::new();
-    codec::encode_entry(&entry(1, 3, 1), &mut other).unwrap();
-    set_row(&log, 2, Some(&other));
-    let error = log.try_get_log_entries(1..5).await.unwrap_err().to_string();
-    assert!(error.contains("log entry 2 is corrupt: the record is of entry 3"), "{error}");
-    set_row(&log, 0, None);
+    assert!(error.starts_with(oldest.to_str().unwrap()), "{error}");
+    assert!(error.contains("corrupt: log entry 2 needs the damaged record"), "{error}");
+    assert_eq!(log.try_get_log_entries(10..).await.unwrap().len(), 20);
     log.close().await;
-    drop(log);
-    let error = open(dir.path()).await.err().unwrap().to_string();
-    assert!(error.contains("log entry 0 is missing"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn damaged_write_ahead_file_is_an_error() {
-    let dir = TempDir::new().unwrap();
-    let mut log = open(dir.path()).await.unwrap();
-    for i in 0..20 {
-        append(&mut log, vec![entry(1, i, 1000)]).await.unwrap();
-    }
-    log.close().await;
-    drop(log);
-    let wal = newest_wal(dir.path());
-    let mut bytes = fs::read(&wal).unwrap();
-    bytes[5000] ^= 1;
-    fs::write(&wal, bytes).unwrap();
+async fn damaged_newest_segment_is_an_error_and_is_not_changed() {
+    let (dir, [.., newest]) = three_segments().await;
+    flip_bit(&newest, 5000);
+    let damaged = fs::read(&newest).unwrap();
     let error = open(dir.path()).await.err().expect("an error").to_string();
-    assert!(error.contains("Corruption"), "{error}");
+    assert!(error.contains("the log is corrupt: the record at byte"), "{error}");
+    assert_eq!(fs::read(&newest).unwrap(), damaged);
 }
 
-fn newest_wal(dir: &Path) -> std::path::PathBuf {
-    let mut files: Vec<_> = fs::read_dir(Identity::log_dir(dir))
-        .unwrap()
-        .map(|e| e.unwrap().path())
-        .filter(|p| p.extension().is_some_and(|e| e == "log"))
-        .collect();
-    files.sort();
-    files.pop().unwrap()
+/// Without the second segment, entry 10 would be the one that was truncated.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn missing_segment_is_an_error() {
+    for (missing, reason) in [(0, "log entry 0 is missing"), (1, "the segment after")] {
+        let (dir, segments) = three_segments().await;
+        fs::remove_file(&segments[missing]).unwrap();
+        let error = open(dir.path()).await.err().expect("an error").to_string();
+        assert!(error.contains(reason), "{error}");
+    }
+}
+
+/// Deletions are not synced, so a power failure may undo any of them.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn purged_segment_that_comes_back_is_deleted_again() {
+    let (dir, [oldest, _, newest]) = three_segments().await;
+    let content = fs::read(&oldest).unwrap();
+    let mut log = open(dir.path()).await.unwrap();
+    log.purge(id(1, 19)).await.unwrap();
+    log.close().await;
+    assert_eq!(segments(dir.path()), [&*newest]);
+    fs::write(&oldest, content).unwrap();
+    fs::write(oldest.with_extension("tmp"), "half").unwrap();
+    let mut log = reopen(log, dir.path()).await;
+    assert_eq!(segments(dir.path()), [newest]);
+    assert_eq!(log.try_get_log_entries(..).await.unwrap().len(), 10);
+    log.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn most_writes_do_not_change_the_size_of_the_file() {
+    let dir = TempDir::new().unwrap();
+    let mut log = open(dir.path()).await.unwrap();
+    let mut sizes = std::collections::BTreeSet::new();
+    for index in 0..200 {
+        append(&mut log, vec![entry(1, index, 1000)]).await.unwrap();
+        sizes.insert(segments(dir.path())[0].metadata().unwrap().len());
+    }
+    assert_eq!(sizes.len(), 2);
+    assert_eq!(log.entry_bytes(), log.disk_bytes() / 200, "headers and zeros count too");
+    log.close().await;
+}
+
+/// Writes a log of an earlier version: entries 0 to 2 in format 1, and 3 to 6 in format 2.
+fn write_rocksdb_log(dir: &Path, purged: Option<LogId>) -> Vec<Entry> {
+    drop(Identity::open(dir).unwrap());
+    let mut options = Options::default();
+    options.create_if_missing(true);
+    options.create_missing_column_families(true);
+    let db = DB::open_cf(&options, Identity::log_dir(dir), ["entries", "meta"]).unwrap();
+    let put = |family, key: &[u8], value: Vec<u8>| {
+        db.put_cf(db.cf_handle(family).unwrap(), key, value).unwrap();
+    };
+    let entries: Vec<_> = (0..7).map(|index| entry(1, index, 10)).collect();
+    for entry in &entries[..3] {
+        let mut record = Vec::new();
+        codec::encode_entry(entry, &mut record).unwrap();
+        put("entries", &entry.log_id.index.to_be_bytes(), record);
+    }
+    // This row was truncated.
+    put("entries", &9_u64.to_be_bytes(), vec![9]);
+    let family = db.cf_handle("entries").unwrap();
+    db.flush_cf(family).unwrap();
+    db.delete_range_cf(family, 3_u64.to_be_bytes(), u64::MAX.to_be_bytes()).unwrap();
+    let mut run = vec![0];
+    codec::encode_entries(&entries[3..], &mut run).unwrap();
+    put("entries", &6_u64.to_be_bytes(), run);
+    let log_id = |id: LogId| codec::encode("log id", &LogIdCode::from(id)).unwrap();
+    put("meta", b"committed", log_id(id(1, 5)));
+    put("meta", b"vote", codec::encode("vote", &VoteCode::from(Vote::new(4, 2))).unwrap());
+    let marks = HighWaterMarks::default();
+    marks.raise([(9, id(1, 2))]);
+    put("meta", b"high-water", marks.encode().unwrap());
+    purged.into_iter().for_each(|purged| put("meta", b"purged", log_id(purged)));
+    entries
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn log_in_rocksdb_is_converted_and_its_files_are_deleted() {
+    for (purged, first) in [(None, 0), (Some(id(1, 4)), 5), (Some(id(2, 50)), 7)] {
+        let dir = TempDir::new().unwrap();
+        let entries = write_rocksdb_log(dir.path(), purged);
+        let files = Identity::log_dir(dir.path());
+        let mut log = open(dir.path()).await.unwrap();
+        for _ in 0..2 {
+            assert_eq!(log.try_get_log_entries(..).await.unwrap(), entries[first..]);
+            assert_eq!((log.purged(), log.committed()), (purged, Some(id(1, 5))));
+            assert_eq!(
+                (log.vote(), log.high_water().get(9)),
+                (Some(Vote::new(4, 2)), Some(id(1, 2)))
+            );
+            assert_eq!(segments(dir.path()).len(), 1);
+            for leftover in ["UPGRADED", "000009.sst"] {
+                fs::write(files.join(leftover), "").unwrap();
+            }
+            log = reopen(log, dir.path()).await;
+        }
+        log.close().await;
+    }
+}
+
+/// The first attempt fails after most entries. It must have freed their space.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn conversion_frees_space_as_it_goes_and_continues_after_a_failure() {
+    let dir = TempDir::new().unwrap();
+    let mut entries = write_rocksdb_log(dir.path(), None);
+    entries.extend((7..207).map(|index| entry(1, index, 100_000)));
+    let put = |index: u64, record: Vec<u8>, compacts: bool| {
+        let (options, files) = (Options::default(), Identity::log_dir(dir.path()));
+        let db = DB::open_cf(&options, files, ["entries", "meta"]).unwrap();
+        let family = db.cf_handle("entries").unwrap();
+        db.put_cf(family, index.to_be_bytes(), record).unwrap();
+        if compacts {
+            db.compact_range_cf(family, None::<&[u8]>, None::<&[u8]>);
+        }
+    };
+    let run = |entries: &[Entry]| {
+        let mut run = vec![0];
+        codec::encode_entries(entries, &mut run).unwrap();
+        run
+    };
+    let (large, last) = entries[7..].split_at(195);
+    for part in large.chunks(5) {
+        put(part[4].log_id.index, run(part), true);
+    }
+    put(206, vec![9], false);
+    let tables = || {
+        segments(dir.path())
+            .iter()
+            .filter(|path| path.extension().is_some_and(|e| e == "sst"))
+            .count()
+    };
+    let before = tables();
+    let error = open(dir.path()).await.err().expect("an error").to_string();
+    assert!(error.contains("format version 9"), "{error}");
+    assert!(tables() < before / 2, "{} of {before}", tables());
+
+    put(206, run(last), false);
+    let mut log = open(dir.path()).await.unwrap();
+    assert!(log.try_get_log_entries(..).await.unwrap() == entries);
+    log.close().await;
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
-    /// Truncations, purges and reads start in the middle of runs. The log starts in format 1.
+    /// Truncations, purges and reads start in the middle of records and of segments.
     #[test]
-    fn rows_have_the_entries_of_a_vector(
-        steps in prop::collection::vec((0..5u8, 1..9u64, any::<bool>()), 1..30),
+    fn segments_have_the_entries_of_a_vector(
+        steps in prop::collection::vec((0..16u8, 1..9u64, any::<bool>()), 1..30),
     ) {
         tokio::runtime::Runtime::new().unwrap().block_on(async {
             let dir = TempDir::new().unwrap();
-            let log = open(dir.path()).await.unwrap();
-            let mut model: Vec<_> = (0..5).map(|index| entry(1, index, 10)).collect();
-            for entry in &model {
-                let mut record = Vec::new();
-                codec::encode_entry(entry, &mut record).unwrap();
-                set_row(&log, entry.log_id.index, Some(&record));
-            }
-            log.close().await;
-            drop(log);
+            let mut model = write_rocksdb_log(dir.path(), None);
             let (mut log, mut first) = (open(dir.path()).await.unwrap(), 0);
             for ((step, count, reopens), term) in steps.into_iter().zip(2..) {
                 let end = model.len() as u64;
                 match step {
-                    0 => {
+                    0..3 => {
                         model.truncate(end.saturating_sub(count).max(first) as usize);
                         log.truncate_after(model.last().map(|e| e.log_id)).await.unwrap();
                     }
-                    1 if first + count <= end => {
+                    3..6 if first + count <= end => {
                         first += count;
                         log.purge(model[first as usize - 1].log_id).await.unwrap();
                     }
+                    // A snapshot of a new leader replaces the log. It may end before the log did.
+                    6 => {
+                        first += count;
+                        model = (0..first).map(|index| entry(term, index, 0)).collect();
+                        log.purge(id(term, first - 1)).await.unwrap();
+                        log = reopen(log, dir.path()).await;
+                    }
                     _ => {
-                        model.extend((end..end + count).map(|index| entry(term, index, 5000)));
+                        let size = if step == 7 { 700_000 } else { 20_000 };
+                        model.extend((end..end + count).map(|index| entry(term, index, size)));
                         // It does not wait, so the next request may be in the same group.
                         let entries = model[end as usize..].to_vec();
                         log.append(entries, IOFlushed::noop()).await.unwrap();
                     }
                 }
                 if reopens {
-                    log.close().await;
-                    drop(log);
-                    log = open(dir.path()).await.unwrap();
+                    log = reopen(log, dir.path()).await;
                 }
                 assert_eq!(log.last(), model.last().map(|e| e.log_id));
                 for start in first as usize..model.len() {
-                    let expected = &model[start..model.len().min(start + 7)];
-                    let found = log.try_get_log_entries(start as u64..start as u64 + 7).await;
-                    assert_eq!(found.unwrap(), expected);
+                    let expected = &model[start..model.len().min(start + 3)];
+                    let found = log.try_get_log_entries(start as u64..start as u64 + 3).await;
+                    assert!(found.unwrap() == expected, "from entry {start} on");
                 }
             }
             log.close().await;
@@ -253,52 +383,46 @@ proptest! {
     }
 
     /// A power failure loses any part of the unsynced data. All acknowledged entries must still
-    /// exist, and the log must be a prefix of what was written.
+    /// exist, the log must be a prefix of what was written, and it must take new entries.
     #[test]
     fn acknowledged_entries_survive_a_power_failure(
-        batches in prop::collection::vec((1u64..5, 0usize..3000), 1..30),
-        cut in 0.0f64..1.0,
+        batches in prop::collection::vec((1u64..5, 0usize..20_000), 1..12),
+        lost_sectors in prop::collection::vec(prop::bool::weighted(0.1), 1..100),
+        keeps_size in any::<bool>(),
     ) {
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(1)
-            .enable_all()
-            .build()
-            .unwrap();
-        runtime.block_on(async {
+        tokio::runtime::Runtime::new().unwrap().block_on(async {
             let dir = TempDir::new().unwrap();
             let mut log = open(dir.path()).await.unwrap();
-            let wal = newest_wal(dir.path());
-            // After each acknowledgement: the size of the file, and the end of the log.
-            let mut acknowledged = vec![(fs::metadata(&wal).unwrap().len(), 0)];
-            let mut next = 0;
-            for (count, size) in &batches {
-                let entries = (next..next + count).map(|i| entry(1, i, *size)).collect();
-                append(&mut log, entries).await.unwrap();
-                next += count;
-                acknowledged.push((fs::metadata(&wal).unwrap().len(), next));
+            let (mut written, mut acknowledged, mut synced) = (Vec::new(), 0, Vec::new());
+            for (count, size) in batches {
+                acknowledged = written.len();
+                synced = fs::read(&segments(dir.path())[0]).unwrap();
+                written.extend((acknowledged as u64..).take(count as usize).map(|i| entry(1, i, size)));
+                append(&mut log, written[acknowledged..].to_vec()).await.unwrap();
             }
             let crashed = TempDir::new().unwrap();
             copy(dir.path(), crashed.path());
             log.close().await;
-            drop(log);
 
-            let written = acknowledged.last().unwrap().0;
-            let length = (written as f64 * cut) as u64;
-            let file = fs::OpenOptions::new()
-                .write(true)
-                .open(newest_wal(crashed.path()))
-                .unwrap();
-            file.set_len(length).unwrap();
-            drop(file);
-            let least =
-                acknowledged.iter().filter(|(size, _)| *size <= length).map(|a| a.1).max();
-            let mut log = open(crashed.path()).await.unwrap();
-            let found = log.try_get_log_entries(..).await.unwrap();
-            assert!(found.len() as u64 >= least.unwrap_or(0));
-            assert!(found.len() as u64 <= next);
-            for (i, e) in found.iter().enumerate() {
-                assert_eq!(e.log_id, id(1, i as u64));
+            let path = &segments(crashed.path())[0];
+            let mut bytes = fs::read(path).unwrap();
+            if keeps_size {
+                bytes.truncate(synced.len());
             }
+            for (position, byte) in bytes.iter_mut().enumerate() {
+                if lost_sectors[position / 512 % lost_sectors.len()] {
+                    *byte = synced.get(position).copied().unwrap_or(0);
+                }
+            }
+            fs::write(path, bytes).unwrap();
+            let mut log = open(crashed.path()).await.unwrap();
+            let mut found = log.try_get_log_entries(..).await.unwrap();
+            assert!(found.len() >= acknowledged && written.starts_with(&found));
+
+            found.push(entry(2, found.len() as u64, 10));
+            append(&mut log, found[found.len() - 1..].to_vec()).await.unwrap();
+            let mut log = reopen(log, crashed.path()).await;
+            assert!(log.try_get_log_entries(..).await.unwrap() == found);
             log.close().await;
         });
     }

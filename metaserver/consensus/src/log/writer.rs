@@ -1,6 +1,6 @@
 //! The thread that writes the log.
 //!
-//! It takes all waiting requests from a queue, writes them as one batch with one fsync, and then
+//! It takes all waiting requests from a queue, writes them as one record with one fsync, and then
 //! answers them (group commit).
 //!
 //! After a failed write or fsync the thread rejects all requests, and the server stops. A retry of
@@ -14,36 +14,32 @@ use std::time::Instant;
 
 use openraft::storage::IOFlushed;
 use parking_lot::Mutex;
-use rocksdb::{WriteBatch, WriteOptions};
 use tokio::sync::{oneshot, watch};
 
-use super::rows::{self, COMMITTED, ENTRIES, HIGH_WATER, LogDb, META, PURGED, VOTE, entry_key};
-use super::run;
+use super::MAX_PAYLOAD;
+use super::appender::{Appender, EncodedEntries};
 use super::tail::Tail;
-use crate::codec::{self, LogIdCode, VoteCode, entry_size};
+use crate::codec::LogIdCode;
 use crate::fatal::{Fatal, FatalReason};
 use crate::high_water::HighWaterMarks;
 use crate::metrics::ConsensusMetrics;
 use crate::supervise;
-use crate::types::{Entry, LogId, TypeConfig, Vote};
-
-/// Maximum bytes of entries in one write. A single request may be larger.
-const MAX_WRITE: usize = 4 << 20;
+use crate::types::{LogId, TypeConfig, Vote};
 
 /// A request to the writer.
 pub enum Request {
     /// Appends entries at the end of the log.
     Append {
-        entries: Vec<Entry>,
-        /// Number of the request. The tail may evict the entries once it is written.
-        ticket: u64,
-        /// Called when the entries are durable.
-        callback: IOFlushed<TypeConfig>,
+        /// `None` if the append has no entries.
+        entries: Option<EncodedEntries>,
+        /// Set on the last request of an append: its number for the tail, and what to call when
+        /// all its entries are durable.
+        end: Option<(u64, IOFlushed<TypeConfig>)>,
     },
     /// Saves the vote.
     Vote(Vote, oneshot::Sender<io::Result<()>>),
-    /// Deletes all entries from this index on.
-    Truncate(u64, oneshot::Sender<io::Result<()>>),
+    /// Deletes all entries after this one.
+    Truncate(Option<LogId>, oneshot::Sender<io::Result<()>>),
     /// Marks all entries up to this one as deleted.
     Purge(LogId),
     /// Ends the thread. The answer comes when all earlier requests are durable.
@@ -52,11 +48,10 @@ pub enum Request {
 
 /// State that the writer shares with [`super::LogStore`].
 pub struct Shared {
-    pub db: Arc<LogDb>,
     pub tail: Arc<Mutex<Tail>>,
-    /// Saved with each write if it has changed.
+    /// Saved with each write.
     pub committed: watch::Receiver<Option<LogId>>,
-    /// Saved with each write if they have changed.
+    /// Saved with each write.
     pub high_water: Arc<HighWaterMarks>,
 }
 
@@ -68,20 +63,15 @@ pub struct Writer {
 
 impl Writer {
     /// Starts the thread.
-    pub fn start(shared: Shared, fatal: Fatal, metrics: ConsensusMetrics) -> io::Result<Self> {
+    pub fn start(
+        log: Appender,
+        shared: Shared,
+        fatal: Fatal,
+        metrics: ConsensusMetrics,
+    ) -> io::Result<Self> {
         let (queue, requests) = channel();
-        let mut sync = WriteOptions::default();
-        sync.set_sync(true);
         let supervisor = fatal.clone();
-        let worker = Worker {
-            shared,
-            saved_committed: None,
-            saved_high_water: Vec::new(),
-            fatal,
-            metrics,
-            sync,
-            scratch: Vec::new(),
-        };
+        let worker = Worker { log, shared, fatal, metrics };
         let thread = std::thread::Builder::new().name("raft-log".into()).spawn(move || {
             supervise::run(&supervisor, "the log writer", || worker.run(&requests));
         })?;
@@ -109,12 +99,12 @@ impl Writer {
 fn reject(request: Request, reason: &str) {
     let error = || io::Error::other(reason.to_owned());
     match request {
-        Request::Append { callback, .. } => callback.io_completed(Err(error())),
+        Request::Append { end: Some((_, callback)), .. } => callback.io_completed(Err(error())),
         Request::Vote(_, done) | Request::Truncate(_, done) => {
             // The caller may no longer wait for the answer.
             let _ = done.send(Err(error()));
         }
-        Request::Purge(_) => {}
+        Request::Append { end: None, .. } | Request::Purge(_) => {}
         Request::Stop(done) => {
             let _ = done.send(());
         }
@@ -122,13 +112,10 @@ fn reject(request: Request, reason: &str) {
 }
 
 struct Worker {
+    log: Appender,
     shared: Shared,
-    saved_committed: Option<LogId>,
-    saved_high_water: Vec<u8>,
     fatal: Fatal,
     metrics: ConsensusMetrics,
-    sync: WriteOptions,
-    scratch: Vec<u8>,
 }
 
 impl Worker {
@@ -136,16 +123,19 @@ impl Worker {
         while let Ok(first) = requests.recv() {
             let mut bytes = request_size(&first);
             let mut group = vec![first];
-            while bytes < MAX_WRITE
+            while bytes < MAX_PAYLOAD
                 && let Ok(next) = requests.try_recv()
             {
                 bytes += request_size(&next);
                 group.push(next);
             }
             match self.write(&group) {
-                Ok(purged) => {
+                Ok(()) => {
+                    let purges = group.iter().any(|request| matches!(request, Request::Purge(_)));
                     let stop = acknowledge(group);
-                    self.delete_files(purged);
+                    if purges {
+                        self.log.delete_purged();
+                    }
                     if stop {
                         return;
                     }
@@ -169,97 +159,45 @@ impl Worker {
         }
     }
 
-    /// Writes a group of requests with one fsync. Returns the last entry that the group has purged.
-    fn write(&mut self, group: &[Request]) -> io::Result<Option<LogId>> {
-        let db = self.shared.db.clone();
-        let entries_family = rows::family(&db, ENTRIES)?;
-        let meta = rows::family(&db, META)?;
-        let mut batch = WriteBatch::default();
-        let (mut count, mut ticket, mut purged) = (0usize, None, None);
+    /// Writes a group of requests with one fsync.
+    fn write(&mut self, group: &[Request]) -> io::Result<()> {
+        let (log, started) = (&mut self.log, Instant::now());
+        let (mut count, mut written) = (0, None);
         for request in group {
             match request {
-                Request::Append { entries, ticket: t, .. } => {
-                    self.put_entries(&mut batch, entries)?;
-                    count += entries.len();
-                    ticket = Some(*t);
+                Request::Append { entries, end } => {
+                    if let Some(entries) = entries {
+                        log.append(entries)?;
+                        count += entries.count;
+                    }
+                    written = end.as_ref().map(|(ticket, _)| *ticket).or(written);
                 }
-                Request::Vote(vote, _) => {
-                    batch.put_cf(meta, VOTE, codec::encode("vote", &VoteCode::from(*vote))?);
-                }
-                Request::Truncate(from, _) => {
-                    // An earlier request of the group may have the run that is cut.
-                    db.write(std::mem::take(&mut batch)).map_err(io::Error::other)?;
-                    let mut kept = rows::run_from(&db, *from)?;
-                    kept.retain(|entry| entry.log_id.index < *from);
-                    batch.delete_range_cf(entries_family, entry_key(*from), entry_key(u64::MAX));
-                    self.put_entries(&mut batch, &kept)?;
-                }
-                Request::Purge(upto) => {
-                    let row = codec::encode("purged log id", &LogIdCode::from(*upto))?;
-                    batch.put_cf(meta, PURGED, row);
-                    purged = Some(*upto);
-                }
+                Request::Vote(vote, _) => log.state.vote = Some((*vote).into()),
+                Request::Truncate(last, _) => log.truncate(*last)?,
+                Request::Purge(upto) => raise(&mut log.state.purged, Some(*upto)),
                 Request::Stop(_) => {}
             }
         }
-        let committed = *self.shared.committed.borrow();
-        if committed > self.saved_committed
-            && let Some(log_id) = committed
-        {
-            let row = codec::encode("committed log id", &LogIdCode::from(log_id))?;
-            batch.put_cf(meta, COMMITTED, row);
-        }
-        let high_water = self.shared.high_water.encode()?;
-        if high_water != self.saved_high_water {
-            batch.put_cf(meta, HIGH_WATER, &high_water);
-        }
-        let bytes = batch.size_in_bytes();
-        let started = Instant::now();
-        db.write_opt(batch, &self.sync).map_err(io::Error::other)?;
-        self.saved_committed = committed.max(self.saved_committed);
-        self.saved_high_water = high_water;
+        raise(&mut log.state.committed, *self.shared.committed.borrow());
+        log.state.high_water = self.shared.high_water.encode()?;
+        let bytes = log.sync()?;
         self.metrics.log_sync_seconds.observe(started.elapsed().as_secs_f64());
         self.metrics.log_sync_entries.observe(count as f64);
         self.metrics.log_bytes.inc_by(bytes as u64);
-        if let Some(ticket) = ticket {
+        if let Some(ticket) = written {
             self.shared.tail.lock().set_written(ticket);
-        }
-        Ok(purged)
-    }
-
-    fn put_entries(&mut self, batch: &mut WriteBatch, entries: &[Entry]) -> io::Result<()> {
-        let family = rows::family(&self.shared.db, ENTRIES)?;
-        for entries in run::split(entries) {
-            if let Some(last) = entries.last() {
-                run::encode(entries, &mut self.scratch)?;
-                batch.put_cf(family, entry_key(last.log_id.index), &self.scratch);
-            }
         }
         Ok(())
     }
+}
 
-    /// Deletes the files that contain only purged entries.
-    ///
-    /// This must happen after the purged id is durable. Otherwise a crash could leave a log with a
-    /// gap after that id.
-    fn delete_files(&self, purged: Option<LogId>) {
-        let Some(purged) = purged else {
-            return;
-        };
-        let db = &self.shared.db;
-        let result = rows::family(db, ENTRIES).and_then(|family| {
-            db.delete_file_in_range_cf(family, entry_key(0), entry_key(purged.index))
-                .map_err(io::Error::other)
-        });
-        if let Err(error) = result {
-            tracing::warn!(%error, "could not delete files of purged log entries");
-        }
-    }
+fn raise(saved: &mut Option<LogIdCode>, new: Option<LogId>) {
+    *saved = saved.map(LogId::from).max(new).map(Into::into);
 }
 
 fn request_size(request: &Request) -> usize {
     match request {
-        Request::Append { entries, .. } => entries.iter().map(entry_size).sum(),
+        Request::Append { entries: Some(entries), .. } => entries.bytes.len(),
         _ => 64,
     }
 }
@@ -269,11 +207,11 @@ fn acknowledge(group: Vec<Request>) -> bool {
     let mut stop = false;
     for request in group {
         match request {
-            Request::Append { callback, .. } => callback.io_completed(Ok(())),
+            Request::Append { end: Some((_, callback)), .. } => callback.io_completed(Ok(())),
             Request::Vote(_, done) | Request::Truncate(_, done) => {
                 let _ = done.send(Ok(()));
             }
-            Request::Purge(_) => {}
+            Request::Append { end: None, .. } | Request::Purge(_) => {}
             Request::Stop(done) => {
                 let _ = done.send(());
                 stop = true;

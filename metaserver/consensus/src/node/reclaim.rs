@@ -5,7 +5,6 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use openraft::storage::RaftLogStorage;
 
@@ -16,9 +15,6 @@ use crate::log::LogStore;
 use crate::metrics::ConsensusMetrics;
 use crate::state::StateStore;
 
-/// Maximum time to wait for RocksDB's compactions after the start.
-const COMPACTION_TIMEOUT: Duration = Duration::from_secs(10);
-
 /// Bytes of entries that are applied before the log is purged again. They must fit into the space
 /// that a full volume still has.
 const STEP: u64 = 16 << 20;
@@ -26,7 +22,7 @@ const STEP: u64 = 16 << 20;
 /// Applies all committed log entries of a stopped node and purges them.
 ///
 /// Also deletes the remains of interrupted snapshots. Followers that need the purged entries will
-/// get a snapshot. It fails if the volume has not even enough space to open the databases.
+/// get a snapshot. It fails if the volume has not even enough space to open the database.
 pub async fn purge_stopped(data_dir: &Path) -> Result<(), StartError> {
     if !Identity::log_dir(data_dir).exists() {
         return Ok(());
@@ -56,10 +52,6 @@ pub async fn purge_stopped(data_dir: &Path) -> Result<(), StartError> {
 ///
 /// So the free space that it needs does not depend on the length of the log.
 async fn apply_and_purge(log: &mut LogStore, store: &Arc<StateStore>) -> Result<(), StartError> {
-    let started = Instant::now();
-    while log.is_compacting() && started.elapsed() < COMPACTION_TIMEOUT {
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
     loop {
         let flushed = store.flushed().last_log_id;
         if let Some(upto) = flushed
