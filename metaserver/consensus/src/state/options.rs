@@ -12,8 +12,13 @@ use rocksdb::{
 /// Minimum size of a row that is stored in a blob file, so that compactions do not rewrite it.
 pub(super) const MIN_BLOB_SIZE: u64 = 4 << 10;
 
-/// The first byte of a key is its table.
-const INSERT_HINTS: &str = "memtable_insert_with_hint_prefix_extractor=fixed:1";
+/// Options without a setter. They only save time. The first byte of a key is its table.
+///
+/// - New keys of a table are mostly close to the last one, so the memtable searches from there.
+/// - A compaction starts a file for each table. So a file of one table's new rows does not span the
+///   old rows of the next table, which would have to be rewritten with it.
+const BY_TABLE: &str = "memtable_insert_with_hint_prefix_extractor=fixed:1;\
+    sst_partitioner_factory={id=SstPartitionerFixedPrefixFactory;length=1}";
 
 const WRITE_BUFFER_SIZE: usize = 16 << 20;
 const MAX_WRITE_BUFFERS: i32 = 5;
@@ -73,8 +78,10 @@ pub fn database(caches: CacheSizes) -> Options {
     options.set_max_open_files(MAX_OPEN_FILES);
     // Each flush spans all tables, so a compaction of level 0 rewrites the whole next level.
     options.set_level_zero_file_num_compaction_trigger(8);
-    options.set_max_bytes_for_level_base(128 << 20);
-    options.set_target_file_size_base(32 << 20);
+    // These are compressed sizes: a MiB has about 70,000 rows.
+    options.set_max_bytes_for_level_base(16 << 20);
+    options.set_target_file_size_base(2 << 20);
+    options.set_target_file_size_multiplier(3);
     // Write back steadily, so that the fsyncs of the Raft log do not wait behind a burst.
     options.set_bytes_per_sync(1 << 20);
     options.set_enable_blob_files(true);
@@ -86,9 +93,7 @@ pub fn database(caches: CacheSizes) -> Options {
     options.set_max_log_file_size(1 << 20);
     options.set_stats_dump_period_sec(0);
     options.set_stats_persist_period_sec(0);
-    // New keys of a table are mostly close to the last one, so the search starts there. This
-    // option has no setter, and only saves time.
-    options.get_options_from_string(INSERT_HINTS).unwrap_or(options)
+    options.get_options_from_string(BY_TABLE).unwrap_or(options)
 }
 
 /// Options for writing a batch.
@@ -103,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rocksdb_knows_the_option_for_insert_hints() {
-        Options::default().get_options_from_string(INSERT_HINTS).unwrap();
+    fn rocksdb_knows_the_options_without_a_setter() {
+        Options::default().get_options_from_string(BY_TABLE).unwrap();
     }
 }
