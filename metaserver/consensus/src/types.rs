@@ -38,6 +38,7 @@ impl fmt::Display for Peer {
 pub struct CommandBytes(pub Bytes);
 
 impl CommandBytes {
+    #[cfg(test)]
     pub fn encode(command: &Command) -> Result<Self, CodecError> {
         codec::encode_command(command).map(|bytes| Self(bytes.into()))
     }

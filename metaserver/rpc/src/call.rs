@@ -123,6 +123,17 @@ impl<B: Backend> Call<'_, B> {
         self.audit.src = self.is_audited().then(|| path.to_owned());
     }
 
+    /// Sets the path whose owner, group and permission the audit log shows.
+    pub(crate) fn set_audit_status(&mut self, path: &str) {
+        self.audit.status_of = self.is_audited().then(|| path.to_owned());
+    }
+
+    /// Sets the target of a rename or a concat, which the audit log shows with its status.
+    pub(crate) fn set_audit_target(&mut self, path: &str) {
+        self.set_audit_status(path);
+        self.audit.dst = self.audit.status_of.clone();
+    }
+
     /// Runs a query on a state that is at least as recent as the client's state id.
     pub(crate) async fn read<T, F>(&self, f: F) -> Result<T, RpcError>
     where

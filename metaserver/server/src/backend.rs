@@ -232,12 +232,12 @@ impl Backend for RaftBackend {
             return Ok(reply);
         };
         let (server, node, walks) = (&self.server, &self.node, &self.walks);
-        subtree_removal::remove(server.clone(), node.clone(), walks.clone(), removal).await.map_err(
-            |error| match error {
-                RemovalError::Rejected(error) => error,
-                RemovalError::Propose(error) => unavailable(error),
-            },
-        )
+        let remove = subtree_removal::remove(server.clone(), node.clone(), walks.clone(), removal);
+        // Boxed, because it is rare, and each call copies its future.
+        Box::pin(remove).await.map_err(|error| match error {
+            RemovalError::Rejected(error) => error,
+            RemovalError::Propose(error) => unavailable(error),
+        })
     }
 
     fn peek<T, F>(&self, f: F) -> Option<T>

@@ -96,7 +96,8 @@ impl ServerState {
         };
         let time_ms = anchor.time_ms;
         // Concurrent commands may each do this. That is cheap, and avoids a lock between them.
-        match node.propose(Command { time_ms, op: Op::RestartLeases }).await {
+        // Boxed, because it is rare, and each command copies its future.
+        match Box::pin(node.propose(Command { time_ms, op: Op::RestartLeases })).await {
             Ok(_) => {}
             Err(ProposeError::OutcomeUnknown(reason)) => {
                 return Err(ProposeError::Retriable(reason));

@@ -83,9 +83,9 @@ impl Node {
         let lost_leader = &self.context.lost_leader;
         if lost_leader.is_lost() {
             // The timeout is for a node that has stopped.
-            let _ =
-                tokio::time::timeout(self.timings.election_max() * 2, lost_leader.wait_cleared())
-                    .await;
+            let timeout = self.timings.election_max() * 2;
+            // Boxed, because it is rare, and each request copies its future.
+            let _ = Box::pin(tokio::time::timeout(timeout, lost_leader.wait_cleared())).await;
         }
     }
 }

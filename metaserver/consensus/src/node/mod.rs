@@ -140,6 +140,7 @@ impl Node {
         let peers = Peers::new(context.clone());
         let network = NetworkFactory::new(peers.clone(), store.clone());
         let machine = StateMachine::new(store.clone(), applier.clone(), metrics.clone());
+        let answered = machine.watch_answered();
         let raft = Raft::new(id, raft_config, network, log.clone(), machine);
         let raft = supervise::scope(fatal.clone(), raft)
             .await
@@ -179,7 +180,7 @@ impl Node {
         );
         node.spawn("the Raft server", server.run(listener));
         node.spawn("the read queue", read_index::run(checker, read_queue));
-        let writes = write::run(raft.clone(), log.clone(), fatal.clone(), proposal_queue);
+        let writes = write::run(raft.clone(), log.clone(), answered, fatal.clone(), proposal_queue);
         node.spawn("the write queue", writes);
         let roles = (role_sender, node.raft_role.clone());
         let role_watcher =

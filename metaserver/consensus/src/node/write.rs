@@ -2,14 +2,16 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use metafs_namespace::{Command, ErrorKind, FsError, Reply};
 use openraft::error::{ClientWriteError, ForwardReason, ForwardToLeader};
 use openraft::impls::ProgressResponder;
 use openraft::raft::ClientWriteResult;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 use super::Node;
 use super::batching::{extend_batch, next_batch};
+use crate::codec;
 use crate::fatal::Fatal;
 use crate::log::LogStore;
 use crate::types::{CommandBytes, Outcome, Peer, Raft, TypeConfig};
@@ -21,8 +23,15 @@ const MAX_COMMAND: usize = 16 << 20;
 pub(super) const MAX_IN_FLIGHT: usize = 64 << 10;
 const IN_FLIGHT_UNIT: usize = 1 << 10;
 
-/// Longest time for which a batch waits for the commit of the batch before it.
-const MAX_COMMIT_WAIT: Duration = Duration::from_millis(5);
+/// Maximum size of a command that shares its buffer with others, in bytes.
+const MAX_JOINED: usize = 1 << 10;
+
+/// Longest time for which a batch waits for the batch before it.
+const MAX_WAIT: Duration = Duration::from_millis(5);
+
+/// A batch of so many commands would gain little from more. It is replicated while the batch before
+/// it is applied.
+const LARGE_BATCH: usize = 128;
 
 /// The result of an applied command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,30 +85,55 @@ fn forward_error(own: u64, forward: ForwardToLeader<TypeConfig>) -> ProposeError
     }
 }
 
-/// A command, and the receiver of its result.
-pub(super) type Proposal =
-    (CommandBytes, ProgressResponder<TypeConfig, ClientWriteResult<TypeConfig>>);
+/// An encoded command, and the receiver of its result.
+pub(super) type Proposal = (Vec<u8>, ProgressResponder<TypeConfig, ClientWriteResult<TypeConfig>>);
+
+/// Copies the small commands of a batch into one buffer.
+///
+/// The log keeps them in memory for long. With an allocation each, they would later be freed one by
+/// one, and new allocations would get memory that the CPU no longer has in its cache.
+fn join_small(batch: &[Proposal]) -> Bytes {
+    let small = || batch.iter().map(|(command, _)| command).filter(|c| c.len() <= MAX_JOINED);
+    let mut joined = Vec::with_capacity(small().map(Vec::len).sum());
+    small().for_each(|command| joined.extend_from_slice(command));
+    joined.into()
+}
 
 /// Passes queued commands to openraft in batches, until the queue is closed or Raft has stopped.
 ///
 /// The commands of a batch share one write to the log and one request to each follower. So a
-/// batch keeps growing until the one before it is committed.
+/// batch keeps growing until the clients of the one before it have their answers, and may send
+/// their next commands. See `docs/adr/0033-batched-replication.md`.
 pub(super) async fn run(
     raft: Raft,
     log: LogStore,
+    mut answered: watch::Receiver<u64>,
     fatal: Fatal,
     mut queue: mpsc::UnboundedReceiver<Proposal>,
 ) {
     let (mut batch, mut committed) = (Vec::new(), log.watch_committed());
     while next_batch(&mut queue, &mut batch).await {
         let last = log.last();
-        if *committed.borrow() < last && raft.is_leader() {
-            let commit = committed.wait_for(|committed| *committed >= last);
-            let _ = tokio::time::timeout(MAX_COMMIT_WAIT, commit).await;
+        let is_answered = |index: &u64| last.is_none_or(|last| last.index <= *index);
+        if !is_answered(&answered.borrow()) && raft.is_leader() {
+            let previous = async {
+                let _ = committed.wait_for(|committed| *committed >= last).await;
+                if batch.len() + queue.len() < LARGE_BATCH {
+                    let _ = answered.wait_for(is_answered).await;
+                }
+            };
+            let _ = tokio::time::timeout(MAX_WAIT, previous).await;
+            // In the first round, the runtime may only send the answers.
+            extend_batch(&mut queue, &mut batch).await;
             extend_batch(&mut queue, &mut batch).await;
         }
+        let mut joined = join_small(&batch);
         for (command, responder) in batch.drain(..) {
-            if let Err(error) = raft.client_write_ff(command, Some(responder)).await {
+            let command = match command.len() {
+                ..=MAX_JOINED => joined.split_to(command.len()),
+                _ => command.into_boxed_slice().into(),
+            };
+            if let Err(error) = raft.client_write_ff(CommandBytes(command), Some(responder)).await {
                 return fatal.raft_has_stopped(error.to_string()).await;
             }
         }
@@ -110,10 +144,10 @@ impl Node {
     /// Replicates a command and waits until it is applied.
     pub async fn propose(&self, command: Command) -> Result<Applied, ProposeError> {
         self.ensure_serving()?;
-        let bytes = match CommandBytes::encode(&command) {
-            Ok(bytes) if bytes.0.len() <= MAX_COMMAND => bytes,
+        let bytes = match codec::encode_command(&command) {
+            Ok(bytes) if bytes.len() <= MAX_COMMAND => bytes,
             Ok(bytes) => {
-                let length = bytes.0.len();
+                let length = bytes.len();
                 return Ok(self.reject(format!(
                     "An operation of {length} bytes is too large; the limit is {MAX_COMMAND} bytes"
                 )));
@@ -121,7 +155,7 @@ impl Node {
             Err(e) => return Ok(self.reject(format!("The operation cannot be encoded: {e}"))),
         };
         drop(command);
-        let units = (bytes.0.len() / IN_FLIGHT_UNIT + 1) as u32;
+        let units = (bytes.len() / IN_FLIGHT_UNIT + 1) as u32;
         let reason = || self.fatal_reason().unwrap_or_else(|| "shutting down".into());
         let stopped = || ProposeError::Stopped(reason());
         let permit = match self.in_flight.clone().try_acquire_many_owned(units) {

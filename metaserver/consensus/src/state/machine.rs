@@ -13,6 +13,7 @@ use std::sync::Arc;
 use futures::{Stream, StreamExt};
 use openraft::Snapshot;
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
+use tokio::sync::watch;
 
 use super::StateStore;
 use super::applier::Applier;
@@ -39,12 +40,18 @@ pub struct StateMachine {
     store: Arc<StateStore>,
     applier: Arc<Applier>,
     metrics: ConsensusMetrics,
+    answered: watch::Sender<u64>,
 }
 
 impl StateMachine {
     /// `applier` must apply to the same `store`.
     pub fn new(store: Arc<StateStore>, applier: Arc<Applier>, metrics: ConsensusMetrics) -> Self {
-        Self { store, applier, metrics }
+        Self { store, applier, metrics, answered: watch::Sender::new(0) }
+    }
+
+    /// Watches the index of the last entry whose outcome was sent to its proposer.
+    pub fn watch_answered(&self) -> watch::Receiver<u64> {
+        self.answered.subscribe()
     }
 }
 
@@ -80,6 +87,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                         responder.send(outcome);
                     }
                 }
+                self.answered.send_replace(self.store.applied_index());
                 bytes = 0;
                 if end {
                     return Ok(());

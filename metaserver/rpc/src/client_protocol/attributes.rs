@@ -78,7 +78,7 @@ pub(super) async fn set_xattr<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
     let mut xattr = x_attr.ok_or_else(|| RpcError::illegal_argument("XAttr can not be null."))?;
     let path = path::normalize(src)?;
     call.set_audit_path(&path);
-    call.audit.status_of = Some(path.clone());
+    call.set_audit_status(&path);
     let flag = flag.unwrap_or(0);
     let value = xattr.value.take().unwrap_or_default().into();
     let mutation = Mutation::SetXAttr {
@@ -120,7 +120,7 @@ pub(super) async fn remove_xattr<B: Backend>(call: &mut Call<'_, B>, request: &[
     let xattr = x_attr.ok_or_else(|| RpcError::illegal_argument("XAttr can not be null."))?;
     let path = path::normalize(src)?;
     call.set_audit_path(&path);
-    call.audit.status_of = Some(path.clone());
+    call.set_audit_status(&path);
     call.write_at_most_once(Mutation::RemoveXAttr { path, name: convert::xattr_name(xattr) })
         .await?;
     Ok(Vec::new())

@@ -41,7 +41,7 @@ pub(super) async fn create<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     path::check_length("create", &src)?;
     let path = path::normalize_file(&src)?;
     call.set_audit_path(&path);
-    call.audit.status_of = Some(path.clone());
+    call.set_audit_status(&path);
     if ec_policy_name.is_some_and(|name| !name.is_empty()) {
         return Err(RpcError::unsupported("Erasure coding is not supported by this file system"));
     }
@@ -81,7 +81,7 @@ pub(super) async fn append<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     let AppendRequestProto { src, client_name, flag } = decode(request)?;
     let path = path::normalize_file(&src)?;
     call.set_audit_path(&path);
-    call.audit.status_of = Some(path.clone());
+    call.set_audit_status(&path);
     mover::prepare_append(&call.server.backend, &*call.caller()?, &path).await?;
     check_last_block(call, &path).await?;
     let mutation = Mutation::Append { path, holder: client_name, create: None };

@@ -26,7 +26,7 @@ pub(super) async fn mkdirs<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     path::check_length("mkdirs", &src)?;
     let path = path::normalize_new(&src)?;
     call.set_audit_path(&path);
-    call.audit.status_of = Some(path.clone());
+    call.set_audit_status(&path);
     let mutation = Mutation::Mkdirs {
         path,
         permission: convert::permission(&masked),
@@ -46,8 +46,7 @@ fn rename_paths<B: Backend>(
     path::check_length("rename", dst)?;
     let (src, dst) = (path::normalize(src)?, path::normalize_new(dst)?);
     call.set_audit_path(&src);
-    call.audit.dst = Some(dst.clone());
-    call.audit.status_of = Some(dst.clone());
+    call.set_audit_target(&dst);
     Ok((src, dst))
 }
 
@@ -87,8 +86,7 @@ pub(super) async fn concat<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     let target = path::normalize(trg)?;
     let sources: Vec<String> = srcs.into_iter().map(path::normalize).collect::<Result<_, _>>()?;
     call.set_audit_path(&sources.join(", "));
-    call.audit.dst = Some(target.clone());
-    call.audit.status_of = Some(target.clone());
+    call.set_audit_target(&target);
     let mutation = Mutation::Concat { target, sources };
     mover::prepare_concat(&call.server.backend, &*call.caller()?, &mutation).await?;
     call.write_at_most_once(mutation).await?;
@@ -105,7 +103,7 @@ pub(super) async fn truncate<B: Backend>(call: &mut Call<'_, B>, request: &[u8])
     }
     let path = path::normalize(src)?;
     call.set_audit_path(&path);
-    call.audit.status_of = Some(path.clone());
+    call.set_audit_status(&path);
     let reply = call.write_at_most_once(Mutation::Truncate { path, length: new_length }).await?;
     encode(&TruncateResponseProto { result: succeeded(&reply) })
 }
@@ -130,7 +128,7 @@ pub(super) async fn write_attribute<B: Backend>(
 ) -> CallResult {
     let path = path::normalize(src)?;
     call.set_audit_path(&path);
-    call.audit.status_of = Some(path.clone());
+    call.set_audit_status(&path);
     call.write(mutation(path)).await?;
     Ok(Vec::new())
 }

@@ -5,10 +5,11 @@
 
 use std::future::{Future, poll_fn};
 use std::io;
-use std::pin::pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
 use metafs_frontend::burst::Burst;
 use metafs_frontend::deadline::DeadlineTimer;
 use metafs_frontend::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
@@ -109,9 +110,10 @@ pub(super) async fn run<B: Backend + HaService>(
         close_reason: None,
         discard_responses: false,
     };
-    let mut shutdown = pin!(shutdown.cancelled());
+    // This polls the token only after it has woken the task. Each poll takes two locks.
+    let mut shutdown = FuturesUnordered::from_iter([shutdown.cancelled()]);
     poll_fn(|cx| {
-        if calls.close_reason.is_none() && shutdown.as_mut().poll(cx).is_ready() {
+        if calls.close_reason.is_none() && shutdown.poll_next_unpin(cx).is_ready() {
             calls.close_reason = Some(CloseReason::Closed);
         }
         calls.poll(cx)
@@ -126,12 +128,15 @@ where
     F: Future<Output = Finished>,
 {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<CloseReason> {
+        self.in_progress.on_wake();
         loop {
             let progress = self.has_yielded || self.answer(cx);
             if progress && self.transport.output.queued_bytes() > 0 {
                 self.has_yielded = true;
                 ready!(self.burst.poll_send(cx));
             }
+            // A call that has to wait finishes together with others anyway.
+            self.burst = Burst::default();
             self.has_yielded = false;
             let was_full = !self.accepts_calls();
             self.write(cx);

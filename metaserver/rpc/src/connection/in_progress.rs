@@ -10,12 +10,14 @@ use futures::stream::FuturesUnordered;
 pub(super) struct InProgress<F> {
     /// A call that started while there was no other.
     first: Pin<Box<Option<F>>>,
+    /// Whether `first` was pending since the task last woke. Another poll would only cost time.
+    is_waiting: bool,
     others: FuturesUnordered<F>,
 }
 
 impl<F: Future> InProgress<F> {
     pub(super) fn new() -> Self {
-        Self { first: Box::pin(None), others: FuturesUnordered::new() }
+        Self { first: Box::pin(None), is_waiting: false, others: FuturesUnordered::new() }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -30,13 +32,21 @@ impl<F: Future> InProgress<F> {
         if self.is_empty() { self.first.set(Some(call)) } else { self.others.push(call) }
     }
 
+    /// Records that the task has woken. It must call this before [`InProgress::poll_next`].
+    pub(super) fn on_wake(&mut self) {
+        self.is_waiting = false;
+    }
+
     /// Removes a finished call, and returns its result. `None`: no call is finished.
     pub(super) fn poll_next(&mut self, cx: &mut Context<'_>) -> Option<F::Output> {
-        if let Some(call) = self.first.as_mut().as_pin_mut()
-            && let Poll::Ready(result) = call.poll(cx)
-        {
-            self.first.set(None);
-            return Some(result);
+        if let Some(call) = self.first.as_mut().as_pin_mut().filter(|_| !self.is_waiting) {
+            match call.poll(cx) {
+                Poll::Ready(result) => {
+                    self.first.set(None);
+                    return Some(result);
+                }
+                Poll::Pending => self.is_waiting = true,
+            }
         }
         if self.others.is_empty() {
             return None;
@@ -68,6 +78,7 @@ mod tests {
         second.send(2).unwrap();
         assert_eq!((calls.poll_next(cx), calls.len()), (Some(Ok(2)), 1));
         first.send(1).unwrap();
+        calls.on_wake();
         assert_eq!((calls.poll_next(cx), calls.len()), (Some(Ok(1)), 0));
         assert_eq!(calls.poll_next(cx), None);
     }
