@@ -157,25 +157,23 @@ impl Maintenance {
             let (entries, bytes) = self.store.unflushed();
             if entries == 0 {
                 last_clean = Instant::now();
-                continue;
-            }
-            if entries < self.limits.unflushed_entries
-                && bytes < self.limits.unflushed_bytes
-                && last_clean.elapsed() < MAX_UNFLUSHED_AGE
+            } else if entries >= self.limits.unflushed_entries
+                || bytes >= self.limits.unflushed_bytes
+                || last_clean.elapsed() >= MAX_UNFLUSHED_AGE
             {
-                continue;
+                let before = self.store.flushed().last_log_id;
+                if let Err(error) = self.raft.trigger().snapshot().await {
+                    return self.fatal.raft_has_stopped(error.to_string()).await;
+                }
+                let started = Instant::now();
+                while self.store.flushed().last_log_id == before
+                    && started.elapsed() < 60 * CHECK_INTERVAL
+                {
+                    tick.tick().await;
+                }
+                last_clean = Instant::now();
             }
-            let before = self.store.flushed().last_log_id;
-            if let Err(error) = self.raft.trigger().snapshot().await {
-                return self.fatal.raft_has_stopped(error.to_string()).await;
-            }
-            let started = Instant::now();
-            while self.store.flushed().last_log_id == before
-                && started.elapsed() < 60 * CHECK_INTERVAL
-            {
-                tick.tick().await;
-            }
-            last_clean = Instant::now();
+            // Also without a flush: a follower that the last purge has waited for may be gone now.
             if let Some(target) = purge_target(self.log_state(), &self.limits) {
                 tracing::debug!(target, "purging the log");
                 if let Err(error) = self.raft.trigger().purge_log(target).await {

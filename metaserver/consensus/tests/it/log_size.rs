@@ -97,6 +97,27 @@ async fn slow_follower_gets_a_snapshot_and_the_log_stays_small() {
     assert!(longest < 60_000, "{longest}");
 }
 
+/// At the last flush, the follower still counts as connected.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn log_is_purged_after_the_last_flush_when_a_follower_stays_away() {
+    let limits = LogLimits { unflushed_entries: 100, kept_entries: 100, ..LogLimits::default() };
+    let mut cluster = Cluster::pristine_with(3, limits).await;
+    let voters = cluster.members.iter().map(|m| (m.node().id(), m.peer.clone())).collect();
+    cluster.members[0].node().initialise("test", voters).await.unwrap();
+    cluster.wait_agreed_leader().await;
+    cluster.wait_applied(cluster.propose(settings(1)).await.index).await;
+    let leader = cluster.leader().await;
+    cluster.members[(leader + 1) % 3].stop(false).await;
+    for number in 0..300 {
+        cluster.propose(put_file(&format!("/{number}"), vec![7])).await.reply.unwrap();
+    }
+    let started = Instant::now();
+    while cluster.members[leader].node().status().purged < 100 {
+        assert!(started.elapsed() < TIMEOUT, "the log was not purged");
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+}
+
 fn size(dir: &Path) -> u64 {
     std::fs::read_dir(dir).unwrap().map(|file| file.unwrap().metadata().unwrap().len()).sum()
 }
