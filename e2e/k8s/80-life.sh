@@ -15,6 +15,14 @@ cleanup() {
 make_cluster_that_keeps_volumes() {
   cluster_manifest "$SMALL" | sed 's/volumeRetention: Delete/volumeRetention: Retain/' | apply -
 }
+has_finalizer() {
+  in_namespace get metadatacluster "$NAME" -o 'jsonpath={.metadata.finalizers}' | grep volumes
+}
+# Without the operator's finalizer, a deletion would still keep the volumes.
+stop_keeping_volumes() {
+  patch_cluster '{"spec":{"volumeRetention":"Delete"}}'
+  wait_for 60 "the finalizer" has_finalizer
+}
 claims() { names_of persistentvolumeclaims | wc -l; }
 discovery_exists() { in_namespace get "configmap/$NAME-discovery"; }
 delete_discovery() { in_namespace delete configmap "$NAME-discovery" --wait=true; }
@@ -71,8 +79,7 @@ check "the operator restores the ConfigMap" wait_for 60 "the ConfigMap" discover
 
 check "a cluster that can never start is accepted" make_stuck_cluster
 check "the operator still restores objects of the other cluster" objects_come_back
-check "volumeRetention is changed to Delete" \
-  patch_cluster '{"spec":{"volumeRetention":"Delete"}}'
+check "volumeRetention is changed to Delete" stop_keeping_volumes
 check "the cluster is deleted again" delete_cluster
 check "its volumes are deleted" wait_for 60 "the claims" prints 0 claims
 check "the API server has never denied a request of the operator" nothing_is_forbidden
