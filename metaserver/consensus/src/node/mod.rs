@@ -15,6 +15,7 @@ mod reclaim;
 mod status;
 mod transfer;
 mod write;
+mod yielding;
 
 #[cfg(test)]
 #[path = "../../tests/it/common.rs"]
@@ -107,7 +108,10 @@ impl Node {
             Ok((identity, log, Arc::new(store)))
         })
         .await?;
-        let applier = Applier::start(store.clone()).map_err(StartError::State)?;
+        let raft_role = Arc::new(ShardedLock::new(RaftRole::Pristine));
+        let pause =
+            yielding::pause(own.name.clone(), raft_role.clone(), store.clone(), log.clone());
+        let applier = Applier::start(store.clone(), pause).map_err(StartError::State)?;
 
         let context = Arc::new(Context {
             identity: identity.clone(),
@@ -160,7 +164,7 @@ impl Node {
             timings,
             fatal: fatal.clone(),
             role,
-            raft_role: Arc::new(ShardedLock::new(RaftRole::Pristine)),
+            raft_role,
             reads,
             lease: Arc::new(ReadLease::new(log.clone())),
             proposals,

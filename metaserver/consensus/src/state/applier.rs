@@ -40,12 +40,15 @@ pub struct Applier {
 }
 
 impl Applier {
-    /// Starts the thread.
-    pub fn start(store: Arc<StateStore>) -> io::Result<Arc<Self>> {
+    /// Starts the thread. It calls `pause` between the short steps of a batch.
+    pub fn start(
+        store: Arc<StateStore>,
+        pause: impl Fn() + Send + 'static,
+    ) -> io::Result<Arc<Self>> {
         let (queue, batches) = channel();
         let own = store.clone();
         let thread = std::thread::Builder::new().name("apply".into()).spawn(move || {
-            supervise::run(&own.fatal, "the apply thread", || run(&own, &batches));
+            supervise::run(&own.fatal, "the apply thread", || run(&own, &batches, &pause));
         })?;
         let (queue, thread) = (Mutex::new(Some(queue)), Mutex::new(Some(thread)));
         Ok(Arc::new(Self { store, queue, thread }))
@@ -87,9 +90,9 @@ fn is_small(entries: &[Entry]) -> bool {
     entries.len() <= MAX_SHORT && entries.iter().all(|entry| entry_size(entry) <= MAX_SHORT_SIZE)
 }
 
-fn run(store: &StateStore, batches: &Receiver<Batch>) {
+fn run(store: &StateStore, batches: &Receiver<Batch>, pause: &dyn Fn()) {
     while let Ok((entries, outcomes)) = batches.recv() {
         // The receiver is gone if Raft has stopped meanwhile.
-        let _ = outcomes.send(store.apply(&entries));
+        let _ = outcomes.send(store.apply_with_pauses(&entries, pause));
     }
 }

@@ -17,6 +17,9 @@ use super::reply_packs::ReplyPacks;
 use super::rows::{Caches, SnapshotRows, StateRows, successor};
 use crate::types::{LogId, SnapshotMeta, StoredMembership};
 
+/// Number of rows between two pauses.
+const ROWS_PER_STEP: usize = 512;
+
 pub(super) struct Current {
     pub database: Arc<Database>,
     pub settings: Option<Arc<Settings>>,
@@ -111,8 +114,8 @@ impl Current {
 
     /// Writes the pending changes to the database, atomically. `None`: there are none. Blocks.
     ///
-    /// Readers see the same rows before and after.
-    pub fn write(&self) -> io::Result<Option<Written>> {
+    /// Readers see the same rows before and after. Calls `pause` between short steps.
+    pub fn write(&self, pause: &dyn Fn()) -> io::Result<Option<Written>> {
         let Written { meta: before, change_log } = &self.written;
         let Some(last) = self.meta.last_log_id.filter(|id| Some(*id) != before.last_log_id) else {
             return Ok(None);
@@ -123,7 +126,10 @@ impl Current {
                 write.delete_range(prefix.as_slice(), end.as_slice());
             }
         }
-        for (key, value) in self.pending.changes() {
+        for (number, (key, value)) in self.pending.changes().enumerate() {
+            if number % ROWS_PER_STEP == 0 {
+                pause();
+            }
             match value {
                 Some(value) => write.put(key, value),
                 None => write.delete(key),

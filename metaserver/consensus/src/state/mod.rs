@@ -55,6 +55,9 @@ use database::Database;
 use options::CacheSizes;
 use rows::{Caches, SnapshotRows, StateRows};
 
+/// Number of entries between two pauses. They take some tens of microseconds.
+const ENTRIES_PER_STEP: usize = 16;
+
 /// The storage of the state machine, shared by the apply thread, readers and snapshots.
 pub struct StateStore {
     root: PathBuf,
@@ -190,7 +193,7 @@ impl StateStore {
     ) -> Result<T, E> {
         let writer = self.writer.lock();
         let (database, meta) =
-            self.write_pending(&writer).map_err(|e| RowsError::Storage(e.to_string()))?;
+            self.write_pending(&writer, &|| {}).map_err(|e| RowsError::Storage(e.to_string()))?;
         let rows = SnapshotRows { snapshot: database.db().snapshot(), applied: index(&meta) };
         drop(writer);
         scan(&rows)
@@ -257,15 +260,20 @@ impl StateStore {
     ///
     /// Only one thread at a time may call it. After an error the node stops serving.
     pub fn apply(&self, entries: &[Entry]) -> io::Result<Vec<Outcome>> {
+        self.apply_with_pauses(entries, &|| {})
+    }
+
+    /// Like [`StateStore::apply`], but calls `pause` between short steps. It blocks no reader.
+    fn apply_with_pauses(&self, entries: &[Entry], pause: &dyn Fn()) -> io::Result<Vec<Outcome>> {
         let mut outcomes = Vec::with_capacity(entries.len());
         while outcomes.len() < entries.len() {
             #[cfg(test)]
             self.stall.wait();
             let writer = self.writer.lock();
             if self.current.read().is_full() {
-                self.write_pending(&writer)?;
+                self.write_pending(&writer, pause)?;
             }
-            let applied = self.apply_batch(&writer, &entries[outcomes.len()..], None);
+            let applied = self.apply_batch(&writer, &entries[outcomes.len()..], None, pause);
             outcomes.extend(applied.inspect_err(|e| self.fail(e))?);
         }
         Ok(outcomes)
@@ -281,7 +289,7 @@ impl StateStore {
         let Some(writer) = self.writer.try_lock().filter(|_| !self.current.read().is_full()) else {
             return Ok(Vec::new());
         };
-        self.apply_batch(&writer, entries, Some(time_limit)).inspect_err(|e| self.fail(e))
+        self.apply_batch(&writer, entries, Some(time_limit), &|| {}).inspect_err(|e| self.fail(e))
     }
 
     fn fail(&self, error: &io::Error) {
@@ -294,6 +302,7 @@ impl StateStore {
         _writer: &Writer<'_>,
         entries: &[Entry],
         time_limit: Option<Duration>,
+        pause: &dyn Fn(),
     ) -> io::Result<Vec<Outcome>> {
         let started = Instant::now();
         let current = self.current.read();
@@ -327,11 +336,15 @@ impl StateStore {
             });
             last = Some(entry.log_id);
             bytes += entry_size(entry);
+            if outcomes.len() % ENTRIES_PER_STEP == 0 {
+                pause();
+            }
         }
         let Some(last) = last else { return Ok(outcomes) };
         let mut changes = batch.finish().map_err(io::Error::other)?;
         let blocks = std::mem::take(&mut changes.blocks);
         drop(current);
+        pause();
 
         let mut current = self.current.write();
         if changes.cleared.iter().any(|prefix| keys::is_covered(prefix)) {
@@ -351,8 +364,12 @@ impl StateStore {
     }
 
     /// Writes the pending changes. Returns the database, and the state that it then has. Blocks.
-    fn write_pending(&self, _writer: &Writer<'_>) -> io::Result<(Arc<Database>, SnapshotMeta)> {
-        let written = self.current.read().write().inspect_err(|e| self.fail(e))?;
+    fn write_pending(
+        &self,
+        _writer: &Writer<'_>,
+        pause: &dyn Fn(),
+    ) -> io::Result<(Arc<Database>, SnapshotMeta)> {
+        let written = self.current.read().write(pause).inspect_err(|e| self.fail(e))?;
         if let Some(written) = written {
             self.current.write().set_written(written);
         }
@@ -363,7 +380,7 @@ impl StateStore {
     /// Makes everything applied so far durable and returns what that is. Blocks.
     pub fn flush(&self) -> io::Result<SnapshotMeta> {
         let total = self.applied_total.get();
-        let (database, meta) = self.write_pending(&self.writer.lock())?;
+        let (database, meta) = self.write_pending(&self.writer.lock(), &|| {})?;
         let mut wait = FlushOptions::default();
         wait.set_wait(true);
         database.db().flush_opt(&wait).map_err(io::Error::other).inspect_err(|e| {
@@ -390,7 +407,7 @@ impl StateStore {
 
     /// Creates a checkpoint at `target`, with hard links, and returns what it contains. Blocks.
     pub fn checkpoint(&self, target: &Path) -> io::Result<SnapshotMeta> {
-        let (database, _) = self.write_pending(&self.writer.lock())?;
+        let (database, _) = self.write_pending(&self.writer.lock(), &|| {})?;
         Checkpoint::new(database.db())
             // 0: always flush first, since there is no write-ahead log to copy.
             .and_then(|c| c.create_checkpoint_with_log_size(target, 0))

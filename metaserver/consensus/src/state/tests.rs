@@ -346,6 +346,30 @@ fn state_id_covers_everything_a_reader_has_seen() {
 }
 
 #[test]
+fn readers_see_whole_batches_while_the_apply_thread_pauses() {
+    let dir = TempDir::new().unwrap();
+    let store = open(dir.path());
+    store.apply(&[entry(0, Op::SetSettings(Box::default()))]).unwrap();
+    let creates = |indexes: std::ops::RangeInclusive<u64>| {
+        let caller = Settings::default().caller("hdfs");
+        let op = |index| Op::Client(caller.clone(), create(format!("/{index}"), "a".into()));
+        indexes.map(|index| entry(index, op(index))).collect::<Vec<_>>()
+    };
+    let seen = Mutex::new(Vec::new());
+    let pause = || {
+        let count = || store.read(|rows| View::new(rows).unwrap().totals().unwrap().files);
+        seen.lock().push(std::thread::scope(|threads| threads.spawn(count).join().unwrap()));
+    };
+    // The first batch fills the pending rows, so the second one writes them.
+    store.apply_with_pauses(&creates(1..=3000), &pause).unwrap();
+    store.apply_with_pauses(&creates(3001..=3001), &pause).unwrap();
+    let seen = seen.into_inner();
+    let pauses = |files| seen.iter().filter(|found| **found == files).count();
+    assert!(pauses(0) > 100 && pauses(3000) > 10);
+    assert_eq!(pauses(0) + pauses(3000), seen.len());
+}
+
+#[test]
 fn block_cache_has_the_configured_size() {
     let dir = TempDir::new().unwrap();
     let volume = Arc::new(Identity::open(dir.path()).unwrap());
