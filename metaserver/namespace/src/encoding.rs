@@ -25,13 +25,10 @@ impl Flavor for Appender<'_> {
 
     #[inline]
     fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        /// Bytes of the largest `u64`.
-        const MAX_NUMBER: usize = 10;
-        // Most fields are numbers of a few bytes. Postcard's own flavors call `memcpy` for each.
-        if bytes.len() <= MAX_NUMBER {
-            bytes.iter().for_each(|byte| self.0.push(*byte));
-        } else {
-            self.0.extend_from_slice(bytes);
+        // Most fields are small numbers. Postcard's own flavors call `memcpy` for each.
+        match *bytes {
+            [byte] => self.0.push(byte),
+            _ => self.0.extend_from_slice(bytes),
         }
         Ok(())
     }

@@ -192,6 +192,7 @@ impl Inode {
     }
 
     /// Estimates the bytes in memory, with all parts whose length a client chooses.
+    #[inline]
     pub fn size(&self) -> usize {
         let Self { name, owner, group, acl, .. } = self;
         let entries = acl.as_deref().unwrap_or_default();
@@ -225,11 +226,13 @@ impl Inode {
     }
 
     /// The ACL if it is so large that it has a row of its own.
+    #[inline]
     pub(crate) fn large_acl(&self) -> Option<&Arc<[AclEntry]>> {
         self.acl.as_ref().filter(|acl| acl::row::is_large(acl))
     }
 
     /// Whether the inode has a large ACL whose row was not read yet.
+    #[inline]
     pub(crate) fn lacks_large_acl(&self) -> bool {
         self.acl.as_deref().is_some_and(<[AclEntry]>::is_empty)
     }

@@ -51,7 +51,16 @@ impl<T: Clone + PartialEq> Slot<T> {
     }
 }
 
+impl Slot<Bytes> {
+    /// Writes the value. Returns the bytes of the old and the new one together.
+    fn replace(&mut self, value: Option<Bytes>) -> usize {
+        let length = |value: &Option<Bytes>| value.as_ref().map_or(0, Bytes::len);
+        length(&value) + length(&std::mem::replace(self.write(), value))
+    }
+}
+
 impl Slot<Arc<Inode>> {
+    #[inline]
     fn has_changed_large_acl(&self) -> bool {
         let (before, now) = (self.before.as_deref(), self.now.as_deref());
         before.and_then(Inode::large_acl) != now.and_then(Inode::large_acl)
@@ -316,22 +325,17 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     }
 
     /// Puts (`Some`) or deletes a raw row.
-    pub fn set_raw(&mut self, key: Vec<u8>, value: Option<Bytes>) -> Result<(), RowsError> {
-        let before = match self.raw.get(&key) {
-            Some(_) => None,
-            None => committed_row(self.rows, self.deleted_all, &key)?,
-        };
-        self.set_known_raw(key, before, value);
+    pub fn set_raw(&mut self, key: &[u8], value: Option<Bytes>) -> Result<(), RowsError> {
+        let read = || committed_row(self.rows, self.deleted_all, key).map(Slot::unchanged);
+        self.size += key.len() + self.raw.get_or_try_insert(key, read)?.replace(value);
         Ok(())
     }
 
     /// Like [`Overlay::set_raw`], for a row whose committed value the caller already knows; saves
     /// a read.
-    pub fn set_known_raw(&mut self, key: Vec<u8>, before: Option<Bytes>, value: Option<Bytes>) {
-        let length = |value: &Option<Bytes>| value.as_ref().map_or(0, Bytes::len);
-        self.size += key.len() + length(&value);
-        let slot = self.raw.get_or_insert(&key, || Slot::unchanged(before));
-        self.size += length(&std::mem::replace(slot.write(), value));
+    pub fn set_known_raw(&mut self, key: &[u8], before: Option<Bytes>, value: Option<Bytes>) {
+        let slot = self.raw.get_or_insert(key, || Slot::unchanged(before));
+        self.size += key.len() + slot.replace(value);
     }
 
     /// Adds a raw row that does not exist.
@@ -471,6 +475,7 @@ fn committed_row<R: Rows + ?Sized>(
 
 /// Parts of an inode, for commands that know its kind.
 impl Inode {
+    #[inline]
     pub(crate) fn directory_mut(&mut self) -> Result<&mut DirectoryBody, RowsError> {
         match &mut self.body {
             Body::Directory(directory) => Ok(directory),
@@ -478,6 +483,7 @@ impl Inode {
         }
     }
 
+    #[inline]
     pub(crate) fn file_mut(&mut self) -> Result<&mut FileBody, RowsError> {
         match &mut self.body {
             Body::File(file) | Body::BlockFile(file, _) => Ok(file),

@@ -12,7 +12,7 @@ use crate::permission::{self, Checks, PathChain};
 use crate::rows::{Rows, read_entries};
 
 /// A path with fewer components is resolved without an allocation.
-const USUAL_DEPTH: usize = 8;
+pub(crate) const USUAL_DEPTH: usize = 8;
 
 /// Reads inodes and directory entries, for queries from committed rows, and for commands from a
 /// batch.

@@ -88,7 +88,10 @@ pub(crate) fn head(tag: u8, id: u64) -> [u8; 9] {
 }
 
 fn tagged(tag: u8, id: u64, rest: &[u8]) -> Vec<u8> {
-    [&head(tag, id), rest].concat()
+    let mut key = Vec::with_capacity(9 + rest.len());
+    key.extend_from_slice(&head(tag, id));
+    key.extend_from_slice(rest);
+    key
 }
 
 /// Key of a directory entry.

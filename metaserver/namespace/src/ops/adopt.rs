@@ -45,7 +45,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.unlink(&ids(&ancestors), &source)?;
         let emptied = self.move_blocks(&source, *id, 0)?;
         self.purge(&emptied)?;
-        self.overlay.set_raw(keys::content(*id), None)?;
+        self.overlay.set_raw(&keys::content(*id), None)?;
         self.overlay.edit(*id)?.set_blocks(source.block_count(), length)?;
         Ok(Reply::Done)
     }

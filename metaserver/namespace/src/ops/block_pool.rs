@@ -33,12 +33,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             BlockOp::SetSettings(settings) => {
                 settings.check()?;
                 let value = keys::encode(settings)?;
-                self.overlay.set_raw(keys::DATANODES_KEY.to_vec(), Some(value))?;
+                self.overlay.set_raw(keys::DATANODES_KEY, Some(value))?;
                 Ok(Reply::Done)
             }
             BlockOp::SetSafeMode(is_on) => {
-                self.overlay
-                    .set_raw(keys::SAFE_MODE_KEY.to_vec(), is_on.then_some(keys::PRESENT))?;
+                self.overlay.set_raw(keys::SAFE_MODE_KEY, is_on.then_some(keys::PRESENT))?;
                 Ok(Reply::Done)
             }
             BlockOp::Skip(count) => self.housekeeping(|batch| {
@@ -90,7 +89,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     pub(super) fn set_block_pool(&mut self, pool: &BlockPool) -> Result<(), RowsError> {
         let value = keys::encode(pool)?;
-        self.overlay.set_raw(keys::BLOCK_POOL_KEY.to_vec(), Some(value))
+        self.overlay.set_raw(keys::BLOCK_POOL_KEY, Some(value))
     }
 
     pub(super) fn next_generation_stamp(&mut self) -> Result<u64, Failure> {

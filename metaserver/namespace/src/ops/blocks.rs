@@ -112,7 +112,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         block: &FileBlock,
     ) -> Result<(), RowsError> {
         self.block_changes.blocks.push(block.block.id);
-        self.overlay.set_raw(keys::block(id, index), Some(keys::encode(block)?))
+        self.overlay.set_raw(&keys::block(id, index), Some(keys::encode(block)?))
     }
 
     pub(super) fn last_block(&mut self, inode: &Inode) -> Result<Option<FileBlock>, RowsError> {
@@ -233,7 +233,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             ..pool
         })?;
         let value = keys::encode(&FileBlock::written(block, pipeline.to_vec()))?;
-        self.overlay.set_known_raw(keys::block(id, count), None, Some(value));
+        self.overlay.set_known_raw(&keys::block(id, count), None, Some(value));
         let owner = keys::encode(&BlockOwner { file: id, index: count })?;
         self.overlay.new_raw(&keys::block_owner(block.id), owner);
         self.overlay.edit(id)?.set_blocks(count.saturating_add(1), offset)?;
@@ -491,8 +491,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         for (index, (key, value)) in (first..).zip(rows) {
             let owner = keys::encode(&BlockOwner { file: inode.id, index })?;
             let FileBlock { block, .. } = keys::decode(&key, &value)?;
-            self.overlay.set_known_raw(key, Some(value), None);
-            self.overlay.set_known_raw(keys::block_owner(block.id), Some(owner), None);
+            self.overlay.set_known_raw(&key, Some(value), None);
+            self.overlay.set_known_raw(&keys::block_owner(block.id), Some(owner), None);
             self.block_changes.blocks.push(block.id);
         }
         Ok(limit)
@@ -513,11 +513,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let rows = self.overlay.scan_raw(&keys::block_prefix(source.id), count as usize)?;
         for (index, (key, value)) in (first..).zip(rows) {
             let FileBlock { block, .. } = keys::decode(&key, &value)?;
-            self.overlay.set_known_raw(key, Some(value.clone()), None);
-            self.overlay.set_known_raw(keys::block(target, index), None, Some(value));
+            self.overlay.set_known_raw(&key, Some(value.clone()), None);
+            self.overlay.set_known_raw(&keys::block(target, index), None, Some(value));
             let from = keys::encode(&BlockOwner { file: source.id, index: index - first })?;
             let to = keys::encode(&BlockOwner { file: target, index })?;
-            self.overlay.set_known_raw(keys::block_owner(block.id), Some(from), Some(to));
+            self.overlay.set_known_raw(&keys::block_owner(block.id), Some(from), Some(to));
             self.block_changes.blocks.push(block.id);
         }
         let emptied = self.overlay.edit(source.id)?;

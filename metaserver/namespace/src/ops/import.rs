@@ -112,7 +112,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             _ => {}
         }
-        self.overlay.set_raw(key.to_vec(), Some(value.clone()))
+        self.overlay.set_raw(key, Some(value.clone()))
     }
 
     /// Computes the checksum of the namespace with `rows`.

@@ -56,14 +56,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ) -> Result<(), RowsError> {
         if let Some(old) = old {
             let key = keys::lease_time(old.last_renewed_ms, holder);
-            self.overlay.set_known_raw(key, Some(keys::PRESENT), None);
+            self.overlay.set_known_raw(&key, Some(keys::PRESENT), None);
         }
         if let Some(new) = new {
             let key = keys::lease_time(new.last_renewed_ms, holder);
-            self.overlay.set_known_raw(key, None, Some(keys::PRESENT));
+            self.overlay.set_known_raw(&key, None, Some(keys::PRESENT));
         }
         let value = new.as_ref().map(keys::encode).transpose()?;
-        self.overlay.set_raw(keys::lease(holder), value)
+        self.overlay.set_raw(&keys::lease(holder), value)
     }
 
     /// Adds a closed file to the holder's lease, and renews the lease.
@@ -76,13 +76,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.replace_lease(holder, old, Some(new))?;
         self.state.open_files += 1;
         let key = keys::lease_file(holder, id);
-        self.overlay.set_known_raw(key, None, Some(keys::PRESENT));
+        self.overlay.set_known_raw(&key, None, Some(keys::PRESENT));
         Ok(())
     }
 
     /// Removes an open file from the holder's lease. Does not change the inode.
     pub(super) fn close_lease(&mut self, holder: &str, id: u64) -> Result<(), RowsError> {
-        self.overlay.set_known_raw(keys::lease_file(holder, id), Some(keys::PRESENT), None);
+        self.overlay.set_known_raw(&keys::lease_file(holder, id), Some(keys::PRESENT), None);
         self.state.open_files = self.state.open_files.saturating_sub(1);
         let Some(old) = self.lease(holder)? else {
             return Err(keys::corrupt(&keys::lease(holder), "missing".into()));

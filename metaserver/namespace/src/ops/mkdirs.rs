@@ -55,9 +55,14 @@ pub(super) fn verify_insert(
 ) -> Result<(), FsError> {
     let existing = resolved.inodes.len();
     let above = resolved.ancestors();
-    for (index, name) in resolved.names.iter().enumerate().skip(existing - 1) {
-        let parent = resolved.inodes.get(index).map(|inode| &**inode);
-        verify_entry(settings, &resolved.path_of(index), parent, name)?;
+    let mut parent_end = 0;
+    for (index, name) in resolved.names.iter().enumerate() {
+        if index + 1 >= existing {
+            let parent = resolved.inodes.get(index).map(|inode| &**inode);
+            let parent_path = resolved.path.get(..parent_end.max(1)).unwrap_or_default();
+            verify_entry(settings, parent_path, parent, name)?;
+        }
+        parent_end += 1 + name.len();
     }
     let missing = resolved.names.len() + 1 - existing;
     verify_inherited(resolved, missing)?;

@@ -30,6 +30,7 @@ mod xattrs;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use smallvec::SmallVec;
 
 use crate::batch::{Actor, Batch};
 use crate::command::Mutation;
@@ -38,11 +39,12 @@ use crate::inode::{Dentry, Inode};
 use crate::keys;
 use crate::path;
 use crate::reply::Reply;
+use crate::resolve::USUAL_DEPTH;
 use crate::rows::Rows;
 use crate::settings::Settings;
 use crate::usage::Delta;
 
-fn ids(inodes: &[Arc<Inode>]) -> Vec<u64> {
+fn ids(inodes: &[Arc<Inode>]) -> SmallVec<[u64; USUAL_DEPTH]> {
     inodes.iter().map(|inode| inode.id).collect()
 }
 
@@ -242,7 +244,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             if inode.block_count() > 0 {
                 bytes += u64::from(self.remove_blocks(inode, 0)?) * BLOCK_COST;
             } else if file.length > 0 {
-                self.overlay.set_raw(keys::content(inode.id), None)?;
+                self.overlay.set_raw(&keys::content(inode.id), None)?;
                 bytes += file.length;
             }
         }
@@ -251,7 +253,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.overlay.scan_raw(&keys::xattr_prefix(inode.id), usize::from(inode.xattrs))?;
             for (key, value) in rows {
                 bytes += (key.len() + value.len()) as u64;
-                self.overlay.set_known_raw(key, Some(value), None);
+                self.overlay.set_known_raw(&key, Some(value), None);
             }
         }
         self.overlay.set_inode(inode.id, None)?;
@@ -284,6 +286,6 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         self.overlay.edit(inode.id)?.file_mut()?.length = length;
         let value = (!content.is_empty()).then(|| keys::encode_raw(content));
-        self.overlay.set_raw(keys::content(inode.id), value)
+        self.overlay.set_raw(&keys::content(inode.id), value)
     }
 }

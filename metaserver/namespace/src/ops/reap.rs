@@ -19,7 +19,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn queue_reap(&mut self, id: u64) -> Result<(), RowsError> {
         self.state.reap_roots += 1;
         self.state.reap_from = self.state.reap_from.min(id);
-        self.overlay.set_raw(keys::reap(id), Some(keys::encode_raw(b"")))
+        self.overlay.set_raw(&keys::reap(id), Some(keys::encode_raw(b"")))
     }
 
     pub(crate) fn reap(&mut self, max_inodes: u32) -> Result<Reply, Failure> {
@@ -43,11 +43,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let (removed, last) = self.reap_below(&root, &after, limit, &mut bytes)?;
             done += removed;
             if let Some(last) = last {
-                self.overlay.set_raw(key, Some(keys::encode_raw(&last)))?;
+                self.overlay.set_raw(&key, Some(keys::encode_raw(&last)))?;
                 break;
             }
             bytes += self.purge(&root)?;
-            self.overlay.set_raw(key, None)?;
+            self.overlay.set_raw(&key, None)?;
             self.state.reap_roots -= 1;
             done += 1;
         }

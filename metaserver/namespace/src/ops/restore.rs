@@ -67,7 +67,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     fn set_restore_state(&mut self, restore: &RestoreState) -> Result<(), RowsError> {
         let value = keys::encode(restore)?;
-        self.overlay.set_raw(keys::RESTORE_KEY.to_vec(), Some(value))
+        self.overlay.set_raw(keys::RESTORE_KEY, Some(value))
     }
 
     /// Checks whether `next` may replace the settings: an incomplete namespace must not become
@@ -239,11 +239,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                     _ => {}
                 }
                 self.state.reap_from = self.state.reap_from.min(id);
-                self.overlay.set_raw(key.to_vec(), value.cloned())?;
+                self.overlay.set_raw(key, value.cloned())?;
             }
             Row::Raw => match value {
                 Some(value) if fresh => self.overlay.new_raw(key, value.clone()),
-                value => self.overlay.set_raw(key.to_vec(), value.cloned())?,
+                value => self.overlay.set_raw(key, value.cloned())?,
             },
         }
         Ok(())
@@ -277,7 +277,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Deletes the whole tree, and creates a new root.
     fn delete_tree(&mut self, settings: &Settings) -> Result<(), RowsError> {
         self.overlay.delete_all();
-        self.overlay.set_raw(keys::BLOCK_POOL_KEY.to_vec(), None)?;
+        self.overlay.set_raw(keys::BLOCK_POOL_KEY, None)?;
         let State {
             next_inode: _,
             time_ms: _,
@@ -312,7 +312,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             index: present.index.max(progress.index),
         };
         let value = keys::encode(&progress)?;
-        self.overlay.set_raw(key.to_vec(), Some(value))?;
+        self.overlay.set_raw(key, Some(value))?;
         self.backed_up_index = Some(progress.index);
         Ok(Reply::Done)
     }

@@ -41,7 +41,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             count,
             actor.settings,
         )?;
-        self.overlay.set_raw(key, Some(keys::encode_raw(value)))?;
+        self.overlay.set_raw(&key, Some(keys::encode_raw(value)))?;
         if !exists {
             let inode = self.overlay.edit(inode.id)?;
             inode.xattrs = inode.xattrs.saturating_add(1);
@@ -61,7 +61,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let key = keys::xattr(inode.id, name);
         let exists = self.overlay.raw(&key)?.is_some();
         xattr::check_remove(actor.caller, name, exists)?;
-        self.overlay.set_raw(key, None)?;
+        self.overlay.set_raw(&key, None)?;
         let inode = self.overlay.edit(inode.id)?;
         inode.xattrs = inode.xattrs.saturating_sub(1);
         Ok(Reply::Done)
