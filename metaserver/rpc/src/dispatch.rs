@@ -6,9 +6,9 @@ use metafs_namespace::{Caller, ErrorKind};
 use tokio::time::Instant;
 
 use crate::call::{AuditDetails, Call, CallResult, Method};
+use crate::call_header::CallHeader;
 use crate::context::ConnectionContext;
 use crate::error::RpcError;
-use crate::proto::common::RpcRequestHeaderProto;
 use crate::protocols::Protocol;
 use crate::server::RpcServer;
 use crate::wire::{self, MethodHeader};
@@ -16,7 +16,7 @@ use crate::wire::{self, MethodHeader};
 /// A finished call.
 pub(crate) struct Response {
     /// The header of the request.
-    pub(crate) header: RpcRequestHeaderProto,
+    pub(crate) header: CallHeader,
     pub(crate) result: CallResult,
 }
 
@@ -24,7 +24,7 @@ pub(crate) struct Response {
 pub(crate) async fn answer<B: Backend + HaService>(
     server: &RpcServer<B>,
     context: &ConnectionContext,
-    header: RpcRequestHeaderProto,
+    header: CallHeader,
     frame: Bytes,
     received: Instant,
 ) -> Response {

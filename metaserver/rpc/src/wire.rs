@@ -61,7 +61,7 @@ pub fn decode<M: Message + Default>(message: impl Buf + AsRef<[u8]>) -> Result<M
 }
 
 /// Counts the fields. Groups are errors: the decoder would skip them, and Hadoop has none.
-fn check_fields(mut rest: &[u8]) -> Result<(), WireError> {
+pub(crate) fn check_fields(mut rest: &[u8]) -> Result<(), WireError> {
     let mut fields = 0;
     // A field has at least two bytes. So a short message has few enough, and most are short.
     while rest.len() > 2 * (MAX_FIELDS - fields) {
@@ -90,25 +90,42 @@ pub(crate) fn split(mut message: &[u8]) -> Result<Vec<(usize, &[u8])>, WireError
 /// bytes, a message, or an encoded number.
 #[inline]
 pub(crate) fn take_field<'a>(message: &mut &'a [u8]) -> Result<(usize, &'a [u8]), WireError> {
-    let key = prost::decode_length_delimiter(&mut *message)?;
+    let key = take_length(message)?;
     let length = match key & 7 {
         0 => {
             let mut rest = *message;
-            prost::decode_length_delimiter(&mut rest)?;
+            take_varint(&mut rest)?;
             message.len() - rest.len()
         }
         1 => 8,
-        2 => prost::decode_length_delimiter(&mut *message)?,
+        2 => take_length(message)?,
         5 => 4,
         _ => return Err(WireError::InvalidField),
     };
     Ok((key >> 3, message.split_off(..length).ok_or(WireError::Truncated)?))
 }
 
+/// Removes a number from the front of `bytes`.
+#[inline]
+pub(crate) fn take_varint(bytes: &mut &[u8]) -> Result<u64, WireError> {
+    take_length(bytes).map(|number| number as u64)
+}
+
+#[inline]
+fn take_length(bytes: &mut &[u8]) -> Result<usize, WireError> {
+    match **bytes {
+        [small @ ..0x80, ref rest @ ..] => {
+            *bytes = rest;
+            Ok(small.into())
+        }
+        _ => Ok(prost::decode_length_delimiter(bytes)?),
+    }
+}
+
 /// Like [`take`], for borrowed bytes.
 #[inline]
 pub(crate) fn take_slice<'a>(frame: &mut &'a [u8]) -> Result<&'a [u8], WireError> {
-    let length = prost::decode_length_delimiter(&mut *frame)?;
+    let length = take_length(frame)?;
     frame.split_off(..length).ok_or(WireError::Truncated)
 }
 
@@ -142,7 +159,7 @@ impl<'a> MethodHeader<'a> {
             match take_field(&mut message)? {
                 (1, text) => header.method = str::from_utf8(text)?,
                 (2, text) => header.protocol = str::from_utf8(text)?,
-                (3, number) => header.version = prost::decode_length_delimiter(number)? as u64,
+                (3, mut number) => header.version = take_varint(&mut number)?,
                 _ => {}
             }
         }

@@ -7,6 +7,7 @@ use metafs_frontend::storage_policy::HOT_ID;
 use metafs_namespace::Page;
 use metafs_namespace::inode::Inode;
 
+use crate::encoder::Encoder;
 use crate::proto::hdfs::hdfs_file_status_proto::FileType;
 
 /// Usual size of an encoded status in bytes.
@@ -14,9 +15,9 @@ const STATUS_SIZE: usize = 96;
 
 /// Returns a `GetFileInfoResponseProto`.
 pub(super) fn file_info(inode: &Inode) -> Vec<u8> {
-    let mut out = Encoder(Vec::with_capacity(STATUS_SIZE));
-    out.status(1, inode, "");
-    out.0
+    let mut bytes = Vec::with_capacity(STATUS_SIZE);
+    put_status(&mut Encoder(&mut bytes), 1, inode, "");
+    bytes
 }
 
 /// Returns a `GetListingResponseProto`.
@@ -28,82 +29,36 @@ fn encode_listing<'a>(
     entries: impl ExactSizeIterator<Item = (&'a Inode, &'a str)>,
     remaining: u32,
 ) -> Vec<u8> {
-    let mut out = Encoder(Vec::with_capacity(entries.len() * STATUS_SIZE));
+    let mut bytes = Vec::with_capacity(entries.len() * STATUS_SIZE);
+    let mut out = Encoder(&mut bytes);
     let start = out.begin_message(1);
-    entries.for_each(|(inode, name)| out.status(1, inode, name));
+    entries.for_each(|(inode, name)| put_status(&mut out, 1, inode, name));
     out.number(2, remaining.into());
     out.end_message(start);
-    out.0
+    bytes
 }
 
-/// Appends the fields of protobuf messages.
-struct Encoder(Vec<u8>);
-
-impl Encoder {
-    /// Appends a `HdfsFileStatusProto`.
-    fn status(&mut self, field: u64, inode: &Inode, name: &str) {
-        let (start, file) = (self.begin_message(field), inode.file());
-        let children = inode.directory().map_or(0, |directory| directory.children);
-        self.number(1, file.map_or(FileType::IsDir, |_| FileType::IsFile) as u64);
-        self.text(2, name);
-        self.number(3, file.map_or(0, |file| file.length));
-        let permission = self.begin_message(4);
-        self.number(1, inode.permission.into());
-        self.end_message(permission);
-        self.text(5, &inode.owner);
-        self.text(6, &inode.group);
-        self.number(7, inode.mtime.cast_unsigned());
-        self.number(8, inode.atime.cast_unsigned());
-        self.number(10, file.map_or(0, |file| file.replication.into()));
-        self.number(11, file.map_or(0, |file| file.block_size));
-        self.number(13, inode.id);
-        self.number(14, children.min(i32::MAX.cast_unsigned()).into());
-        self.number(16, HOT_ID.into());
-        self.number(18, inode.acl.is_some().into());
-        self.end_message(start);
-    }
-
-    #[inline]
-    fn varint(&mut self, mut value: u64) {
-        while value >= 0x80 {
-            self.0.push(value as u8 | 0x80);
-            value >>= 7;
-        }
-        self.0.push(value as u8);
-    }
-
-    #[inline]
-    fn number(&mut self, field: u64, value: u64) {
-        self.varint(field << 3);
-        self.varint(value);
-    }
-
-    fn text(&mut self, field: u64, text: &str) {
-        let start = self.begin_message(field);
-        self.0.extend_from_slice(text.as_bytes());
-        self.end_message(start);
-    }
-
-    /// Starts a field that has a length, with one byte for it. Returns where its content starts.
-    #[inline]
-    fn begin_message(&mut self, field: u64) -> usize {
-        self.varint(field << 3 | 2);
-        self.0.push(0);
-        self.0.len()
-    }
-
-    /// Sets the length of the field whose content starts at `start`.
-    #[inline]
-    fn end_message(&mut self, start: usize) {
-        let length = self.0.len() - start;
-        if length < 0x80 {
-            self.0[start - 1] = length as u8;
-        } else {
-            let mut encoded = Self(Vec::new());
-            encoded.varint(length as u64);
-            self.0.splice(start - 1..start, encoded.0);
-        }
-    }
+/// Appends a `HdfsFileStatusProto`.
+fn put_status(out: &mut Encoder<'_>, field: u64, inode: &Inode, name: &str) {
+    let (start, file) = (out.begin_message(field), inode.file());
+    let children = inode.directory().map_or(0, |directory| directory.children);
+    out.number(1, file.map_or(FileType::IsDir, |_| FileType::IsFile) as u64);
+    out.bytes(2, name.as_bytes());
+    out.number(3, file.map_or(0, |file| file.length));
+    let permission = out.begin_message(4);
+    out.number(1, inode.permission.into());
+    out.end_message(permission);
+    out.bytes(5, inode.owner.as_bytes());
+    out.bytes(6, inode.group.as_bytes());
+    out.number(7, inode.mtime.cast_unsigned());
+    out.number(8, inode.atime.cast_unsigned());
+    out.number(10, file.map_or(0, |file| file.replication.into()));
+    out.number(11, file.map_or(0, |file| file.block_size));
+    out.number(13, inode.id);
+    out.number(14, children.min(i32::MAX.cast_unsigned()).into());
+    out.number(16, HOT_ID.into());
+    out.number(18, inode.acl.is_some().into());
+    out.end_message(start);
 }
 
 #[cfg(test)]

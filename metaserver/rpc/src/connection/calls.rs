@@ -18,14 +18,15 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::close_reason::CloseReason;
-use super::headers::{error_header, is_full_report, parse_header, success_header};
+use super::headers::{is_full_report, parse_header};
 use super::in_progress::InProgress;
 use super::input::NextFrame;
 use super::transport::Transport;
+use crate::call_header::CallHeader;
 use crate::context::ConnectionContext;
 use crate::dispatch::{self, Response};
 use crate::error::RpcError;
-use crate::proto::common::{RpcKindProto, RpcRequestHeaderProto};
+use crate::proto::common::RpcKindProto;
 use crate::server::RpcServer;
 use crate::wire;
 
@@ -124,7 +125,7 @@ pub(super) async fn run<B: Backend + HaService>(
 impl<B, S, F> CallLoop<'_, B, S, F>
 where
     B: Backend + HaService,
-    S: Fn(RpcRequestHeaderProto, Bytes, Instant, usize) -> F,
+    S: Fn(CallHeader, Bytes, Instant, usize) -> F,
     F: Future<Output = Finished>,
 {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<CloseReason> {
@@ -262,7 +263,7 @@ where
             return self.send_error_and_close(&header, RpcError::invalid_header(message));
         }
         self.last_call = self.idle_since;
-        if header.rpc_kind() != RpcKindProto::RpcProtocolBuffer {
+        if header.rpc_kind != Some(RpcKindProto::RpcProtocolBuffer.into()) {
             let error = RpcError::unknown_rpc_kind(header.rpc_kind.unwrap_or_default());
             return self.send_error(&header, &error);
         }
@@ -326,13 +327,7 @@ where
                 Ok(body) if !self.can_buffer(body.len()) => {
                     self.send_error(&header, &RpcError::busy());
                 }
-                Ok(body) => {
-                    // Read after the call, so the response never shows a later state than its id.
-                    let header = success_header(&header, self.server.backend.state_id());
-                    let out = self.transport.output.begin_response();
-                    wire::put_response(out, &header, Some(&body));
-                }
-                Err(error) => self.send_error(&header, &error),
+                result => self.send(&header, result.as_deref()),
             }
             if self.transport.output.queued_bytes() >= self.write_threshold() {
                 break;
@@ -384,12 +379,17 @@ where
         self.close_reason.get_or_insert(CloseReason::Closed);
     }
 
-    fn send_error(&mut self, header: &RpcRequestHeaderProto, error: &RpcError) {
-        let header = error_header(header, error, self.server.backend.state_id());
-        wire::put_response(self.transport.output.begin_response(), &header, None);
+    fn send(&mut self, header: &CallHeader, result: Result<&[u8], &RpcError>) {
+        // Read after the call, so the response never shows a later state than its id.
+        let state_id = self.server.backend.state_id();
+        header.put_response(self.transport.output.begin_response(), result, state_id);
     }
 
-    fn send_error_and_close(&mut self, header: &RpcRequestHeaderProto, error: RpcError) {
+    fn send_error(&mut self, header: &CallHeader, error: &RpcError) {
+        self.send(header, Err(error));
+    }
+
+    fn send_error_and_close(&mut self, header: &CallHeader, error: RpcError) {
         self.send_error(header, &error);
         self.close_reason = Some(CloseReason::Fatal(error));
     }

@@ -10,14 +10,15 @@ use prost::Message as _;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::close_reason::CloseReason;
-use super::headers::{error_header, parse_header, success_header, user_of};
+use super::headers::{parse_header, user_of};
 use super::input::NextFrame;
 use super::transport::Transport;
+use crate::call_header::CallHeader;
 use crate::context::ConnectionContext;
 use crate::data_transfer::framing;
 use crate::error::RpcError;
+use crate::proto::common::RpcSaslProto;
 use crate::proto::common::rpc_sasl_proto::SaslState;
-use crate::proto::common::{RpcRequestHeaderProto, RpcSaslProto};
 use crate::server::RpcServer;
 use crate::wire;
 
@@ -130,9 +131,7 @@ impl<B: Backend + HaService> Handshake<'_, B> {
             token: None,
             auths: Vec::new(),
         };
-        let header = success_header(&header, self.server.backend.state_id());
-        let body = response.encode_to_vec();
-        wire::put_response(self.transport.output.begin_response(), &header, Some(&body));
+        self.send(&header, Ok(&response.encode_to_vec()));
         Ok(())
     }
 
@@ -171,7 +170,7 @@ impl<B: Backend + HaService> Handshake<'_, B> {
     }
 
     /// Receives the next frame, and parses its header.
-    async fn next_request(&mut self) -> Result<(RpcRequestHeaderProto, Bytes), CloseReason> {
+    async fn next_request(&mut self) -> Result<(CallHeader, Bytes), CloseReason> {
         loop {
             match self.transport.input.next_frame()? {
                 NextFrame::Complete(frame) => {
@@ -186,10 +185,14 @@ impl<B: Backend + HaService> Handshake<'_, B> {
         }
     }
 
+    fn send(&mut self, header: &CallHeader, result: Result<&[u8], &RpcError>) {
+        let state_id = self.server.backend.state_id();
+        header.put_response(self.transport.output.begin_response(), result, state_id);
+    }
+
     /// Sends an error that closes the connection.
-    fn send_error(&mut self, header: &RpcRequestHeaderProto, error: RpcError) -> CloseReason {
-        let header = error_header(header, &error, self.server.backend.state_id());
-        wire::put_response(self.transport.output.begin_response(), &header, None);
+    fn send_error(&mut self, header: &CallHeader, error: RpcError) -> CloseReason {
+        self.send(header, Err(&error));
         CloseReason::Fatal(error)
     }
 
@@ -199,7 +202,7 @@ impl<B: Backend + HaService> Handshake<'_, B> {
     fn send_version_error(&mut self, version: u8) {
         let error = RpcError::ipc_version_mismatch(version);
         if version >= wire::VERSION {
-            let header = wire::call_header(&[], wire::NO_CALL, -1);
+            let header = CallHeader::new(wire::NO_CALL);
             self.send_error(&header, error);
         } else if version >= 3 {
             let out = self.transport.output.begin_response();

@@ -1,42 +1,39 @@
-//! The headers of requests and responses, and the user in a connection context. Pure.
+//! Checks the headers of requests, and finds the user in a connection context. Pure.
 
 use std::sync::Arc;
 
-use bytes::Bytes;
+use bytes::{Buf as _, Bytes};
 use metafs_namespace::principal::short_name;
 
+use crate::call_header::{CallHeader, MAX_CLIENT_ID_LEN};
 use crate::error::RpcError;
+use crate::proto::common::IpcConnectionContextProto;
 use crate::proto::common::rpc_request_header_proto::OperationProto;
-use crate::proto::common::rpc_response_header_proto::RpcStatusProto as Status;
-use crate::proto::common::{
-    IpcConnectionContextProto, RpcRequestHeaderProto, RpcResponseHeaderProto,
-};
 use crate::protocols::Protocol;
 use crate::wire::{self, MethodHeader};
 
-/// Maximum length of a client id, because each response repeats it. Hadoop's ids have 16 bytes.
-const MAX_CLIENT_ID_LEN: usize = 64;
-
 /// The header of a request, and the rest of its frame.
-type ParsedRequest = (RpcRequestHeaderProto, Bytes);
+type ParsedRequest = (CallHeader, Bytes);
 
 /// The error for an invalid header, and the header to answer.
-type InvalidHeader = Box<(RpcRequestHeaderProto, RpcError)>;
+type InvalidHeader = Box<(CallHeader, RpcError)>;
 
 /// Splits a frame into its header and the rest, and checks the header.
 ///
 /// Does the same as `Connection.checkRpcHeaders`.
 pub(super) fn parse_header(mut frame: Bytes) -> Result<ParsedRequest, InvalidHeader> {
-    let mut header = match wire::take_message::<RpcRequestHeaderProto>(&mut frame) {
+    let mut rest = &frame[..];
+    let mut header = match CallHeader::take(&mut rest) {
         Ok(header) => header,
         Err(error) => {
             let message = format!("the rpc header cannot be read: {error}");
-            let header = wire::call_header(&[], wire::NO_CALL, -1);
+            let header = CallHeader::new(wire::NO_CALL);
             return Err(Box::new((header, RpcError::invalid_header(message))));
         }
     };
+    frame.advance(frame.len() - rest.len());
     if header.client_id.len() > MAX_CLIENT_ID_LEN {
-        header.client_id = Bytes::new();
+        header.client_id.clear();
         let message = format!("a client id has at most {MAX_CLIENT_ID_LEN} bytes");
         return Err(Box::new((header, RpcError::invalid_header(message))));
     }
@@ -86,38 +83,6 @@ pub(super) fn user_of(context: &IpcConnectionContextProto) -> Result<Arc<str>, R
         (None, None) => Err(RpcError::unauthorized(
             "the connection context names no user; SIMPLE authentication needs one",
         )),
-    }
-}
-
-/// Returns the header of a successful response.
-pub(super) fn success_header(
-    request: &RpcRequestHeaderProto,
-    state_id: u64,
-) -> RpcResponseHeaderProto {
-    RpcResponseHeaderProto {
-        call_id: request.call_id.cast_unsigned(),
-        status: Status::Success.into(),
-        server_ipc_version_num: Some(wire::VERSION.into()),
-        client_id: Some(request.client_id.clone()),
-        retry_count: Some(request.retry_count()),
-        state_id: Some(i64::try_from(state_id).unwrap_or(i64::MAX)),
-        ..RpcResponseHeaderProto::default()
-    }
-}
-
-/// Returns the header of an error response, which has no body.
-pub(super) fn error_header(
-    request: &RpcRequestHeaderProto,
-    error: &RpcError,
-    state_id: u64,
-) -> RpcResponseHeaderProto {
-    let status = if error.fatal { Status::Fatal } else { Status::Error };
-    RpcResponseHeaderProto {
-        status: status.into(),
-        exception_class_name: Some(error.class.to_owned()),
-        error_msg: Some(error.message.clone()),
-        error_detail: Some(error.code.into()),
-        ..success_header(request, state_id)
     }
 }
 
