@@ -13,6 +13,9 @@ RUN apt-get update \
 WORKDIR /src
 COPY . .
 RUN metaserver/rocksdb/build /rocksdb
+# The commit for --version. By default git finds it: the context has the references, but no objects.
+ARG METAFS_COMMIT
+RUN mkdir -p .git/objects .git/refs
 RUN ROCKSDB_LIB_DIR=/rocksdb ROCKSDB_STATIC=1 cargo build --release --locked --target-dir /build \
         --bin metaserver --bin metactl --bin metafs-operator \
     && mkdir /prebuilt \

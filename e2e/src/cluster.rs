@@ -187,6 +187,7 @@ impl Cluster {
         let members: BTreeMap<_, _> =
             statuses.iter().map(|status| (status.node_id, status.own.clone())).collect();
         let request = InitRequest {
+            format: None,
             cluster_id: uuid::Uuid::new_v4().to_string(),
             members,
             settings: self.settings.clone(),

@@ -83,6 +83,7 @@ impl Builder {
             atime: 0,
             acl: None,
             xattrs: 0,
+            storage_policy: 0,
             body: Body::Directory(DirectoryBody {
                 children: u32::try_from(children).unwrap_or(u32::MAX),
                 below: Usage { directories: below, ..Usage::default() },

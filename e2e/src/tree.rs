@@ -126,6 +126,7 @@ impl Tree {
             atime: 0,
             acl: None,
             xattrs: 0,
+            storage_policy: 0,
             body,
         })
     }
@@ -231,7 +232,7 @@ mod tests {
         for (directories, files) in [(1, 0), (2, 1), (4, 10), (6, 20_000), (100_003, 7)] {
             let mut bytes = Vec::new();
             Tree::new(directories, files).unwrap().export(&mut bytes).unwrap();
-            let mut importer = Importer::new(64 << 10);
+            let mut importer = Importer::new(metafs_namespace::Format::OLDEST, 64 << 10);
             let mut ops = vec![Op::SetSettings(Box::default())];
             ops.extend(importer.push(&bytes).unwrap().into_iter().map(Op::Import));
             ops.push(Op::Import(importer.finish().unwrap()));

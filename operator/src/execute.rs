@@ -78,6 +78,7 @@ pub async fn execute(context: StepContext<'_>, step: &Step) -> Result<Vec<Cluste
         }
         Step::FormCluster { via, cluster_id, members } => {
             let request = InitRequest {
+                format: None,
                 cluster_id: cluster_id.clone(),
                 members: members.clone(),
                 settings: cluster.settings.clone(),

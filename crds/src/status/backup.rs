@@ -5,7 +5,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
-use metafs_admin_api::UploadPhase;
+use metafs_types::UploadPhase;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

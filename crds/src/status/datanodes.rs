@@ -1,7 +1,7 @@
 //! `status.dataNodes`: DataNodes and blocks, as the leader knows them.
 
 use kube::KubeSchema;
-use metafs_admin_api::{AdminState, BlocksStatus};
+use metafs_types::{AdminState, BlocksStatus};
 use serde::{Deserialize, Serialize};
 
 /// Limit of entries in [`DataNodesStatus::nodes`].

@@ -265,6 +265,7 @@ async fn the_admin_api_rejects_requests_without_a_valid_signature() {
         // Even with the key, a cluster cannot be formed again.
         let members = leader.status().await?.members.into_iter();
         let again = InitRequest {
+            format: None,
             cluster_id: "another".into(),
             members: members.map(|(id, progress)| (id, progress.member.into())).collect(),
             settings: Settings::default(),

@@ -23,9 +23,9 @@ use serde_json::Value;
 use crate::body::{CODING, Chain, sign_stream, verify_stream};
 use crate::signature::{RequestLine, is_token, sign};
 use crate::{
-    ApiError, CHALLENGE_HEADER, CompactRequest, DatanodesStatus, Done, ErrorCode, InitRequest,
-    LearnerRequest, LogLevel, NodeId, Orphans, RoleRequest, SafeMode, Status, TransferRequest,
-    VERSION, VERSION_HEADER, VotersRequest,
+    ApiError, CHALLENGE_HEADER, CompactRequest, DatanodesStatus, Done, ErrorCode, Format,
+    FormatRequest, InitRequest, LearnerRequest, LogLevel, NodeId, Orphans, RoleRequest, SafeMode,
+    Status, TransferRequest, VERSION, VERSION_HEADER, VotersRequest,
 };
 
 /// Maximum size of a response in bytes.
@@ -182,6 +182,11 @@ impl Client {
     /// Gets the settings that the server has applied.
     pub async fn settings(&self) -> Result<metafs_namespace::Settings, ClientError> {
         self.call(Method::GET, "/v1/settings", None::<&()>).await
+    }
+
+    /// Raises the format version of the cluster.
+    pub async fn raise_format(&self, version: Format) -> Result<Done, ClientError> {
+        self.call(Method::PUT, "/v1/format", Some(&FormatRequest { version })).await
     }
 
     /// Forces a role on a member, or ends that.

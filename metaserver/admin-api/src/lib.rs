@@ -19,6 +19,7 @@
 //! | POST /v1/transfer-leader | [`TransferRequest`] -> [`Done`] | the leader |
 //! | GET /v1/settings | -> [`metafs_namespace::Settings`] | every member |
 //! | PUT /v1/settings | [`metafs_namespace::Settings`] -> [`Done`] | the leader |
+//! | PUT /v1/format | [`FormatRequest`] -> [`Done`] | the leader |
 //! | PUT /v1/roles/{name} | [`RoleRequest`] -> [`Done`] | the leader |
 //! | DELETE /v1/roles | -> [`Done`] | the leader |
 //! | GET /v1/datanodes | -> [`DatanodesStatus`] | every member |
@@ -34,28 +35,15 @@
 
 #![warn(missing_docs)]
 
-mod backup;
 mod body;
 mod client;
-mod datanodes;
 mod server;
 mod signature;
-mod status;
 
-pub use backup::{
-    Backup, BackupOwner, BackupStatus, Problem, ProblemReport, Progress, RecoveryState,
-    RecoveryStatus, UploadPhase, UploadStatus,
-};
 pub use client::{Client, ClientError, sign_request};
-pub use datanodes::{
-    AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus, Orphan, Orphans, SafeMode,
-};
 pub use metafs_cluster_key::ClusterKey;
+pub use metafs_types::*;
 pub use server::{ForgedRequest, Guard, authenticate};
-pub use status::{
-    Health, Leader, Member, MemberFields, MemberProgress, NamespaceStats, NodeId, Phase, Role,
-    Status,
-};
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -81,6 +69,19 @@ pub struct InitRequest {
     pub members: BTreeMap<NodeId, Member>,
     /// The first replicated settings.
     pub settings: metafs_namespace::Settings,
+    /// The format version; `None`: the newest one that all members support.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format: Option<Format>,
+}
+
+/// Raises the format version of the cluster. Idempotent, and cannot be undone.
+///
+/// The leader answers [`ErrorCode::Conflict`] unless every member confirms that it supports it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct FormatRequest {
+    /// The new format version.
+    pub version: Format,
 }
 
 /// Adds a learner, or changes the addresses of a member. Idempotent.

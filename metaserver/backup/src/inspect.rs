@@ -12,7 +12,7 @@ const PAGE: usize = 500;
 /// A complete backup and its size in Tablestore.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Backup {
-    pub summary: metafs_admin_api::Backup,
+    pub summary: metafs_types::Backup,
     /// About how many bytes the backup occupies.
     pub stored: u64,
 }
@@ -95,7 +95,7 @@ async fn describe<S: Store>(
     let row = row.ok_or_else(|| DamagedRow::new(key, "is missing"))?;
     let (last, _) = read_commit(key, &row)?;
     Ok(Backup {
-        summary: metafs_admin_api::Backup {
+        summary: metafs_types::Backup {
             cluster_id: chain.cluster.id.clone(),
             cluster_name: chain.cluster.name.clone(),
             directories: last.totals.directories,

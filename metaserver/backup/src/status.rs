@@ -2,7 +2,7 @@
 //!
 //! Times are in ms since the epoch unless stated otherwise.
 
-use metafs_admin_api::{Backup, BackupOwner, Progress, RecoveryState, UploadPhase};
+use metafs_types::{Backup, BackupOwner, Progress, RecoveryState, UploadPhase};
 use serde::{Deserialize, Serialize};
 
 use crate::retry::Outage;

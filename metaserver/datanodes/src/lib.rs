@@ -31,7 +31,7 @@ use std::net::IpAddr;
 use metafs_namespace::blocks::Block;
 
 pub use manager::{Manager, Outcome, Progress};
-pub use metafs_admin_api::{AdminState, BlocksStatus};
+pub use metafs_types::{AdminState, BlocksStatus};
 pub use registry::Datanodes;
 pub use state::{FullReportError, RegistrationError};
 

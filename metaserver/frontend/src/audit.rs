@@ -159,6 +159,7 @@ mod tests {
             children: 0,
             has_acl: false,
             under_construction: false,
+            storage_policy: 0,
         }
     }
 

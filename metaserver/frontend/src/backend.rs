@@ -3,10 +3,10 @@
 use std::future::Future;
 use std::sync::Arc;
 
-use metafs_admin_api::{Role, SafeMode};
 use metafs_datanodes::Datanodes;
 use metafs_namespace::blocks::{Block, BlockPool};
 use metafs_namespace::{CallId, Caller, Failure, FsError, Mutation, Reply, Rows, Settings, View};
+use metafs_types::{Role, SafeMode};
 
 /// A view of committed rows, independent of how they are stored.
 pub type CommittedView<'a> = View<'a, dyn Rows + 'a>;

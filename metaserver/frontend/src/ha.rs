@@ -3,8 +3,8 @@
 
 use std::future::Future;
 
-use metafs_admin_api::Role;
 use metafs_namespace::FsError;
+use metafs_types::Role;
 
 /// Why a transition failed, or why a server is unhealthy.
 #[derive(Clone, Debug, PartialEq, Eq)]

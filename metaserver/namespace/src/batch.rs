@@ -6,6 +6,8 @@
 
 use std::sync::Arc;
 
+use metafs_format::{Form as _, Format};
+
 use crate::backup;
 use crate::blocks::BlockChanges;
 use crate::caller::{CallId, Caller};
@@ -140,6 +142,9 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
     /// the client.
     pub fn apply(&mut self, command: &Command) -> Result<Result<Reply, FsError>, RowsError> {
         self.state.time_ms = self.state.time_ms.max(command.time_ms);
+        if let Err(error) = self.state.format.require(command.op.needs()) {
+            return Ok(Err(error.into()));
+        }
         let result = match &command.op {
             Op::Client(caller, mutation) => self.apply_mutation(caller, mutation),
             Op::SetSettings(settings) => self.set_settings(settings),
@@ -167,6 +172,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             Op::Admit(admission) => self.admit(*admission),
             Op::CreateBlockPool(pool) => self.housekeeping(|batch| batch.create_block_pool(pool)),
             Op::Blocks(op) => self.manage_blocks(op),
+            Op::RaiseFormat(format) => self.raise_format(*format),
         };
         match result {
             Ok(reply) => Ok(Ok(reply)),
@@ -291,6 +297,14 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         };
         self.removal_check = RemovalCheck::default();
         reply
+    }
+
+    fn raise_format(&mut self, format: Format) -> Result<Reply, Failure> {
+        if format > Format::NEWEST {
+            return Err(RowsError::NewerFormat(format).into());
+        }
+        self.state.format = self.state.format.max(format);
+        Ok(Reply::Done)
     }
 
     /// Applies new settings. The first ones also create the root directory.

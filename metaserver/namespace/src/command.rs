@@ -3,10 +3,11 @@
 //! The frontends, the admin API and the leader's housekeeping propose them. Every replica applies
 //! them with a [`crate::Batch`].
 //!
-//! The Raft log contains them in postcard, which identifies variants and fields by position. So new
-//! variants go to the end, and the fields of existing ones stay as they are.
+//! The Raft log identifies variants and fields by their position. So new variants go to the end,
+//! and new fields into a tail. `forms.rs` says which format version each of them needs.
 
 use bytes::Bytes;
+use metafs_format::Format;
 use serde::{Deserialize, Serialize};
 
 use crate::acl::{self, AclChange};
@@ -84,6 +85,10 @@ pub enum Op {
     /// Sets what identifies the cluster for DataNodes. Does nothing if it is set already.
     CreateBlockPool(Box<BlockPool>),
     Blocks(BlockOp),
+    /// Raises the format version. Does nothing if it is that high already.
+    ///
+    /// The leader proposes it only after every member has confirmed that it supports the version.
+    RaiseFormat(Format),
 }
 
 /// An operation with which the leader, a DataNode or an administrator manages blocks.
@@ -374,6 +379,11 @@ pub enum Mutation {
     },
     /// Moves an inline file to DataNodes. Proposed by the leader, which has written the blocks.
     AdoptBlocks(Box<Adoption>),
+    SetStoragePolicy {
+        path: String,
+        /// See [`crate::inode::Inode::storage_policy`].
+        policy: u8,
+    },
 }
 
 /// Gives an inline file the blocks of a temporary file with the same bytes, and removes that one.

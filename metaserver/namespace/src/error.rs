@@ -2,6 +2,7 @@
 //!
 //! They travel in the replies of Raft, and the frontends encode them.
 
+use metafs_format::{Format, FormatRange, FormatTooLow};
 use serde::{Deserialize, Serialize};
 
 /// The kind of an error. Each kind maps to one exception class of Hadoop, so that WebHDFS and
@@ -96,6 +97,12 @@ impl FsError {
     }
 }
 
+impl From<FormatTooLow> for FsError {
+    fn from(error: FormatTooLow) -> Self {
+        Self::new(ErrorKind::Unsupported, error.to_string())
+    }
+}
+
 /// A failure of the storage, or a row that does not decode.
 ///
 /// It never answers a client's mistake: the server that meets it stops serving.
@@ -103,6 +110,11 @@ impl FsError {
 pub enum RowsError {
     #[error("reading rows: {0}")]
     Storage(String),
+    #[error(
+        "this server is too old: the cluster has format version {0}, and it supports {supported}",
+        supported = FormatRange::SUPPORTED
+    )]
+    NewerFormat(Format),
     #[error("corrupt row in table {table} (key {key}): {reason}")]
     Corrupt {
         table: &'static str,

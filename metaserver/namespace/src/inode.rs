@@ -1,4 +1,4 @@
-//! Inodes and directory entries, as they are stored. [`crate::keys`] defines their encoding.
+//! Inodes and directory entries, as they are stored. `forms.rs` defines their encoding.
 
 use std::sync::Arc;
 
@@ -57,6 +57,9 @@ pub struct Inode {
     /// Number of xattr rows.
     pub xattrs: u16,
     pub body: Body,
+    /// HDFS's id of the storage policy; 0: that of the parent applies.
+    #[serde(skip)]
+    pub storage_policy: u8,
 }
 
 /// Attributes that only files or only directories have.
@@ -128,6 +131,7 @@ impl Inode {
             atime: 0,
             acl: None,
             xattrs: 0,
+            storage_policy: 0,
             body: Body::Directory(DirectoryBody {
                 children: 0,
                 below: Usage::default(),
@@ -136,6 +140,15 @@ impl Inode {
                 space_quota: None,
             }),
         }
+    }
+
+    /// The inode as clients see it below a directory with this storage policy.
+    #[inline]
+    pub(crate) fn inheriting(self: &Arc<Self>, storage_policy: u8) -> Arc<Self> {
+        if storage_policy == 0 || self.storage_policy != 0 {
+            return self.clone();
+        }
+        Arc::new(Self { storage_policy, ..Self::clone(self) })
     }
 
     pub fn kind(&self) -> Kind {

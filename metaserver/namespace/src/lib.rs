@@ -4,10 +4,11 @@
 //! no I/O, reads no clock, and knows neither Raft nor RocksDB.
 //!
 //! - [`Batch`] applies [`Command`]s to committed [`Rows`] and collects the [`Changes`]. There is no
-//!   other way to change the namespace. The state machine of the consensus crate uses it.
+//!   other way to change the namespace. The store crate uses it.
 //! - [`command`] defines the commands. `ops` implements them, one file for each family.
 //! - [`View`] answers queries. The frontends use it.
-//! - [`keys`] defines the formats of keys and values.
+//! - [`keys`] defines the keys of rows, `forms` the encoding of values and commands, and
+//!   [`features`] what needs which format version.
 
 pub mod access;
 pub mod acl;
@@ -18,9 +19,10 @@ pub mod blocks;
 pub mod caller;
 mod checksum;
 pub mod command;
-pub mod encoding;
 pub mod error;
 pub mod export;
+pub mod features;
+mod forms;
 pub mod inode;
 pub mod keys;
 pub mod memory;
@@ -49,6 +51,7 @@ pub use caller::{CallId, Caller};
 pub use command::{Command, Mutation, Op};
 pub use error::{ErrorKind, Failure, FsError, RowsError};
 pub use memory::MemoryRows;
+pub use metafs_format::{Feature, Format, positional as encoding};
 pub use reply::Reply;
 pub use row_changes::{RowChange, RowChanges};
 pub use row_map::RowMap;

@@ -427,7 +427,9 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             encoder.replace(&keys::head(table::INODE, id), (before, now), keys::append)?;
             let (before, now) = (before.and_then(Inode::large_acl), now.and_then(Inode::large_acl));
             if before != now && !self.bulk_load {
-                encoder.replace(&keys::acl(id), (before, now), keys::append)?;
+                encoder.replace(&keys::acl(id), (before, now), |acl, out| {
+                    keys::append(&acl.to_vec(), out)
+                })?;
             }
             changes.inodes.push((id, slot.now.clone().filter(|inode| !inode.lacks_large_acl())));
         }

@@ -67,6 +67,9 @@ pub struct FileStatus {
     pub has_acl: bool,
     /// Whether a client has the file open for writing.
     pub under_construction: bool,
+    /// HDFS's id of the storage policy, its own or an inherited one; 0: none is set.
+    #[serde(skip)]
+    pub storage_policy: u8,
 }
 
 impl FileStatus {
@@ -87,6 +90,7 @@ impl FileStatus {
             children: inode.directory().map_or(0, |d| d.children),
             has_acl: inode.acl.is_some(),
             under_construction: file.is_some_and(|f| f.lease.is_some()),
+            storage_policy: inode.storage_policy,
         }
     }
 }

@@ -101,6 +101,17 @@ impl<'p> ResolvedPath<'p> {
         self.ancestors().iter().map(|inode| inode.id).collect()
     }
 
+    /// The storage policy in force at the path: its own, or the nearest one above it.
+    #[inline]
+    pub fn storage_policy(&self) -> u8 {
+        last_storage_policy(&self.inodes)
+    }
+
+    /// The storage policy that a new inode at the path inherits.
+    pub fn inherited_storage_policy(&self) -> u8 {
+        last_storage_policy(self.ancestors())
+    }
+
     /// The path of `inodes[index]`.
     pub fn path_of(&self, index: usize) -> String {
         self.chain().path_of(index)
@@ -129,6 +140,11 @@ impl<'p> ResolvedPath<'p> {
             format!("Parent directory doesn't exist: {parent}"),
         ))
     }
+}
+
+#[inline]
+fn last_storage_policy(inodes: &[Arc<Inode>]) -> u8 {
+    inodes.iter().map(|inode| inode.storage_policy).rfind(|policy| *policy != 0).unwrap_or(0)
 }
 
 /// Checks that `target`, which was found at `path`, is a file.

@@ -1,13 +1,13 @@
 //! The interface to the storage: reads committed rows, and describes the changes to write.
 //!
-//! The consensus crate implements [`Rows`] over RocksDB, and [`crate::MemoryRows`] in memory.
+//! The store crate implements [`Rows`] over RocksDB, and [`crate::MemoryRows`] in memory.
 
 use std::borrow::Cow;
 use std::ops::{Bound, ControlFlow};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use serde::de::DeserializeOwned;
+use metafs_format::Form;
 
 use crate::acl::AclEntry;
 use crate::blocks::{BlockChanges, FileBlock};
@@ -124,7 +124,7 @@ pub struct Changes {
 }
 
 /// Reads a row and decodes it.
-pub(crate) fn read_row<R: Rows + ?Sized, T: DeserializeOwned>(
+pub(crate) fn read_row<R: Rows + ?Sized, T: Form>(
     rows: &R,
     key: &[u8],
 ) -> Result<Option<T>, RowsError> {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use metafs_format::Format;
 use serde::{Deserialize, Serialize};
 
 use crate::admission::Admission;
@@ -45,6 +46,9 @@ pub struct State {
     pub subtree_checks: Arc<[SubtreeCheck]>,
     /// Whether a new cluster serves clients yet.
     pub admission: Admission,
+    /// The format version of the cluster. It never falls.
+    #[serde(skip)]
+    pub format: Format,
 }
 
 /// The current generation of the retry cache.
@@ -106,6 +110,7 @@ impl State {
             leases_restarted_ms: 0,
             subtree_checks: Arc::default(),
             admission: Admission::Undecided,
+            format: Format::default(),
         }
     }
 

@@ -33,6 +33,7 @@ fn inode(permission: u16, body: Body) -> Inode {
         atime: 0,
         acl: None,
         xattrs: 0,
+        storage_policy: 0,
         body,
     }
 }

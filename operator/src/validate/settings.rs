@@ -78,6 +78,7 @@ impl SettingsSpec<'_> {
             roles_managed_by: Some(self.managed_by),
             // Only haadmin forces roles. Settings with a newer generation reset them.
             forced_roles: BTreeMap::new(),
+            min_block_size: None,
             tablestore: self.tablestore,
         };
         // The servers check the settings too. An error here reaches the user sooner.

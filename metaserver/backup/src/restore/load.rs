@@ -1,7 +1,7 @@
 //! Loads the base backup, replays the journal, and compares the result with the backup.
 
 use futures::StreamExt;
-use metafs_admin_api::RecoveryState;
+use metafs_types::RecoveryState;
 use tokio::sync::watch;
 use tokio::time::Instant;
 

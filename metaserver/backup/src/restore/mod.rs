@@ -12,7 +12,7 @@ mod read;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_admin_api::RecoveryState;
+use metafs_types::RecoveryState;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

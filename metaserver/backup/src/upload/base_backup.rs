@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesOrdered;
-use metafs_admin_api::{Progress, UploadPhase};
+use metafs_types::{Progress, UploadPhase};
 use tokio::time::Instant;
 
 use crate::frame::{Segment, TAG_DATA, encode};

@@ -19,7 +19,7 @@ mod takeover;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_admin_api::UploadPhase;
+use metafs_types::UploadPhase;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

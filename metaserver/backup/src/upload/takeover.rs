@@ -3,8 +3,8 @@
 
 use std::ops::ControlFlow;
 
-use metafs_admin_api::UploadPhase;
 use metafs_namespace::backup::UploadProgress;
+use metafs_types::UploadPhase;
 use tokio::sync::watch;
 use tokio::time::timeout;
 

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use metafs_admin_api::UploadPhase;
 use metafs_backup::status::UploadStatus;
 use metafs_backup::{
     Key, Retrier, Row, UploadConfig, UploadOutcome, delete_replaced, inspect, reinstate, release,
     run_upload,
 };
+use metafs_types::UploadPhase;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;

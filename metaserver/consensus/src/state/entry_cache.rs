@@ -266,6 +266,7 @@ mod tests {
             atime: 1 << 41,
             acl: None,
             xattrs: 0,
+            storage_policy: 0,
             body: Body::File(body),
         }
     }

@@ -106,6 +106,7 @@ mod tests {
             atime: 0,
             acl: None,
             xattrs: 0,
+            storage_policy: 0,
             body: Body::File(FileBody { length: 0, replication: 1, block_size: 1, lease: None }),
         })
     }

@@ -430,6 +430,7 @@ mod tests {
             atime: 0,
             acl: None,
             xattrs: 0,
+            storage_policy: 0,
             body: Body::File(file),
         };
         let plain = weight(&inode);

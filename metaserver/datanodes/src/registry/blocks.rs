@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use metafs_admin_api::{Orphan, Orphans};
 use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_types::{Orphan, Orphans};
 
 use super::Datanodes;
 use crate::rules::{self, Holder};

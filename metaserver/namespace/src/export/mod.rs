@@ -3,13 +3,13 @@
 //! An export is written from a [`View`] in parts, and read back into [`ImportChunk`]s. Both need
 //! little memory. The admin API uses them.
 //!
-//! The stream starts with `METAFSEX` and a format version. Frames follow: a tag byte, a length and
+//! The stream starts with `METAFSEX` and a [`Format::mark`]. Frames follow: a tag byte, a length and
 //! so many bytes. All numbers are u32 little-endian. The frames are, in this order:
 //!
-//! - `H`: a [`Header`] in postcard.
+//! - `H`: a [`Header`].
 //! - `R`: a row, sorted by key: the length of the key, the key, and the value. Exports contain all
 //!   tables but [`table::META`], of which they only have the block pool.
-//! - `E`: a [`Trailer`] in postcard.
+//! - `E`: a [`Trailer`].
 
 #[cfg(test)]
 mod tests;
@@ -17,6 +17,7 @@ mod tests;
 use std::ops::{Bound, ControlFlow};
 
 use bytes::{Buf, Bytes, BytesMut};
+use metafs_format::{Feature, Form, Format, FormatTooLow, form};
 use serde::{Deserialize, Serialize};
 
 use crate::command::ImportChunk;
@@ -27,7 +28,6 @@ use crate::settings::Settings;
 use crate::view::View;
 
 const MAGIC: &[u8; 8] = b"METAFSEX";
-const VERSION: u32 = 1;
 /// Limit of a frame's length, far above the largest row. A larger length means a damaged file.
 const MAX_FRAME: usize = 64 << 20;
 
@@ -54,13 +54,18 @@ pub struct Trailer {
     pub checksum: u128,
 }
 
+form!(Header { 1 => settings });
+form!(Trailer);
+
 /// The error of an export that cannot be read.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum ExportError {
     #[error("this is not a metafs export")]
     NotAnExport,
-    #[error("the export has format version {0}; this program knows {VERSION}")]
+    #[error("the export has format version {0}; this program knows up to {newest}", newest = Format::NEWEST)]
     NewerVersion(u32),
+    #[error(transparent)]
+    FormatTooLow(#[from] FormatTooLow),
     #[error("the export is damaged: {0}")]
     Damaged(String),
     /// Contains the number of complete rows.
@@ -102,8 +107,8 @@ fn frame(out: &mut Vec<u8>, tag: u8, parts: &[&[u8]]) {
     }
 }
 
-fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, RowsError> {
-    postcard::to_stdvec(value).map_err(|e| RowsError::Storage(format!("encoding an export: {e}")))
+fn encode<T: Form>(value: &T) -> Result<Vec<u8>, RowsError> {
+    metafs_format::encode(value).map_err(|e| RowsError::Storage(format!("encoding an export: {e}")))
 }
 
 /// Encodes the start of an export.
@@ -120,7 +125,7 @@ pub fn header<R: Rows + ?Sized>(view: &View<'_, R>) -> Result<Vec<u8>, RowsError
         length: totals.length,
     };
     let mut out = MAGIC.to_vec();
-    out.extend_from_slice(&VERSION.to_le_bytes());
+    out.extend_from_slice(&view.format().mark().to_le_bytes());
     frame(&mut out, b'H', &[&encode(&header)?]);
     Ok(out)
 }
@@ -185,6 +190,8 @@ pub fn trailer<R: Rows + ?Sized>(view: &View<'_, R>, rows: u64) -> Result<Vec<u8
 #[derive(Debug)]
 pub struct Importer {
     buffer: BytesMut,
+    /// The format version of the cluster that imports.
+    format: Format,
     max_bytes: usize,
     header: Option<Header>,
     trailer: Option<Trailer>,
@@ -200,10 +207,11 @@ pub struct Importer {
 }
 
 impl Importer {
-    /// Creates an importer whose chunks have about `max_bytes`.
-    pub fn new(max_bytes: usize) -> Self {
+    /// Creates an importer for a cluster of `format`. Its chunks have about `max_bytes`.
+    pub fn new(format: Format, max_bytes: usize) -> Self {
         Self {
             buffer: BytesMut::new(),
+            format,
             max_bytes,
             header: None,
             trailer: None,
@@ -240,10 +248,10 @@ impl Importer {
             if self.buffer.split_to(MAGIC.len())[..] != MAGIC[..] {
                 return Err(ExportError::NotAnExport);
             }
-            match self.buffer.get_u32_le() {
-                VERSION => self.started = true,
-                version => return Err(ExportError::NewerVersion(version)),
-            }
+            let mark = self.buffer.get_u32_le();
+            let format = Format::of_mark(mark).ok_or(ExportError::NewerVersion(mark))?;
+            self.format.require(Some(Feature { format, name: "The export" }))?;
+            self.started = true;
         }
         while let Some((tag, body)) = self.next_frame()? {
             self.decode_frame(tag, body)?;
@@ -299,14 +307,14 @@ impl Importer {
         }
         match tag {
             b'H' if self.header.is_none() => {
-                let header = postcard::from_bytes(&body);
+                let header = metafs_format::decode(&body);
                 self.header = Some(header.map_err(|_| self.damaged("invalid header"))?);
                 Ok(())
             }
             b'R' if self.header.is_some() => self.decode_row(body),
             b'E' if self.header.is_some() => {
                 let trailer: Trailer =
-                    postcard::from_bytes(&body).map_err(|_| self.damaged("invalid end"))?;
+                    metafs_format::decode(&body).map_err(|_| self.damaged("invalid end"))?;
                 if (trailer.rows, trailer.checksum) != (self.rows, self.checksum) {
                     return Err(self.damaged("the rows do not match the checksum"));
                 }

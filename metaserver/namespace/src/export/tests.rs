@@ -123,7 +123,7 @@ fn export(rows: &MemoryRows, part_bytes: usize) -> Vec<u8> {
 }
 
 fn chunks(bytes: &[u8], step: usize) -> Result<Vec<ImportChunk>, ExportError> {
-    let mut importer = Importer::new(500);
+    let mut importer = Importer::new(Format::OLDEST, 500);
     let mut all = Vec::new();
     for piece in bytes.chunks(step) {
         all.extend(importer.push(piece)?);
@@ -180,7 +180,7 @@ fn imports_bring_the_block_pool_and_skip_block_ids() {
 
 #[test]
 fn headers_contain_counts_and_settings() {
-    let mut importer = Importer::new(500);
+    let mut importer = Importer::new(Format::OLDEST, 500);
     importer.push(&export(&filled(), 1000)).unwrap();
     let header = importer.header().unwrap();
     assert_eq!((header.directories, header.files), (51, 51));

@@ -1,7 +1,7 @@
 //! The formats of keys and values of all rows that the namespace stores.
 //!
 //! A key consists of a table tag and big-endian integers, so that rows are sorted as commands read
-//! them. A value consists of a version byte and postcard; contents and values of xattrs are stored
+//! them. A value consists of a version byte and a [`Form`]; contents and xattrs are stored
 //! as they are. Tags from [`table::STORAGE`] on belong to the crate that stores the rows.
 //!
 //! A change of a format needs a new format version. The tests contain the expected bytes.
@@ -10,12 +10,10 @@
 mod tests;
 
 use bytes::Bytes;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use metafs_format::{Form, Format};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::caller::CallId;
-use crate::encoding;
 use crate::error::RowsError;
 use crate::xattr::{XAttrName, XAttrNamespace};
 
@@ -257,32 +255,33 @@ pub fn trailing_id(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(key.get(at..)?.try_into().ok()?))
 }
 
-/// Encodes a value as version byte and postcard.
-pub fn encode<T: Serialize>(value: &T) -> Result<Bytes, RowsError> {
+/// Encodes a value as version byte and [`Form`].
+pub fn encode<T: Form>(value: &T) -> Result<Bytes, RowsError> {
     let mut bytes = Vec::with_capacity(USUAL_VALUE);
     append(value, &mut bytes)?;
     Ok(bytes.into())
 }
 
 /// Like [`encode`], but appends the bytes to `out`.
-pub(crate) fn append<T: Serialize>(value: &T, out: &mut Vec<u8>) -> Result<(), RowsError> {
+pub fn append<T: Form>(value: &T, out: &mut Vec<u8>) -> Result<(), RowsError> {
     out.push(FORMAT_VERSION);
-    encoding::append(value, out).map_err(|e| RowsError::Storage(format!("encoding a row: {e}")))
+    metafs_format::append(value, out)
+        .map_err(|e| RowsError::Storage(format!("encoding a row: {e}")))
 }
 
 /// Decodes a value of [`encode`].
 ///
 /// # Errors
 /// [`RowsError::Corrupt`], also for an unknown format version.
-pub fn decode<T: DeserializeOwned>(key: &[u8], value: &[u8]) -> Result<T, RowsError> {
-    let body = raw_body(key, value)?;
-    let (decoded, rest) =
-        postcard::take_from_bytes(body).map_err(|e| corrupt(key, e.to_string()))?;
-    if rest.is_empty() {
-        Ok(decoded)
-    } else {
-        Err(corrupt(key, format!("{} bytes too many", rest.len())))
-    }
+pub fn decode<T: Form>(key: &[u8], value: &[u8]) -> Result<T, RowsError> {
+    metafs_format::decode(raw_body(key, value)?).map_err(|e| corrupt(key, e.to_string()))
+}
+
+/// Decodes a row of an import or a backup. It must use nothing that `format` does not have.
+pub(crate) fn decode_in<T: Form>(format: Format, key: &[u8], value: &[u8]) -> Result<T, RowsError> {
+    let decoded: T = decode(key, value)?;
+    format.require(decoded.needs()).map_err(|e| corrupt(key, e.to_string()))?;
+    Ok(decoded)
 }
 
 /// Encodes raw bytes: the version byte, then `data`.

@@ -28,6 +28,7 @@ fn file() -> Inode {
         atime: -1,
         acl: None,
         xattrs: 2,
+        storage_policy: 0,
         body: Body::File(FileBody {
             length: 300,
             replication: 3,
@@ -116,6 +117,7 @@ fn values_keep_their_bytes() {
             started_ms: 3,
         }]),
         admission: Admission::Restoring,
+        format: Format::V3,
     };
     let block = Block { id: LAST_RESERVED_BLOCK + 1, generation_stamp: 1001, length: 300 };
     let target = Target { datanode: "d".into(), storage: "s".into() };

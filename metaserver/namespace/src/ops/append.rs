@@ -58,7 +58,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.reopen_block(inode.id, index, block)?;
         }
         let inode = self.overlay.edit(inode.id)?;
-        Ok(Reply::Opened(Box::new(FileStatus::of(inode, ""))))
+        let storage_policy = resolved.storage_policy();
+        Ok(Reply::Opened(Box::new(FileStatus { storage_policy, ..FileStatus::of(inode, "") })))
     }
 
     pub(super) fn complete(

@@ -1,4 +1,4 @@
-//! Changes mode, owner, times and replication, with the rules of `FSDirAttrOp`.
+//! Changes mode, owner, times, replication and storage policy, with the rules of `FSDirAttrOp`.
 
 use super::create::verify_replication;
 use super::{fail, ids};
@@ -9,7 +9,7 @@ use crate::error::{ErrorKind, Failure};
 use crate::path;
 use crate::permission::{self, Checks};
 use crate::reply::Reply;
-use crate::resolve::{check_access, resolve_path};
+use crate::resolve::{check_access, not_found, resolve_path};
 use crate::rows::Rows;
 use crate::usage::{Delta, signed, verify_quota, verify_total};
 
@@ -79,6 +79,20 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if let Some(atime) = atime.filter(|time| *time >= 0) {
             inode.atime = atime;
         }
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn set_storage_policy(
+        &mut self,
+        actor: &Actor<'_>,
+        path: &str,
+        policy: u8,
+    ) -> Result<Reply, Failure> {
+        let resolved = resolve_path(self, actor.effective, path, false)?;
+        let write = Checks { target: Some(Access::WRITE), ..Checks::default() };
+        check_access(actor.effective, &resolved, write)?;
+        let inode = resolved.target().ok_or_else(|| not_found("File/Directory", path))?;
+        self.overlay.edit(inode.id)?.storage_policy = policy;
         Ok(Reply::Done)
     }
 

@@ -47,12 +47,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ) -> Result<Reply, Failure> {
         path::check_length("create", path)?;
         path::check_create(path)?;
-        if options.block_size == 0 {
+        let (size, min) = (options.block_size, actor.settings.min_block_size.unwrap_or(1).max(1));
+        if size < min {
             return fail(
                 ErrorKind::Io,
-                "Specified block size is less than configured minimum value \
-                 (dfs.namenode.fs-limits.min-block-size): 0 < 1"
-                    .into(),
+                format!(
+                    "Specified block size is less than configured minimum value \
+                     (dfs.namenode.fs-limits.min-block-size): {size} < {min}"
+                ),
             );
         }
         verify_replication(path, options.replication)?;
@@ -107,6 +109,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         // Missing parents get the mode of the directory that contains them.
         let above = resolved.ancestors().last().map_or(0o755, |i| i.permission);
         let mode = (options.permission, options.unmasked);
+        let storage_policy = resolved.inherited_storage_policy();
         let inode =
             self.insert(actor, resolved, with_implicit_uwx((above, None)), mode, Leaf::File(file))?;
         if !content.is_empty() {
@@ -115,6 +118,6 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if let Some(holder) = holder {
             self.open_lease(holder, inode.id)?;
         }
-        Ok(Reply::Opened(Box::new(FileStatus::of(&inode, ""))))
+        Ok(Reply::Opened(Box::new(FileStatus { storage_policy, ..FileStatus::of(&inode, "") })))
     }
 }

@@ -8,6 +8,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use metafs_format::Format;
 
 use super::fail;
 use crate::acl::AclEntry;
@@ -53,7 +54,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 format!("Expected import chunk {}, got {}", progress.next_sequence, chunk.sequence);
             return fail(ErrorKind::Io, message);
         }
-        let rows = check_rows(&progress.last_key, &chunk.rows)?;
+        let rows = check_rows(self.state.format, &progress.last_key, &chunk.rows)?;
         if let Some(expected) = chunk.finish {
             let checksum = self.checksum_with(&chunk.rows)?;
             if checksum != expected {
@@ -135,7 +136,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 }
 
 /// Decodes rows, and checks that they are sorted and encoded exactly as this version does.
-fn check_rows(last_key: &[u8], rows: &[(Bytes, Bytes)]) -> Result<Vec<Row>, Failure> {
+fn check_rows(
+    format: Format,
+    last_key: &[u8],
+    rows: &[(Bytes, Bytes)],
+) -> Result<Vec<Row>, Failure> {
     let mut last = last_key;
     let mut decoded = Vec::with_capacity(rows.len());
     for (key, value) in rows {
@@ -144,7 +149,7 @@ fn check_rows(last_key: &[u8], rows: &[(Bytes, Bytes)]) -> Result<Vec<Row>, Fail
             return fail(ErrorKind::Io, message);
         }
         last = key;
-        match decode_row(key, value) {
+        match decode_row(format, key, value) {
             Ok(row) => decoded.push(row),
             Err(error) => return fail(ErrorKind::Io, format!("Invalid import: {error}")),
         }
@@ -152,7 +157,7 @@ fn check_rows(last_key: &[u8], rows: &[(Bytes, Bytes)]) -> Result<Vec<Row>, Fail
     Ok(decoded)
 }
 
-fn decode_row(key: &Bytes, value: &Bytes) -> Result<Row, RowsError> {
+fn decode_row(format: Format, key: &Bytes, value: &Bytes) -> Result<Row, RowsError> {
     let invalid = |reason: &str| keys::corrupt(key, reason.into());
     let exact = |encoded: Bytes| match encoded == *value {
         true => Ok(()),
@@ -164,7 +169,7 @@ fn decode_row(key: &Bytes, value: &Bytes) -> Result<Row, RowsError> {
     };
     match key.first().copied() {
         Some(table::INODE) => {
-            let inode: Inode = keys::decode(key, value)?;
+            let inode: Inode = keys::decode_in(format, key, value)?;
             exact(keys::encode(&inode)?)?;
             if inode.id != id(key)? {
                 return Err(invalid("another inode's id"));
@@ -175,7 +180,7 @@ fn decode_row(key: &Bytes, value: &Bytes) -> Result<Row, RowsError> {
             return Ok(Row::Inode(Arc::new(inode)));
         }
         Some(table::DENTRY) => {
-            let entry: Dentry = keys::decode(key, value)?;
+            let entry: Dentry = keys::decode_in(format, key, value)?;
             exact(keys::encode(&entry)?)?;
             let parent = key.get(1..9).and_then(keys::trailing_id);
             let name = keys::dentry_name(key);
@@ -194,7 +199,7 @@ fn decode_row(key: &Bytes, value: &Bytes) -> Result<Row, RowsError> {
             keys::decode_raw(key, value)?;
         }
         Some(table::LEASE) => {
-            let lease: Lease = keys::decode(key, value)?;
+            let lease: Lease = keys::decode_in(format, key, value)?;
             exact(keys::encode(&lease)?)?;
         }
         Some(table::LEASE_FILE) => exact(keys::PRESENT)?,
@@ -208,20 +213,20 @@ fn decode_row(key: &Bytes, value: &Bytes) -> Result<Row, RowsError> {
         }
         Some(table::ACL) => {
             id(key)?;
-            let entries: Vec<AclEntry> = keys::decode(key, value)?;
+            let entries: Vec<AclEntry> = keys::decode_in(format, key, value)?;
             exact(keys::encode(&entries)?)?;
         }
         Some(table::BLOCK) if key.len() == 13 => {
-            let block: FileBlock = keys::decode(key, value)?;
+            let block: FileBlock = keys::decode_in(format, key, value)?;
             exact(keys::encode(&block)?)?;
         }
         Some(table::BLOCK_OWNER) => {
             id(key)?;
-            let owner: BlockOwner = keys::decode(key, value)?;
+            let owner: BlockOwner = keys::decode_in(format, key, value)?;
             exact(keys::encode(&owner)?)?;
         }
         _ if **key == *keys::BLOCK_POOL_KEY => {
-            let pool: BlockPool = keys::decode(key, value)?;
+            let pool: BlockPool = keys::decode_in(format, key, value)?;
             exact(keys::encode(&pool)?)?;
         }
         _ => return Err(invalid("unknown table")),

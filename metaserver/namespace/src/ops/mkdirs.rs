@@ -203,6 +203,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 atime: if directory { 0 } else { now },
                 acl,
                 xattrs: 0,
+                storage_policy: 0,
                 body,
             });
             self.link(&inode)?;

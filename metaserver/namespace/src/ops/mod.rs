@@ -139,6 +139,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             Mutation::SetReplication { path, replication } => {
                 self.set_replication(actor, path, *replication)
             }
+            Mutation::SetStoragePolicy { path, policy } => {
+                self.set_storage_policy(actor, path, *policy)
+            }
             Mutation::SetQuota { path, namespace, space } => {
                 self.set_quota(actor, path, *namespace, *space)
             }

@@ -11,6 +11,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use metafs_format::Format;
 
 use super::fail;
 use crate::acl::AclEntry;
@@ -114,7 +115,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if mode != TablestoreMode::Recovery {
             return fail(ErrorKind::Io, "The Tablestore mode is not Recovery".into());
         }
-        let now = self.state.time_ms;
+        let (now, format) = (self.state.time_ms, self.state.format);
         let mut restore = match (present, action) {
             (Some(restore), _) => restore,
             (None, RestoreAction::Begin { .. }) => new_restore(now),
@@ -138,7 +139,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             RestoreAction::Fresh(rows) => {
                 // All rows are decoded first, so a step that fails changes nothing.
-                let decoded = decode_all(rows.iter().map(|(key, value)| (key, Some(value))))?;
+                let decoded =
+                    decode_all(format, rows.iter().map(|(key, value)| (key, Some(value))))?;
                 self.overlay.start_bulk_load();
                 for (row, (key, value)) in decoded.into_iter().zip(rows) {
                     self.restore_row(row, key, Some(value), true)?;
@@ -146,7 +148,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 restore.rows += rows.len() as u64;
             }
             RestoreAction::Changed(rows) => {
-                let decoded = decode_all(rows.iter().map(|(key, value)| (key, value.as_ref())))?;
+                let decoded =
+                    decode_all(format, rows.iter().map(|(key, value)| (key, value.as_ref())))?;
                 self.overlay.start_bulk_load();
                 for (row, (key, value)) in decoded.into_iter().zip(rows) {
                     self.restore_row(row, key, value.as_ref(), false)?;
@@ -292,6 +295,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             leases_restarted_ms: _,
             subtree_checks: _,
             admission: _,
+            format: _,
         } = &mut self.state;
         (*checksum, *backup_checksum, *open_files) = (0, 0, 0);
         (*reap_roots, *reap_from) = (0, u64::MAX);
@@ -338,11 +342,12 @@ enum Row {
 }
 
 fn decode_all<'r>(
+    format: Format,
     rows: impl Iterator<Item = (&'r Bytes, Option<&'r Bytes>)>,
 ) -> Result<Vec<Row>, Failure> {
     let mut decoded = Vec::with_capacity(rows.size_hint().0);
     for (key, value) in rows {
-        match decode(key, value) {
+        match decode(format, key, value) {
             Ok(row) => decoded.push(row),
             Err(error) => return fail(ErrorKind::Io, format!("Invalid backup: {error}")),
         }
@@ -350,7 +355,7 @@ fn decode_all<'r>(
     Ok(decoded)
 }
 
-fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Row, RowsError> {
+fn decode(format: Format, key: &Bytes, value: Option<&Bytes>) -> Result<Row, RowsError> {
     let invalid = |reason: &str| keys::corrupt(key, reason.into());
     let id = || match key.len() {
         9 => keys::trailing_id(key).ok_or_else(|| invalid("no id")),
@@ -362,7 +367,8 @@ fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Row, RowsError> {
     match key.first().copied() {
         Some(table::INODE) => {
             let id = id()?;
-            let inode: Option<Inode> = value.map(|value| keys::decode(key, value)).transpose()?;
+            let inode: Option<Inode> =
+                value.map(|value| keys::decode_in(format, key, value)).transpose()?;
             if inode.as_ref().is_some_and(|inode| inode.id != id) {
                 return Err(invalid("another inode's id"));
             }
@@ -378,14 +384,14 @@ fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Row, RowsError> {
             if name.is_empty() {
                 return Err(invalid("no name"));
             }
-            let entry = value.map(|value| keys::decode(key, value)).transpose()?;
+            let entry = value.map(|value| keys::decode_in(format, key, value)).transpose()?;
             Ok(Row::Dentry(parent, name.to_vec(), entry))
         }
         Some(table::REAP) => Ok(Row::Reap(id()?)),
         Some(table::CONTENT) => id().map(|_| Row::Raw),
         Some(table::ACL) => {
             id()?;
-            value.map(|value| keys::decode::<Vec<AclEntry>>(key, value)).transpose()?;
+            value.map(|value| keys::decode_in::<Vec<AclEntry>>(format, key, value)).transpose()?;
             Ok(Row::Raw)
         }
         Some(table::XATTR) => match keys::xattr_name(key) {
@@ -393,16 +399,16 @@ fn decode(key: &Bytes, value: Option<&Bytes>) -> Result<Row, RowsError> {
             None => Err(invalid("no name")),
         },
         Some(table::BLOCK) if key.len() == 13 => {
-            value.map(|value| keys::decode::<FileBlock>(key, value)).transpose()?;
+            value.map(|value| keys::decode_in::<FileBlock>(format, key, value)).transpose()?;
             Ok(Row::Raw)
         }
         Some(table::BLOCK_OWNER) => {
             id()?;
-            value.map(|value| keys::decode::<BlockOwner>(key, value)).transpose()?;
+            value.map(|value| keys::decode_in::<BlockOwner>(format, key, value)).transpose()?;
             Ok(Row::Raw)
         }
         _ if **key == *keys::BLOCK_POOL_KEY => {
-            value.map(|value| keys::decode::<BlockPool>(key, value)).transpose()?;
+            value.map(|value| keys::decode_in::<BlockPool>(format, key, value)).transpose()?;
             Ok(Row::Raw)
         }
         _ => Err(invalid("unknown table")),

@@ -8,10 +8,12 @@ use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::blocks::FileBlock;
 use crate::error::{ErrorKind, Failure};
+use crate::features::TRUNCATE_QUOTA;
 use crate::permission::Checks;
 use crate::reply::Reply;
 use crate::resolve::{check_access, resolve_path};
 use crate::rows::Rows;
+use crate::usage::{Delta, verify_quota};
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn truncate(
@@ -45,6 +47,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             0 => None,
             _ => Some(self.blocks_before(inode, length)?),
         };
+        if self.state.format.has(TRUNCATE_QUOTA)
+            && let (Some((count, excess @ 1..)), Some(file)) = (kept_blocks, inode.file())
+        {
+            // The block that is cut counts as a full one (`computeQuotaDeltaForTruncate`).
+            let cut = self.block(inode.id, count - 1)?.block.length;
+            let full = (length + excess - cut).saturating_add(file.block_size);
+            verify_quota(resolved.ancestors(), 0, Delta::resize(file, full))?;
+        }
         if let Some(holder) = former_holder {
             self.close_file(&holder, inode.id)?;
         }

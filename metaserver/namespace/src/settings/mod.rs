@@ -8,6 +8,8 @@ mod tablestore;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use metafs_format::tail::in_text_only;
+use metafs_format::{Feature, Form as _, Format};
 use serde::{Deserialize, Serialize};
 
 use crate::caller::Caller;
@@ -88,6 +90,9 @@ pub struct Settings {
     pub forced_roles: BTreeMap<String, DeclaredRole>,
     /// The backup in Tablestore; `None`: there is none, and no change log for one.
     pub tablestore: Option<Tablestore>,
+    /// Smallest block size of a new file, bytes (dfs.namenode.fs-limits.min-block-size).
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
+    pub min_block_size: Option<u64>,
 }
 
 impl Default for Settings {
@@ -114,6 +119,7 @@ impl Default for Settings {
             roles_managed_by: None,
             forced_roles: BTreeMap::new(),
             tablestore: None,
+            min_block_size: None,
         }
     }
 }
@@ -144,7 +150,18 @@ impl Settings {
         if self.default_replication == 0 || self.default_block_size == 0 {
             return invalid("defaultReplication and defaultBlockSize must be at least 1".into());
         }
+        if let Some(min) = self.min_block_size.filter(|min| *min > self.default_block_size) {
+            let default = self.default_block_size;
+            return invalid(format!("minBlockSize is {min}, above defaultBlockSize ({default})"));
+        }
         self.tablestore.as_ref().map_or(Ok(()), Tablestore::check)
+    }
+
+    /// Resets the settings that need a higher format version, and returns them.
+    pub fn limit_to(&mut self, format: Format) -> Vec<Feature> {
+        let mut reset = Vec::new();
+        self.reset_above(format, &mut reset);
+        reset
     }
 
     /// The role of the member `name` while it does not lead.

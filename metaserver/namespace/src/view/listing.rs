@@ -78,16 +78,21 @@ impl<R: Rows + ?Sized> View<'_, R> {
         let Some(inode) = resolved.target() else {
             return Ok(None);
         };
+        let policy = resolved.storage_policy();
         let Some(directory) = inode.directory() else {
-            let children = Children::new(vec![inode.clone()]);
+            let children = Children::new(vec![inode.inheriting(policy)]);
             return Ok(Some(Page { children, range: 0..1, is_file: true, remaining: 0 }));
         };
         self.check_target(caller, &resolved, Access::READ_EXECUTE)?;
-        let children = if directory.children <= SMALL {
+        let mut children = if directory.children <= SMALL {
             self.rows.children(inode.id)?
         } else {
             Children::new(read_page(self.rows, inode.id, start_after, limit.saturating_add(1))?)
         };
+        if policy != 0 {
+            let inodes = children.inodes.iter().map(|child| child.inheriting(policy));
+            children = Children::new(inodes.collect());
+        }
         let inodes = &children.inodes;
         let start = start_after
             .map_or(0, |after| inodes.partition_point(|child| child.name.as_bytes() <= after));

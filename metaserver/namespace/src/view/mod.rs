@@ -12,6 +12,7 @@ use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use metafs_format::Format;
 
 use crate::access::Access;
 use crate::admission::Admission;
@@ -77,6 +78,11 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
             reap_pending: self.pending_reap(),
             open_files: self.state.open_files,
         })
+    }
+
+    /// The format version of the cluster.
+    pub fn format(&self) -> Format {
+        self.state.format
     }
 
     /// Replicated time, ms since the epoch.
@@ -244,7 +250,9 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     pub fn find(&self, caller: &Caller, path: &str) -> Result<Option<Arc<Inode>>, Failure> {
         let real = self.real_path(path)?;
         match self.resolve(caller, &real) {
-            Ok(resolved) => Ok(resolved.target().cloned()),
+            Ok(resolved) => {
+                Ok(resolved.target().map(|inode| inode.inheriting(resolved.storage_policy())))
+            }
             Err(Failure::Fs(e)) if e.kind == ErrorKind::AccessControl && caller.superuser => {
                 Ok(None)
             }

@@ -2,7 +2,7 @@
 
 use metafs_namespace::blocks::{AddedBlock, Block, BlockPool, FileBlock, FileBlocks, Target};
 use metafs_namespace::command::{BlockOp, CreateOptions, Mutation, QuotaChange};
-use metafs_namespace::{ErrorKind, Failure, FsError, Op, Reply};
+use metafs_namespace::{ErrorKind, Failure, Format, FsError, Op, Reply};
 
 use crate::check;
 use crate::files::reap_steps;
@@ -479,4 +479,20 @@ fn block_pools_are_created_once() {
         fs.apply(Op::CreateBlockPool(Box::new(pool))).unwrap();
         assert_eq!(fs.view().block_pool().unwrap(), Some(block_pool()));
     }
+}
+
+#[test]
+fn from_format_4_on_a_truncation_inside_a_block_needs_the_quota_for_all_of_it() {
+    let truncate = |format, space, length| {
+        let mut fs = with_pool();
+        fs.apply(Op::RaiseFormat(format)).unwrap();
+        write(&mut fs, "/d/f", &[100, 30]);
+        fs.must(quota("/d", QuotaChange::Keep, QuotaChange::Set(space)));
+        fs.mutate(Mutation::Truncate { path: "/d/f".into(), length }).map_err(|error| error.kind)
+    };
+    assert_eq!(truncate(Format::V3, 399, 110), Ok(Reply::Bool(false)));
+    assert_eq!(truncate(Format::V4, 399, 110), Err(ErrorKind::DsQuotaExceeded));
+    assert_eq!(truncate(Format::V4, 400, 110), Ok(Reply::Bool(false)));
+    assert_eq!(truncate(Format::V4, 1, 100), Ok(Reply::Bool(true)));
+    assert_eq!(truncate(Format::V4, 1, 50), Ok(Reply::Bool(false)));
 }

@@ -41,6 +41,7 @@ pub(super) fn status(status: FileStatus) -> HdfsFileStatusProto {
         children,
         has_acl,
         under_construction: _,
+        storage_policy: _,
     } = status;
     let kind = match kind {
         Kind::Directory => FileType::IsDir,

@@ -22,7 +22,7 @@ fn peer(Member { name, raft, admin, web }: Member) -> Peer {
 /// without settings.
 pub async fn init(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Done>, AdminError> {
     let node = admin.node()?;
-    let InitRequest { cluster_id, members, settings: first_settings } = parse(&body)?;
+    let InitRequest { cluster_id, members, settings: first_settings, format: _ } = parse(&body)?;
     settings::check(&first_settings)?;
     if cluster_id.is_empty() {
         return Err(AdminError::new(ErrorCode::BadRequest, "clusterId must not be empty"));

@@ -121,6 +121,9 @@ fn server_status(server: &ServerState) -> Option<Status> {
         .collect();
     Some(Status {
         version: env!("CARGO_PKG_VERSION").to_owned(),
+        commit: Some(metafs_version::COMMIT.to_owned()),
+        format_version: Default::default(),
+        supported_formats: Default::default(),
         raft_protocol: consensus::PROTOCOL_VERSION,
         node_id: NodeId(node_id),
         own: member(server.config().own.clone()),

@@ -68,6 +68,7 @@ pub async fn form(
         );
     }
     let request = InitRequest {
+        format: None,
         cluster_id: cluster_id(statuses.iter().filter_map(|status| status.cluster_id.as_ref()))?,
         members: statuses
             .iter()

@@ -25,6 +25,7 @@ fn status() -> FileStatus {
         children: 0,
         has_acl: false,
         under_construction: false,
+        storage_policy: 0,
     }
 }
 

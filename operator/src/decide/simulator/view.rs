@@ -131,6 +131,9 @@ impl Simulator {
         }
         Status {
             version: "0.1.0".into(),
+            commit: None,
+            format_version: Default::default(),
+            supported_formats: Default::default(),
             raft_protocol: 1,
             node_id: volume.node,
             own: self.member(ordinal),

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_admin_api::UploadPhase;
 use metafs_backup::{Retrier, inspect, reinstate};
+use metafs_types::UploadPhase;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 

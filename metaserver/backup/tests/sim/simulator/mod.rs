@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_admin_api::UploadPhase;
 use metafs_backup::status::{RestoreStatus, UploadStatus};
 use metafs_backup::{
     Cursor, Plan, RestoreConfig, RestoreOutcome, RestoreProgress, RestoredBackup, Totals,
     UploadConfig, UploadOutcome, run_restore, run_upload,
 };
+use metafs_types::UploadPhase;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;

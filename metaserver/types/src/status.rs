@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
+use metafs_format::{Format, FormatRange};
 use metafs_namespace::settings::DeclaredRole;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::BackupStatus;
+use crate::backup::BackupStatus;
 
 /// Identity of a member: a random number that its volume gets when it is first used.
 ///
@@ -183,13 +184,35 @@ pub struct NamespaceStats {
     pub cleaning_up: bool,
 }
 
+/// What a program is and can do: the output of `metaserver version`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Build {
+    /// Such as `0.2.0`.
+    pub version: String,
+    /// The commit that it was built from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit: Option<String>,
+    /// The format versions with which it can work.
+    pub formats: FormatRange,
+}
+
 /// The answer to `GET /v1/status`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Status {
     /// Version of the server, such as `0.1.0`.
     pub version: String,
-    /// Version of the protocol between members.
+    /// The commit that the server was built from. Version 0.1.0 does not report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit: Option<String>,
+    /// The format version of the cluster, as far as this server has applied the log.
+    #[serde(default)]
+    pub format_version: Format,
+    /// The format versions with which the server can work.
+    #[serde(default)]
+    pub supported_formats: FormatRange,
+    /// The oldest version of the protocol between members that the server accepts now.
     pub raft_protocol: u32,
     /// Identity of the volume.
     pub node_id: NodeId,
@@ -224,7 +247,7 @@ pub struct Status {
     /// Generation of the applied settings; `None` before the first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings_generation: Option<u64>,
-    /// Roles that override those of the settings, by member name; see [`crate::RoleRequest`].
+    /// Roles that override those of the settings, by member name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub forced_roles: BTreeMap<String, DeclaredRole>,
     /// Size and checksum of the namespace.

@@ -1,4 +1,4 @@
-//! Encodes values with postcard, at the end of a vector.
+//! Encodes values with postcard, which identifies fields and variants by their position.
 
 use postcard::ser_flavors::Flavor;
 use serde::Serialize;

@@ -1,0 +1,12 @@
+//! What the namespace has gained since format 3, and the format version that each part needs.
+
+use metafs_format::{Feature, Format};
+
+/// [`crate::Settings::min_block_size`].
+pub const MIN_BLOCK_SIZE: Feature = Feature { format: Format::V4, name: "minBlockSize" };
+
+/// [`crate::inode::Inode::storage_policy`], and the mutation that sets it.
+pub const STORAGE_POLICY: Feature = Feature { format: Format::V4, name: "A stored storage policy" };
+
+/// A truncation inside a block needs the space quota for the whole block.
+pub const TRUNCATE_QUOTA: Feature = Feature { format: Format::V4, name: "The quota of truncate" };

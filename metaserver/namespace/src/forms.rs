@@ -1,0 +1,138 @@
+//! The stored forms of rows and commands: which fields are in their tails, and since when.
+//!
+//! [`metafs_format::Form`] explains the encoding. A tag keeps its meaning for ever.
+
+use metafs_format::{Feature, Form, FormError, form};
+
+use crate::acl::AclEntry;
+use crate::backup::{RestoreState, UploadProgress};
+use crate::blocks::{BlockOwner, BlockPool, FileBlock};
+use crate::command::{BlockOp, Command, Mutation, Op};
+use crate::features::{MIN_BLOCK_SIZE, STORAGE_POLICY};
+use crate::inode::{Dentry, Inode};
+use crate::reply::{FileStatus, Reply};
+use crate::settings::{DatanodeSettings, Settings};
+use crate::state::{Lease, State};
+
+/// The last four fields of [`crate::settings::Tablestore`], with which the settings end.
+const BACKUP_DEFAULTS: [u8; 4] = [0, 0, 24, 0];
+
+form!(Settings { 1 => min_block_size since MIN_BLOCK_SIZE } missing_in_format_1 BACKUP_DEFAULTS);
+form!(State { 1 => format since Feature::FORMAT_VERSION } missing_in_format_1 [0, 0, 0]);
+form!(Inode { 1 => storage_policy since STORAGE_POLICY });
+form!(FileStatus { 1 => storage_policy since STORAGE_POLICY });
+form!(Command { 1 => op } missing_in_format_1 BACKUP_DEFAULTS);
+form!(AclEntry);
+form!(BlockOwner);
+form!(BlockPool);
+form!(DatanodeSettings);
+form!(Dentry);
+form!(FileBlock);
+form!(Lease);
+form!(RestoreState);
+form!(UploadProgress);
+
+/// Evaluates `$then` with the form that an operation carries, or else `$otherwise`.
+///
+/// It names every variant, so that the compiler asks about a new one.
+macro_rules! with_content {
+    ($op:expr, $content:ident => $then:expr, $otherwise:expr) => {
+        match $op {
+            Op::Client(_, $content)
+            | Op::AtMostOnce(_, _, $content)
+            | Op::RemoveSubtree { mutation: $content, .. } => $then,
+            Op::SetSettings($content) => $then,
+            Op::RecordUpload($content) => $then,
+            Op::CreateBlockPool($content) => $then,
+            Op::Blocks(BlockOp::SetSettings($content)) => $then,
+            Op::Reap { .. }
+            | Op::ExpireLeases { .. }
+            | Op::Import(_)
+            | Op::ForceRole { .. }
+            | Op::ClearForcedRoles
+            | Op::Restore(_)
+            | Op::RestartLeases
+            | Op::EndSubtreeCheck { .. }
+            | Op::Admit(_)
+            | Op::RaiseFormat(_)
+            | Op::Blocks(
+                BlockOp::StartRecovery(_)
+                | BlockOp::CommitRecovery(_)
+                | BlockOp::SetSafeMode(_)
+                | BlockOp::Skip(_)
+                | BlockOp::DeleteOrphans,
+            ) => $otherwise,
+        }
+    };
+}
+
+/// An operation has the tail of what it carries.
+impl Form for Op {
+    #[inline]
+    fn write_tail(&self, out: &mut Vec<u8>) -> Result<(), FormError> {
+        with_content!(self, content => content.write_tail(out), Ok(()))
+    }
+
+    fn read_field(&mut self, tag: u32, bytes: &[u8]) -> Result<(), FormError> {
+        let unknown = Err(FormError::UnknownField(tag));
+        with_content!(self, content => content.read_field(tag, bytes), unknown)
+    }
+
+    #[inline]
+    fn needs(&self) -> Option<Feature> {
+        with_content!(self, content => content.needs(), None)
+    }
+}
+
+impl Form for Mutation {
+    #[inline]
+    fn needs(&self) -> Option<Feature> {
+        match self {
+            Self::SetStoragePolicy { .. } => Some(STORAGE_POLICY),
+            Self::Mkdirs { .. }
+            | Self::PutFile { .. }
+            | Self::Create { .. }
+            | Self::Append { .. }
+            | Self::Complete { .. }
+            | Self::Abandon { .. }
+            | Self::RenewLease { .. }
+            | Self::RecoverLease { .. }
+            | Self::Rename { .. }
+            | Self::Delete { .. }
+            | Self::Truncate { .. }
+            | Self::Concat { .. }
+            | Self::SetPermission { .. }
+            | Self::SetOwner { .. }
+            | Self::SetTimes { .. }
+            | Self::SetReplication { .. }
+            | Self::SetQuota { .. }
+            | Self::ModifyAcl { .. }
+            | Self::SetXAttr { .. }
+            | Self::RemoveXAttr { .. }
+            | Self::AddBlock { .. }
+            | Self::AbandonBlock { .. }
+            | Self::CompleteBlocks { .. }
+            | Self::SyncBlock { .. }
+            | Self::NewGenerationStamp { .. }
+            | Self::UpdatePipeline { .. }
+            | Self::AdoptBlocks(_) => None,
+        }
+    }
+}
+
+/// A reply has the tail of its status.
+impl Form for Reply {
+    fn write_tail(&self, out: &mut Vec<u8>) -> Result<(), FormError> {
+        match self {
+            Self::Opened(status) => status.write_tail(out),
+            _ => Ok(()),
+        }
+    }
+
+    fn read_field(&mut self, tag: u32, bytes: &[u8]) -> Result<(), FormError> {
+        match self {
+            Self::Opened(status) => status.read_field(tag, bytes),
+            _ => Err(FormError::UnknownField(tag)),
+        }
+    }
+}
