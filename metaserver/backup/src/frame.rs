@@ -5,22 +5,19 @@
 //!
 //! | bytes | content |
 //! |---|---|
-//! | 1 | [`FORMAT`] |
+//! | 1 | the [`Format::mark`] of the format version that the header needs |
 //! | 16 | 128-bit XXH3 of all that follows, little-endian |
 //! | 4 | length of the header, little-endian |
-//! | | header, in postcard |
+//! | | header, a [`Form`] |
 //! | | payload |
 
 use bytes::Bytes;
-use serde::de::DeserializeOwned;
+use metafs_format::{Form, Format, form};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::pack::{BlobInfo, Change, unpack};
 use crate::store::{Key, Row};
-
-/// The format of all rows. Any change of what follows this byte needs a new number.
-pub const FORMAT: u8 = 1;
 
 /// [`Row::tag`] of all rows except seals and the metadata row.
 pub const TAG_DATA: i64 = 1;
@@ -131,14 +128,25 @@ pub struct Seal {
     pub by: u64,
 }
 
+form!(Totals);
+form!(Segment);
+form!(Part);
+form!(Commit { 1 => totals });
+form!(Seal);
+
+/// The first byte of a row. Older programs recognise by it that they cannot read the row.
+fn mark(header: &impl Form) -> u8 {
+    let format = header.needs().map(|feature| feature.format).unwrap_or_default();
+    u8::try_from(format.mark()).unwrap_or(u8::MAX)
+}
+
 /// Builds a row's value.
-pub fn encode<H: Serialize>(tag: i64, header: &H, payload: &[u8]) -> Row {
+pub fn encode<H: Form>(tag: i64, header: &H, payload: &[u8]) -> Row {
     let mut value = Vec::with_capacity(PREFIX + 256 + payload.len());
     value.resize(PREFIX, 0);
     // Writing into a Vec cannot fail, and these types can always be serialised. Otherwise the
     // reader would report a damaged header.
-    let mut value = postcard::to_extend(header, value).unwrap_or_default();
-    value.resize(value.len().max(PREFIX), 0);
+    let _ = metafs_format::append(header, &mut value);
     let header_length = (value.len() - PREFIX) as u32;
     value.extend_from_slice(payload);
     if let Some(place) = value.get_mut(PREFIX - 4..PREFIX) {
@@ -146,7 +154,7 @@ pub fn encode<H: Serialize>(tag: i64, header: &H, payload: &[u8]) -> Row {
     }
     let hash = xxh3_128(value.get(PREFIX - 4..).unwrap_or_default());
     if let Some((format, rest)) = value.split_first_mut() {
-        *format = FORMAT;
+        *format = mark(header);
         if let Some(place) = rest.get_mut(..16) {
             place.copy_from_slice(&hash.to_le_bytes());
         }
@@ -158,25 +166,11 @@ pub fn encode<H: Serialize>(tag: i64, header: &H, payload: &[u8]) -> Row {
 ///
 /// # Errors
 /// If the row is damaged, or of a format that this program does not know.
-pub fn decode<H: DeserializeOwned>(key: Key, row: &Row) -> Result<(H, Bytes), DamagedRow> {
+pub fn decode<H: Form>(key: Key, row: &Row) -> Result<(H, Bytes), DamagedRow> {
     let (header, payload) = split(key, row)?;
-    Ok((read_header(key, &header)?, payload))
-}
-
-/// Reads the header of a row whose type has got more fields since some rows were written.
-///
-/// The new fields must be the last ones. In old rows they are zero, false or empty.
-///
-/// # Errors
-/// Like [`decode`].
-pub fn decode_extended<H: DeserializeOwned>(key: Key, row: &Row) -> Result<H, DamagedRow> {
-    let mut header = split(key, row)?.0.to_vec();
-    header.extend_from_slice(&[0; 8]);
-    read_header(key, &header)
-}
-
-fn read_header<H: DeserializeOwned>(key: Key, header: &[u8]) -> Result<H, DamagedRow> {
-    postcard::from_bytes(header).map_err(|_| DamagedRow::new(key, "has an unreadable header"))
+    let header = metafs_format::decode(&header)
+        .map_err(|_| DamagedRow::new(key, "has an unreadable header"))?;
+    Ok((header, payload))
 }
 
 /// Verifies a row's value and returns the bytes of header and payload.
@@ -184,8 +178,9 @@ fn split(key: Key, row: &Row) -> Result<(Bytes, Bytes), DamagedRow> {
     let damage = |what: &str| DamagedRow::new(key, what);
     let value = &row.value;
     let format = *value.first().ok_or_else(|| damage("is empty"))?;
-    if format != FORMAT {
-        return Err(damage(&format!("has format {format}{}{FORMAT}", DamagedRow::OTHER_FORMAT)));
+    if Format::of_mark(format.into()).is_none() {
+        let (knows, newest) = (DamagedRow::OTHER_FORMAT, Format::NEWEST);
+        return Err(damage(&format!("has format {format}{knows}{newest}")));
     }
     let hash = value.get(1..17).and_then(|h| h.try_into().ok()).map(u128::from_le_bytes);
     let rest = value.get(17..).unwrap_or_default();

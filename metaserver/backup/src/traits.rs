@@ -8,6 +8,7 @@ use std::future::Future;
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
+use metafs_format::{Format, form};
 use metafs_namespace::backup::UploadProgress;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -22,6 +23,9 @@ pub struct ReplicaError(pub String);
 
 /// The leader's replica, which is backed up.
 pub trait Source: Send + Sync + 'static {
+    /// The format version of the cluster. No earlier snapshot has a higher one.
+    fn format(&self) -> Format;
+
     /// Watches the applied index.
     fn applied(&self) -> watch::Receiver<u64>;
 
@@ -143,6 +147,8 @@ pub struct Plan {
     pub changes: u64,
 }
 
+form!(Plan { 1 => totals });
+
 /// The replicated state of a restore.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreProgress {
@@ -160,6 +166,9 @@ pub struct RestoreProgress {
 ///
 /// All changes go through Raft, in the order of the calls.
 pub trait Sink: Send + Sync + 'static {
+    /// The format version of the cluster.
+    fn format(&self) -> Format;
+
     /// The replicated state; `None`: no restore has begun. It includes everything that earlier
     /// leaders replicated.
     ///

@@ -7,9 +7,10 @@
 
 use std::time::Duration;
 
+use metafs_format::{Feature, Format, FormatTooLow, form};
 use serde::{Deserialize, Serialize};
 
-use crate::frame::{DamagedRow, Position, TAG_DATA, decode_extended, encode};
+use crate::frame::{DamagedRow, Position, TAG_DATA, decode, encode};
 use crate::store::{Key, Row};
 
 /// The identity of a cluster.
@@ -143,9 +144,19 @@ pub struct Meta {
     /// The owner's namespace has everything that is in `base`. So `base` need not be kept when the
     /// owner's own base backup is complete.
     pub superseded: bool,
+    /// The highest format version of a cluster that has written to the table. It never falls.
+    #[serde(skip)]
+    pub format: Format,
 }
 
+form!(Meta { 1 => format since Feature::FORMAT_VERSION } missing_in_format_1 [0, 0]);
+
 impl Meta {
+    /// Checks that a cluster of this format version may own the table.
+    pub fn check_format(&self, cluster: Format) -> Result<(), FormatTooLow> {
+        cluster.require(Some(Feature { format: self.format, name: "The backup" }))
+    }
+
     /// Encodes the row.
     pub fn encode(&self) -> Row {
         let row = encode(TAG_DATA, self, &[]);
@@ -162,7 +173,7 @@ impl Meta {
     /// # Errors
     /// If it is damaged.
     pub fn decode(row: &Row) -> Result<Self, DamagedRow> {
-        let meta = decode_extended::<Self>(Key::META, row)?;
+        let (meta, _) = decode::<Self>(Key::META, row)?;
         if meta.tag() == row.tag {
             Ok(meta)
         } else {
@@ -188,6 +199,7 @@ impl Meta {
                 backfill: None,
                 replaced: Vec::new(),
                 superseded: false,
+                format: Format::default(),
             },
             Some(meta) => Self { revision: meta.revision + 1, owner, ..meta.clone() },
         }

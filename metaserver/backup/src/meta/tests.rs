@@ -128,20 +128,16 @@ fn a_row_without_the_fields_for_replaced_backups_is_decoded() {
     let meta = uploaded();
     let row = meta.encode();
     // The two missing fields are an empty list and false, of one byte each.
-    let header = crate::frame::encode(TAG_DATA, &Old(&meta), &[]);
+    let Meta { revision, owner, chains, base, backfill, .. } = meta.clone();
+    let header = encode(TAG_DATA, &Old(revision, owner, chains, base, backfill), &[]);
     assert_eq!(header.value.len() + 2, row.value.len());
     assert_eq!(Meta::decode(&Row { tag: row.tag, ..header }).unwrap(), meta);
 }
 
 /// The row as versions without replaced backups wrote it.
-struct Old<'a>(&'a Meta);
-
-impl Serialize for Old<'_> {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Meta { revision, owner, chains, base, backfill, replaced: _, superseded: _ } = self.0;
-        (revision, owner, chains, base, backfill).serialize(serializer)
-    }
-}
+#[derive(Serialize, Deserialize)]
+struct Old(u64, Owner, Vec<Chain>, Option<BaseBackup>, Option<Backfill>);
+form!(Old);
 
 #[test]
 fn a_backfill_is_dropped_with_its_chain() {

@@ -4,9 +4,12 @@
 //! report the same kind, whatever their versions are. Therefore the beginnings of these texts must
 //! not change, even where they use old words.
 
+use metafs_format::FormatTooLow;
+
 use crate::frame::DamagedRow;
 
 const NO_BACKUP: &str = "there is no complete copy";
+const NEWER_FORMAT: &str = "the backup needs format version";
 const MISMATCH: &str = "what was loaded is not the copy";
 
 /// The kind of a reason.
@@ -16,7 +19,7 @@ pub enum FailureKind {
     NoBackup,
     /// A row is missing or damaged.
     Damaged,
-    /// A row was written by a newer version.
+    /// A newer version wrote the backup, or a cluster with a higher format version.
     NewerFormat,
     /// The restored counts or the checksum differ from those of the backup.
     Mismatch,
@@ -31,6 +34,7 @@ impl FailureKind {
         match row {
             _ if reason.starts_with(NO_BACKUP) => Self::NoBackup,
             _ if reason.starts_with(MISMATCH) => Self::Mismatch,
+            _ if reason.starts_with(NEWER_FORMAT) => Self::NewerFormat,
             Some((_, what)) if what.contains(DamagedRow::OTHER_FORMAT) => Self::NewerFormat,
             Some(_) => Self::Damaged,
             None => Self::Other,
@@ -41,6 +45,15 @@ impl FailureKind {
 /// The reason of a restore without a backup; `detail` describes what is missing.
 pub(super) fn no_backup(detail: &str) -> String {
     format!("{NO_BACKUP} under this instance and prefix: {detail}")
+}
+
+/// The reason of a restore into a cluster whose format version is too low.
+pub(super) fn newer_format(FormatTooLow { feature, cluster }: FormatTooLow) -> String {
+    format!(
+        "{NEWER_FORMAT} {}, but the cluster has format version {cluster}. Restore it into a new \
+         cluster of that format version or a higher one",
+        feature.format
+    )
 }
 
 /// The reason of a restore whose result differs from the backup.

@@ -25,7 +25,7 @@ use crate::status::{Moment, RestoreStatus};
 use crate::store::{OperationError, Store, StoreErrorKind};
 use crate::traits::{Plan, ReplicaError, RestoreProgress, Sink};
 
-use failure::no_backup;
+use failure::{newer_format, no_backup};
 
 pub use failure::FailureKind;
 
@@ -224,6 +224,9 @@ async fn try_restore<K: Sink, S: Store>(
         // This applies only to uploads.
         Availability::BackupExists(_) => return Err(AttemptEnd::Retry),
     };
+    if let Err(error) = meta.check_format(sink.format()) {
+        return fail(sink, &newer_format(error)).await;
+    }
     let taken =
         Ownership::take(store, retrier, &claim, Some(&meta), retrier.random.nonce()).await?;
     let ownership = taken.ok_or(AttemptEnd::Retry)?;

@@ -10,6 +10,7 @@ use std::convert::Infallible;
 use futures::StreamExt;
 use futures::future::Either;
 use futures::stream::{FuturesOrdered, FuturesUnordered};
+use metafs_format::Format;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
@@ -58,6 +59,8 @@ struct BatchBuilder {
     totals: Option<Totals>,
     /// Number of the next batch.
     next: u64,
+    /// The format version in the metadata row.
+    format: Format,
 }
 
 /// Builds batches as the applied index advances.
@@ -67,9 +70,12 @@ async fn build<R: Source, S: Store>(
     sender: mpsc::Sender<BuiltBatch>,
 ) -> Result<Infallible, SessionEnd> {
     let mut applied = session.source.applied();
-    let mut builder = BatchBuilder { last: start.journal_end, totals: start.totals, next: 1 };
+    let format = session.ownership.meta().await.format;
+    let mut builder =
+        BatchBuilder { last: start.journal_end, totals: start.totals, next: 1, format };
     if builder.totals.is_none() {
         let state = session.source.snapshot(|snapshot| ReplicaState::of(snapshot)).await??;
+        builder.record_format(session).await?;
         let built = builder.first_batch(session, state);
         sender.send(built).await.ok();
     }
@@ -80,6 +86,7 @@ async fn build<R: Source, S: Store>(
         }
         let started = Instant::now();
         if let Some(built) = builder.next_batch(session).await? {
+            builder.record_format(session).await?;
             // This waits while enough batches are in flight.
             sender.send(built).await.ok();
         }
@@ -88,6 +95,22 @@ async fn build<R: Source, S: Store>(
 }
 
 impl BatchBuilder {
+    /// Raises the format version of the backup to that of the cluster.
+    ///
+    /// It precedes the commit of each batch. So a cluster that is too old finds out before it takes
+    /// the backup over, not in the middle of a restore.
+    async fn record_format<R: Source, S: Store>(
+        &mut self,
+        session: &Session<'_, R, S>,
+    ) -> Result<(), OwnershipError> {
+        let format = session.source.format();
+        if format > self.format {
+            session.ownership.update(|meta| meta.format = format).await?;
+            self.format = format;
+        }
+        Ok(())
+    }
+
     /// Builds the first batch of a chain. It has no changes, only the state at the start.
     fn first_batch<R, S: Store>(
         &mut self,

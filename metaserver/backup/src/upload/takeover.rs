@@ -14,7 +14,7 @@ use crate::owner::{Availability, Claim, Ownership, foreign_table, wait_until_fre
 use crate::retry::Retrier;
 use crate::rights::Rights;
 use crate::status::UploadStatus;
-use crate::store::{Key, Store};
+use crate::store::{Key, Store, StoreError, StoreErrorKind};
 use crate::traits::{ChangeLogCoverage, ReplicaError, Source};
 
 use super::session::{JournalEnd, SessionStart};
@@ -55,6 +55,10 @@ pub async fn take_over<'a, R: Source, S: Store>(
             return Err(existing_backup(store, retrier, &meta).await);
         }
     };
+    if let Some(Err(error)) = before.as_ref().map(|meta| meta.check_format(source.format())) {
+        let (kind, message) = (StoreErrorKind::ForeignTable, error.to_string());
+        return Err(SessionEnd::Foreign(StoreError { kind, message }));
+    }
     set_phase(UploadPhase::TakingOver, None);
     let taken =
         Ownership::take(store, retrier, &claim, before.as_deref(), retrier.random.nonce()).await;

@@ -9,6 +9,7 @@ use metafs_backup::{
     Change, ChangeLogCoverage, Chunk, Cluster, Cursor, Plan, ReplicaError, RestoreProgress, Sink,
     Snapshot, Source, Totals,
 };
+use metafs_format::Format;
 use metafs_namespace::backup::UploadProgress;
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -43,6 +44,7 @@ pub struct Entry {
 /// The replicated state of a cluster.
 pub struct History {
     pub cluster: Cluster,
+    pub format: Format,
     /// The states by applied index; never empty.
     pub entries: Vec<Entry>,
     pub upload_progress: UploadProgress,
@@ -62,6 +64,7 @@ impl History {
         let cluster = Cluster { id: id.into(), name: format!("name-{id}") };
         Self {
             cluster,
+            format: Format::V3,
             entries: vec![entry],
             upload_progress: UploadProgress::default(),
             truncated_to: 0,
@@ -145,6 +148,10 @@ pub fn leader_replica(history: &SharedHistory) -> Arc<Replica> {
 }
 
 impl Source for Replica {
+    fn format(&self) -> Format {
+        self.history.lock().format
+    }
+
     fn applied(&self) -> watch::Receiver<u64> {
         self.applied.subscribe()
     }
@@ -278,6 +285,10 @@ impl Replica {
 }
 
 impl Sink for Replica {
+    fn format(&self) -> Format {
+        self.history.lock().format
+    }
+
     async fn progress(&self) -> Result<Option<RestoreProgress>, ReplicaError> {
         let history = self.history.lock();
         self.check_leader(&history)?;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use metafs_backup::{Plan, RestoreConfig, RestoreOutcome, Store, run_restore};
+use metafs_format::Format;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -36,7 +37,16 @@ pub async fn restore_rows(rows: Rows, rng: &SeededRng) -> Result<Restored, Strin
 
 /// Takes over the backup in a store, and restores it.
 pub async fn restore_from<S: Store>(store: Arc<S>, rng: &SeededRng) -> Result<Restored, String> {
-    let history = Arc::new(Mutex::new(History::new("check", State::new())));
+    restore_into(Format::NEWEST, store, rng).await
+}
+
+/// Like [`restore_from`], into a cluster of this format version.
+pub async fn restore_into<S: Store>(
+    format: Format,
+    store: Arc<S>,
+    rng: &SeededRng,
+) -> Result<Restored, String> {
+    let history = Arc::new(Mutex::new(History { format, ..History::new("check", State::new()) }));
     let replica = leader_replica(&history);
     let config =
         RestoreConfig { takeover: true, ..restore_config(history.lock().cluster.clone(), rng) };

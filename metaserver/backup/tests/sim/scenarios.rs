@@ -9,9 +9,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use metafs_backup::status::UploadStatus;
 use metafs_backup::{
-    Key, Retrier, Row, UploadConfig, UploadOutcome, delete_replaced, inspect, reinstate, release,
-    run_upload,
+    FailureKind, Key, Retrier, Row, UploadConfig, UploadOutcome, delete_replaced, inspect,
+    reinstate, release, run_upload,
 };
+use metafs_format::Format;
 use metafs_types::UploadPhase;
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -22,7 +23,7 @@ use tokio_util::sync::CancellationToken;
 use crate::sim::cluster::{History, SharedHistory, State, leader_replica};
 use crate::sim::config::{RETENTION, upload_config};
 use crate::sim::network::{Faults, Network};
-use crate::sim::restore::{Restored, restore_rows};
+use crate::sim::restore::{Restored, restore_into, restore_rows};
 use crate::sim::rng::SeededRng;
 use crate::sim::store::{Client, Rows, Server};
 
@@ -375,4 +376,31 @@ async fn a_replaced_backup_is_deleted_when_its_retention_ends() {
     // The seal of the first epoch stays.
     assert_eq!(epochs.iter().filter(|epoch| **epoch == 1).count(), 1, "{epochs:?}");
     second.cancel.cancel();
+}
+
+#[tokio::test(start_paused = true)]
+async fn after_a_raise_no_cluster_of_a_lower_format_takes_the_backup_over() {
+    let rng = &SeededRng::new(1);
+    let (server, history) = (Arc::new(Mutex::new(Server::default())), cluster("a", rng));
+    let mut upload = start_upload(&history, &server, rng, false);
+    for (format, mark) in [(Format::V3, 1), (Format::V4, 4)] {
+        history.lock().format = format;
+        history.lock().write(rng);
+        let index = history.lock().applied();
+        (upload.apply_up_to)(index);
+        wait_until_synced(&mut upload, index).await;
+        assert_eq!(server.lock().rows[&Key::META].value[0], mark);
+    }
+    upload.cancel.cancel();
+    upload.task.await.unwrap();
+
+    let store = Arc::new(client(&server, rng));
+    let reason = restore_into(Format::V3, store.clone(), rng).await.err().unwrap();
+    assert_eq!(FailureKind::of(&reason), FailureKind::NewerFormat, "{reason}");
+    let mut other = start_upload_replacing(&cluster("b", rng), &server, rng, true, Some("a"));
+    let refused = timeout(Duration::from_secs(60), other.status.wait_for(|s| s.outage.is_some()));
+    let message = refused.await.unwrap().unwrap().outage.clone().unwrap().message;
+    assert!(message.starts_with("The backup needs format version 4"), "{message}");
+    let restored = restore_into(Format::V4, store, rng).await.unwrap();
+    assert_eq!(restored.state, *history.lock().last().state);
 }

@@ -50,6 +50,10 @@ impl Source for Replica {
         reading.await.map_err(|e| ReplicaError(e.to_string()))?.map_err(unreadable)
     }
 
+    fn format(&self) -> metafs_namespace::Format {
+        self.node.view(|view| view.format()).unwrap_or_default()
+    }
+
     fn upload_progress(&self) -> UploadProgress {
         let read = self.node.view(|view| backup::read_upload_progress(view.rows()));
         match read.and_then(|row| row) {

@@ -182,6 +182,10 @@ impl Sink for ReplicaSink {
         Ok(Some(RestoreProgress { plan, cursor, changes, ended }))
     }
 
+    fn format(&self) -> metafs_namespace::Format {
+        metafs_backup::Source::format(&*self.replica)
+    }
+
     async fn begin(&self, plan: Plan, afresh: bool) -> Result<(), ReplicaError> {
         let mut pipeline = self.pipeline.lock().await;
         let (cursor, changes) = match &pipeline.checkpoint {
