@@ -13,6 +13,7 @@ mod limits;
 mod model;
 mod random;
 mod restore;
+mod rules;
 mod steps;
 mod subtree;
 mod tree;

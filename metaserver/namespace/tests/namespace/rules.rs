@@ -1,0 +1,39 @@
+//! Tests that each format version keeps its rules: recorded commands give the recorded results.
+//!
+//! Servers of two releases apply the same log during an upgrade, so a failure here means that they
+//! would compute different rows. Put the new rule behind a feature; see CONTRIBUTING.md.
+
+use metafs_namespace::{Batch, Command, Format, MemoryRows, Op};
+use xxhash_rust::xxh3::Xxh3;
+
+/// Random histories from `steps.rs`, as metafs 0.1.0 encodes them: lists of encoded commands.
+const HISTORIES: &[u8] = include_bytes!("histories.bin");
+
+/// The digest of format 3 is the one that metafs 0.1.0 computes.
+const DIGESTS: [(Format, u64); 2] =
+    [(Format::V3, 15092254009651156054), (Format::V4, 13890493122383752573)];
+
+/// Hashes the replies, without the texts of errors, and the rows at the end of each history.
+fn digest(format: Format) -> u64 {
+    let mut digest = Xxh3::new();
+    for history in postcard::from_bytes::<Vec<Vec<&[u8]>>>(HISTORIES).unwrap() {
+        let mut rows = MemoryRows::default();
+        let mut batch = Batch::new(&rows).unwrap();
+        batch.apply(&Command { time_ms: 0, op: Op::RaiseFormat(format) }).unwrap().unwrap();
+        for bytes in history {
+            let command: Command = metafs_format::decode(bytes).unwrap();
+            assert_eq!(metafs_format::encode(&command).unwrap(), bytes, "{command:?}");
+            let reply = batch.apply(&command).unwrap().map_err(|error| error.kind);
+            digest.update(&postcard::to_stdvec(&reply).unwrap());
+        }
+        rows.apply(batch.finish().unwrap());
+        digest.update(&postcard::to_stdvec(&rows.rows).unwrap());
+    }
+    digest.digest()
+}
+
+#[test]
+fn recorded_commands_have_the_recorded_results_in_each_format() {
+    let formats = (Format::OLDEST.0..=Format::NEWEST.0).map(Format);
+    assert_eq!(formats.map(|format| (format, digest(format))).collect::<Vec<_>>(), DIGESTS);
+}
