@@ -103,3 +103,12 @@ pub fn backfill(progress: &admin::Progress) -> crds::BackfillStatus {
         eta_seconds: eta_seconds.map(int),
     }
 }
+
+/// Ends a text with a period. Texts from servers and from Kubernetes may have one or not.
+pub fn sentence(text: impl Into<String>) -> String {
+    let mut text = text.into();
+    if !text.is_empty() && !text.ends_with('.') {
+        text.push('.');
+    }
+    text
+}

@@ -4,7 +4,7 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use kube::runtime::events::{Event, EventType, Recorder};
 use tracing::warn;
 
-use crate::status::condition::sentence;
+use crate::convert::sentence;
 
 /// The API server accepts no longer messages.
 const MAX_MESSAGE: usize = 1000;

@@ -12,21 +12,18 @@
 //! 7. [`execute`]: executes the step.
 //! 8. [`status`]: computes the new status of the resource, and events about changes. Pure.
 //!
-//! [`backup`] has what steps 1, 3 and 8 do for the backup in Tablestore, and [`datanodes`]
-//! what the steps do for DataNodes. [`triggers`] starts reconciles for changes that Kubernetes does
-//! not report.
+//! Each step is a directory, which also has what the step does for the backup and for DataNodes.
+//! [`triggers`] starts reconciles for changes that Kubernetes does not report.
 //!
 //! No decision depends on memory of earlier reconciles. If the operator dies at any point, another
 //! one continues from what it observes.
 
-pub mod applier;
 pub mod apply;
-pub mod backup;
 pub mod build;
+pub mod cluster_secret;
 pub mod config;
 pub mod controller;
 pub mod convert;
-pub mod datanodes;
 pub mod decide;
 pub mod election;
 pub mod error;
@@ -38,13 +35,11 @@ pub mod fetch;
 pub mod finalize;
 pub mod http;
 pub mod installation;
-pub mod local_volumes;
 pub mod metrics;
 pub mod names;
 pub mod observe;
 pub mod ownership;
 pub mod process;
-pub mod resize;
 pub mod run;
 pub mod status;
 pub mod triggers;

@@ -23,9 +23,9 @@ use metafs_crds::{MetadataCluster, MetadataClusterStatus};
 use tokio::task::JoinHandle;
 use tracing::debug;
 
-use crate::backup::reported::TriggerState;
 use crate::convert::int;
 use crate::metrics::ClusterLabels;
+use crate::view::backup::TriggerState;
 
 /// Time between two status requests to the leader.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);

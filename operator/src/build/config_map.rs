@@ -4,6 +4,8 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
+use super::metadata::metadata;
+use crate::cluster_secret;
 use crate::error::Error;
 use crate::names;
 use crate::validate::ValidatedCluster;
@@ -78,7 +80,7 @@ pub fn build(cluster: &ValidatedCluster) -> Result<Config, Error> {
     // The log filter is changed through the admin API, without a restart.
     let restart_hash = hash(&server_yaml(cluster, "")?);
     let object = ConfigMap {
-        metadata: super::metadata(cluster, names::config(&cluster.name)),
+        metadata: metadata(cluster, names::config(&cluster.name)),
         data: Some([(FILE.to_owned(), text)].into()),
         ..ConfigMap::default()
     };
@@ -90,7 +92,7 @@ fn server_yaml(cluster: &ValidatedCluster, filter: &str) -> Result<String, Error
         cluster.raft;
     let config = ServerConfig {
         data_dir: DATA_DIR,
-        key_file: format!("{SECRET_DIR}/{}", super::secret::KEY),
+        key_file: format!("{SECRET_DIR}/{}", cluster_secret::KEY),
         tablestore_credentials: TABLESTORE_DIR,
         advertise: host(cluster, "{name}"),
         listen: Listen {
@@ -157,7 +159,10 @@ log:
         assert_eq!(before, hash(|s| s.observers = 1));
         assert_eq!(before, hash(|s| s.read_replicas = 2));
         assert_eq!(before, hash(|s| s.observer_reads.max_wait_milliseconds = 1));
-        assert_eq!(before, hash(|s| s.tablestore = Some(crate::backup::tests::upload_spec())));
+        assert_eq!(
+            before,
+            hash(|s| s.tablestore = Some(crate::status::backup::tests::upload_spec()))
+        );
         assert_ne!(before, hash(|s| s.raft.heartbeat_ms = 100));
     }
 }

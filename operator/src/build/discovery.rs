@@ -5,8 +5,9 @@ use std::fmt::Write as _;
 
 use k8s_openapi::api::core::v1::ConfigMap;
 
-use super::PodCounts;
 use super::config_map::host;
+use super::metadata::metadata;
+use super::pod_counts::PodCounts;
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
 
@@ -43,7 +44,7 @@ pub(super) fn property(name: impl Into<String>, value: impl Into<String>) -> Lin
 /// or shrinks.
 pub fn build(cluster: &ValidatedCluster, pods: PodCounts) -> ConfigMap {
     ConfigMap {
-        metadata: super::metadata(cluster, names::discovery(&cluster.name)),
+        metadata: metadata(cluster, names::discovery(&cluster.name)),
         data: Some(
             [
                 ("core-site.xml".to_owned(), site(&core(cluster))),

@@ -1,11 +1,14 @@
 //! Step 3: builds the Kubernetes objects of a cluster from its [`ValidatedCluster`]. Pure.
 
 pub mod config_map;
+pub mod credentials;
 pub mod datanodes;
 pub mod discovery;
+mod metadata;
 pub mod network_policy;
 pub mod pdb;
 pub mod pod;
+mod pod_counts;
 pub mod secret;
 pub mod service_account;
 pub mod services;
@@ -16,42 +19,12 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Service, ServiceAccount};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
-use kube::core::ObjectMeta;
 
 use crate::error::Error;
-use crate::fetch::FetchedObjects;
-use crate::names::{self, Group};
+use crate::names::Group;
 use crate::validate::ValidatedCluster;
 
-/// How many pods the StatefulSets have now. This can be more than the spec declares
-/// ([`stateful_set::voter_pods`]).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PodCounts {
-    pub voters: u32,
-    pub read_replicas: u32,
-    pub datanodes: u32,
-}
-
-impl PodCounts {
-    pub fn new(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> Self {
-        let is_formed = fetched.record().cluster_id.is_some();
-        let highest_claim = fetched.highest_claim(&cluster.name);
-        let live = |group| fetched.live_replicas(group);
-        Self {
-            voters: stateful_set::voter_pods(
-                cluster.replicas,
-                live(Group::Voters),
-                is_formed,
-                highest_claim,
-            ),
-            read_replicas: stateful_set::read_replica_pods(
-                cluster.read_replicas,
-                live(Group::ReadReplicas),
-            ),
-            datanodes: fetched.datanodes.pod_count(cluster),
-        }
-    }
-}
+pub use self::pod_counts::PodCounts;
 
 /// The objects that each reconcile applies. The cluster's Secret is not among them, because it is
 /// created only once ([`secret`]).
@@ -125,20 +98,4 @@ pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Result<Objects, E
 pub fn resized(cluster: &ValidatedCluster, group: Group, pods: u32) -> Result<StatefulSet, Error> {
     let hash = config_map::build(cluster)?.restart_hash;
     Ok(stateful_set::build(cluster, group, pods, &hash))
-}
-
-/// Metadata of an object that is deleted with the resource.
-fn metadata(cluster: &ValidatedCluster, name: String) -> ObjectMeta {
-    group_metadata(cluster, Group::Voters, name)
-}
-
-/// Metadata of an object of a group that is deleted with the resource.
-fn group_metadata(cluster: &ValidatedCluster, group: Group, name: String) -> ObjectMeta {
-    ObjectMeta {
-        name: Some(name),
-        namespace: Some(cluster.namespace.clone()),
-        labels: Some(names::labels(&cluster.name, group)),
-        owner_references: Some(vec![cluster.owner.clone()]),
-        ..ObjectMeta::default()
-    }
 }

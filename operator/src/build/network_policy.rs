@@ -12,8 +12,9 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::core::ObjectMeta;
 use metafs_crds::Access;
 
+use super::metadata::metadata;
+use crate::names;
 use crate::validate::ValidatedCluster;
-use crate::{datanodes, names};
 
 /// Builds the NetworkPolicy. Returns `None` if `spec.access.networkPolicy` is false.
 pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
@@ -23,7 +24,7 @@ pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
     }
     let members = pods_with(names::cluster_selector(&cluster.name));
     let datanodes =
-        cluster.datanodes.as_ref().map(|_| pods_with(datanodes::names::selector(&cluster.name)));
+        cluster.datanodes.as_ref().map(|_| pods_with(names::datanodes::selector(&cluster.name)));
     let operator = NetworkPolicyPeer {
         namespace_selector: Some(labelled(BTreeMap::from([(
             "kubernetes.io/metadata.name".into(),
@@ -43,7 +44,7 @@ pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
         allow(monitoring.as_deref(), &[names::HEALTH_PORT]),
         allow(Some(datanodes.as_slice()), &[names::RPC_PORT]),
     ];
-    let metadata = super::metadata(cluster, cluster.name.clone());
+    let metadata = metadata(cluster, cluster.name.clone());
     Some(ingress_policy(metadata, names::cluster_selector(&cluster.name), rules))
 }
 
@@ -225,18 +226,18 @@ mod tests {
             data_nodes: Some(metafs_crds::DataNodes::default()),
             ..MetadataClusterSpec::default()
         });
-        let datanode = pod("data", datanodes::names::labels("demo"));
+        let datanode = pod("data", names::datanodes::labels("demo"));
         let open: Vec<u16> =
             PORTS.into_iter().filter(|port| reaches(&cluster, &datanode, *port)).collect();
         assert_eq!(open, [8020]);
 
         let pods = crate::build::PodCounts { voters: 3, read_replicas: 0, datanodes: 3 };
         let policy = crate::build::datanodes::objects(&cluster, pods).unwrap().network_policy;
-        let target = datanodes::names::labels("demo");
+        let target = names::datanodes::labels("demo");
         for (from, expected) in [
             (datanode, true),
             (pod("data", labels([("app", "spark")])), true),
-            (pod("data", datanodes::names::labels("other")), false),
+            (pod("data", names::datanodes::labels("other")), false),
         ] {
             for port in [9864, 9866, 9867] {
                 assert_eq!(admits(policy.clone().unwrap(), &target, &from, port), expected);

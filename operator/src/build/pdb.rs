@@ -7,6 +7,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::core::ObjectMeta;
 
+use super::metadata::group_metadata;
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
 
@@ -16,7 +17,7 @@ use crate::validate::ValidatedCluster;
 /// because new members are ready before they have a vote. A single server can be evicted too; its
 /// volume moves with it.
 pub fn build(cluster: &ValidatedCluster, group: Group) -> PodDisruptionBudget {
-    let metadata = super::group_metadata(cluster, group, names::stateful_set(&cluster.name, group));
+    let metadata = group_metadata(cluster, group, names::stateful_set(&cluster.name, group));
     one_at_a_time(metadata, names::group_selector(&cluster.name, group))
 }
 

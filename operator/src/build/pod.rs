@@ -14,7 +14,7 @@ use kube::core::ObjectMeta;
 use metafs_crds::{ImagePullPolicy, Scheduling};
 
 use super::config_map::{CONFIG_DIR, DATA_DIR, FILE, SECRET_DIR, TABLESTORE_DIR};
-use super::secret;
+use crate::cluster_secret;
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
 
@@ -211,8 +211,8 @@ fn secret_volume(cluster: &ValidatedCluster) -> Volume {
         secret: Some(SecretVolumeSource {
             secret_name: Some(names::secret(&cluster.name)),
             items: Some(vec![KeyToPath {
-                key: secret::KEY.into(),
-                path: secret::KEY.into(),
+                key: cluster_secret::KEY.into(),
+                path: cluster_secret::KEY.into(),
                 mode: None,
             }]),
             default_mode: Some(0o440),
@@ -298,7 +298,7 @@ mod tests {
     fn backup_settings_do_not_change_the_template() {
         let plain = valid(MetadataClusterSpec::default());
         let spec = MetadataClusterSpec {
-            tablestore: Some(crate::backup::tests::upload_spec()),
+            tablestore: Some(crate::status::backup::tests::upload_spec()),
             ..MetadataClusterSpec::default()
         };
         for group in [Group::Voters, Group::ReadReplicas] {

@@ -2,11 +2,12 @@
 
 use k8s_openapi::api::core::v1::ServiceAccount;
 
+use super::metadata::metadata;
 use crate::validate::ValidatedCluster;
 
 pub fn build(cluster: &ValidatedCluster) -> ServiceAccount {
     ServiceAccount {
-        metadata: super::metadata(cluster, cluster.name.clone()),
+        metadata: metadata(cluster, cluster.name.clone()),
         automount_service_account_token: Some(false),
         ..ServiceAccount::default()
     }

@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::core::ObjectMeta;
 
+use super::metadata::metadata;
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
 
@@ -22,7 +23,7 @@ fn port(name: &str, port: u16) -> ServicePort {
 /// Builds the headless Service, which gives each pod a DNS name. Pods that are not ready have one
 /// too, because they must reach each other to become ready.
 pub fn members(cluster: &ValidatedCluster) -> Service {
-    let metadata = super::metadata(cluster, names::members_service(&cluster.name));
+    let metadata = metadata(cluster, names::members_service(&cluster.name));
     headless(metadata, names::cluster_selector(&cluster.name), &names::PORTS)
 }
 
@@ -47,7 +48,7 @@ pub(super) fn headless(
 /// Builds the Service of all ready voters, for clients that follow redirects or fail over.
 pub fn client(cluster: &ValidatedCluster) -> Service {
     Service {
-        metadata: super::metadata(cluster, cluster.name.clone()),
+        metadata: metadata(cluster, cluster.name.clone()),
         spec: Some(ServiceSpec {
             selector: Some(names::group_selector(&cluster.name, Group::Voters)),
             ports: Some(vec![port("rpc", names::RPC_PORT), port("web", names::WEB_PORT)]),
@@ -70,7 +71,7 @@ pub fn observers(cluster: &ValidatedCluster) -> Service {
 
 fn by_role(cluster: &ValidatedCluster, name: String, role: &str) -> Service {
     Service {
-        metadata: super::metadata(cluster, name),
+        metadata: metadata(cluster, name),
         spec: Some(ServiceSpec {
             selector: Some(names::role_selector(&cluster.name, role)),
             ports: Some(vec![port("rpc", names::RPC_PORT), port("web", names::WEB_PORT)]),

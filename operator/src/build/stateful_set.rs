@@ -13,6 +13,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::core::ObjectMeta;
 
+use super::metadata::group_metadata;
 use super::pod;
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
@@ -43,8 +44,7 @@ pub fn build(
     pods: u32,
     config_hash: &str,
 ) -> StatefulSet {
-    let mut metadata =
-        super::group_metadata(cluster, group, names::stateful_set(&cluster.name, group));
+    let mut metadata = group_metadata(cluster, group, names::stateful_set(&cluster.name, group));
     // Identifies the operator even if the resource loses its annotation
     // ([`crate::installation`]).
     let operator = (metafs_crds::OPERATOR_ANNOTATION.into(), cluster.installation.clone());

@@ -1,16 +1,17 @@
 //! The Secret with the credentials for Tablestore that the pods mount. It is a copy of the user's
-//! Secret ([`crate::backup::credentials`]).
+//! Secret ([`crate::build::credentials`]).
 
 use k8s_openapi::api::core::v1::Secret;
 
-use crate::backup::credentials::PodCredentials;
+use super::metadata::metadata;
+use crate::build::credentials::PodCredentials;
 use crate::names;
 use crate::validate::ValidatedCluster;
 
 pub fn build(cluster: &ValidatedCluster, credentials: &PodCredentials) -> Secret {
     let PodCredentials { data, error: _ } = credentials;
     Secret {
-        metadata: super::metadata(cluster, names::tablestore_secret(&cluster.name)),
+        metadata: metadata(cluster, names::tablestore_secret(&cluster.name)),
         data: (!data.is_empty()).then(|| data.clone()),
         ..Secret::default()
     }

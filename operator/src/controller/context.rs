@@ -9,7 +9,7 @@ use kube::api::Api;
 use kube::runtime::events::{Recorder, Reporter};
 use kube::{Client, Resource};
 
-use crate::applier::Applier;
+use crate::apply::server_side::Applier;
 use crate::config::Settings;
 use crate::metrics::{ClusterLabels, Metrics};
 use crate::names;

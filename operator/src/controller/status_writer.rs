@@ -8,7 +8,7 @@ use kube::core::ApiResource;
 use metafs_crds::{MetadataCluster, MetadataClusterStatus, condition};
 use tracing::info;
 
-use super::Context;
+use super::context::Context;
 use crate::error::{Error, ErrorContext};
 use crate::metrics::ClusterLabels;
 use crate::triggers::COUNT_INTERVAL;

@@ -16,10 +16,11 @@ use kube::runtime::watcher;
 use kube::{Resource, ResourceExt};
 use tracing::{debug, warn};
 
-use super::{Context, on_error, reconcile};
+use super::context::Context;
+use super::reconcile::{on_error, reconcile};
 use crate::metrics::ClusterLabels;
+use crate::names;
 use crate::triggers::GuardedCluster;
-use crate::{datanodes, names};
 
 /// Number of resources that are reconciled at the same time.
 const CONCURRENCY: u16 = 8;
@@ -86,6 +87,6 @@ where
 /// Maps a pod or a volume claim to the cluster in its label.
 fn by_label<K: ResourceExt>(object: &K) -> Option<ObjectRef<GuardedCluster>> {
     let labels = object.labels();
-    let cluster = labels.get(names::CLUSTER).or(labels.get(datanodes::names::CLUSTER))?;
+    let cluster = labels.get(names::CLUSTER).or(labels.get(names::datanodes::CLUSTER))?;
     Some(ObjectRef::new(cluster).within(&object.namespace()?))
 }

@@ -1,6 +1,6 @@
 //! The result of [`super::decide`].
 
-use super::{DataNodeStep, Housekeeping, Step};
+use super::step::{DataNodeStep, Housekeeping, Step};
 use crate::view::{MemberView, View};
 
 /// The state of the cluster: the reason in its conditions.

@@ -18,7 +18,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use metafs_admin_api::{Member, NodeId, Phase, Status};
 
-use super::{Decision, Reason, Step, rolling, why_all_unready};
+use super::decision::{Decision, Reason};
+use super::rolling;
+use super::step::Step;
+use super::unready::why_all_unready;
 use crate::names::{self, Group};
 use crate::view::{MemberView, View};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use metafs_admin_api::NodeId;
 
-use super::Housekeeping;
+use super::step::Housekeeping;
 use crate::convert::{hdfs_role, member_role};
 use crate::names::role;
 use crate::view::{Leader, View};

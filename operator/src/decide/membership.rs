@@ -19,7 +19,8 @@ use std::collections::BTreeSet;
 
 use metafs_admin_api::{NodeId, Phase, Role};
 
-use super::{Decision, Reason, Step};
+use super::decision::{Decision, Reason};
+use super::step::Step;
 use crate::names::Group;
 use crate::view::{Leader, MemberView};
 

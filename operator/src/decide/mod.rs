@@ -3,12 +3,14 @@
 //! The decision has at most one step that changes the cluster, and small housekeeping tasks. Random
 //! tests check its properties, for example that no step takes away a quorum (`tests`).
 
+pub mod datanodes;
 mod decision;
 pub mod formation;
 pub mod housekeeping;
 pub mod membership;
 pub mod rolling;
 mod step;
+mod unready;
 pub mod volumes;
 
 #[cfg(test)]
@@ -16,18 +18,20 @@ pub(crate) mod simulator;
 #[cfg(test)]
 mod tests;
 
+use self::unready::why_all_unready;
 use crate::names::Group;
 use crate::view::{Leader, MemberView, View};
 
 pub use decision::{Decision, Reason};
 pub use step::{DataNodeStep, Housekeeping, Step};
+pub use unready::why_unready;
 
 /// Decides what to do next.
 pub fn decide(view: &View) -> Decision {
     let mut decision = next(view);
     decision.housekeeping.extend(housekeeping::pod_tasks(view));
     match &view.datanodes {
-        Some(datanodes) => crate::datanodes::decide::combine(view, datanodes, decision),
+        Some(datanodes) => datanodes::combine(view, datanodes, decision),
         None => decision,
     }
 }
@@ -136,28 +140,4 @@ fn all_ready(view: &View) -> String {
             format!("{voters} and {} are ready.", count(read_replicas, "read replica"))
         }
     }
-}
-
-/// Returns why a server is not ready, for users.
-pub fn why_unready(member: &MemberView) -> String {
-    let name = &member.name;
-    match (&member.pod, &member.server) {
-        (None, _) => format!("{name} has no pod yet"),
-        (Some(pod), _) if pod.terminating => format!("{name} is terminating"),
-        (Some(pod), None) => match (&pod.start_error, &member.server_error) {
-            (Some(error), _) | (None, Some(error)) => format!("{name}: {error}"),
-            (None, None) if member.node_is_gone() => {
-                format!("{name}: its node is lost or not ready")
-            }
-            (None, None) => format!("{name} does not answer"),
-        },
-        (Some(_), Some(server)) => match &server.health.reason {
-            Some(reason) => format!("{name}: {reason}"),
-            None => format!("{name} is not ready yet"),
-        },
-    }
-}
-
-fn why_all_unready<'a>(members: impl Iterator<Item = &'a MemberView>) -> String {
-    members.map(why_unready).collect::<Vec<_>>().join("; ")
 }

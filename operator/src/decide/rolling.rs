@@ -15,8 +15,10 @@
 
 use std::time::Duration;
 
+use super::decision::{Decision, Reason};
 use super::membership::successor;
-use super::{Decision, Reason, Step, why_all_unready};
+use super::step::Step;
+use super::unready::why_all_unready;
 use crate::names::Group;
 use crate::view::{Leader, MemberView, PodView, View};
 

@@ -14,7 +14,9 @@ use std::time::Duration;
 
 use metafs_admin_api::Phase;
 
-use super::{Decision, Reason, Step, formation};
+use super::decision::{Decision, Reason};
+use super::formation;
+use super::step::Step;
 use crate::names;
 use crate::view::{Leader, MemberView, View};
 

@@ -1,5 +1,7 @@
 //! Status, reason and message of a condition.
 
+use crate::convert::sentence;
+
 /// Status of a condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConditionStatus {
@@ -54,13 +56,4 @@ impl ConditionValue {
     pub fn unknown(reason: impl Into<String>, message: impl Into<String>) -> Self {
         Self::new(ConditionStatus::Unknown, reason, message)
     }
-}
-
-/// Ends a text with a period. Texts from servers and from Kubernetes may have one or not.
-pub fn sentence(text: impl Into<String>) -> String {
-    let mut text = text.into();
-    if !text.is_empty() && !text.ends_with('.') {
-        text.push('.');
-    }
-    text
 }

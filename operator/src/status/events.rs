@@ -3,12 +3,9 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use metafs_crds::{ForcedRole, MetadataClusterStatus, condition};
 
-use super::observers;
-use crate::backup;
-use crate::datanodes;
+use super::{backup, datanodes, observers, storage};
 use crate::decide::Reason;
 use crate::events::ClusterEvent;
-use crate::resize;
 
 /// Returns the events for a change of the status.
 pub fn changes(
@@ -44,7 +41,7 @@ fn resize_event(
 ) -> Option<ClusterEvent> {
     let rejected = |status: &MetadataClusterStatus| {
         let condition = find_condition(status, condition::STORAGE_READY)?;
-        (condition.reason == resize::REFUSED).then(|| condition.message.clone())
+        (condition.reason == storage::REFUSED).then(|| condition.message.clone())
     };
     let message = rejected(current).filter(|_| previous.and_then(rejected).is_none())?;
     Some(ClusterEvent::warning("ResizeRefused", "Resize", message))

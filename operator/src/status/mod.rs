@@ -1,8 +1,11 @@
 //! Step 8: computes the status of the resource from the observed state and the decision. Pure.
 
+pub mod backup;
 pub mod condition;
+mod datanodes;
 pub mod events;
 pub mod observers;
+mod storage;
 mod summary;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -13,20 +16,18 @@ use metafs_crds::{
     ForcedRole, MemberRole, MemberStatus, MetadataClusterStatus, condition as condition_type,
 };
 
-use self::condition::{ConditionStatus, ConditionValue, sentence};
+use self::backup::conditions::{self as backup_conditions, ConditionInputs, RestoreLimit};
+use self::backup::fields as backup_status;
+use self::condition::{ConditionStatus, ConditionValue};
 use self::observers::Observers;
 use self::summary::{OBJECT_REFUSED, Summary};
-use crate::backup::conditions::{self as backup_conditions, ConditionInputs, RestoreLimit};
-use crate::backup::reported::ReportedBackup;
-use crate::backup::status as backup_status;
 use crate::build::discovery;
-use crate::convert::{self, count, int};
-use crate::datanodes::status as datanode_status;
+use crate::convert::{self, count, int, sentence};
 use crate::decide::{Decision, why_unready};
 use crate::names::{self, Group};
-use crate::resize;
 use crate::validate::ValidatedCluster;
 use crate::validate::invalid::Invalid;
+use crate::view::backup::ReportedBackup;
 use crate::view::{MemberView, View};
 
 pub use self::summary::Blockers;
@@ -58,10 +59,10 @@ pub fn status(
     values.extend([
         (condition_type::AVAILABLE, available(view, decision, blockers, &reported)),
         (condition_type::OBSERVERS_READY, observers.condition.clone()),
-        (condition_type::STORAGE_READY, resize::condition(cluster, view, blockers)),
+        (condition_type::STORAGE_READY, storage::condition(cluster, view, blockers)),
     ]);
     values.extend(backup.iter().flat_map(|(_, conditions)| conditions.clone()));
-    values.extend(view.datanodes.iter().flat_map(datanode_status::conditions));
+    values.extend(view.datanodes.iter().flat_map(datanodes::conditions));
 
     let recovery = backup.as_ref().and_then(|(tablestore, conditions)| {
         let (_, recovered) =
@@ -93,7 +94,7 @@ pub fn status(
             &cluster.name,
             Group::Voters,
         ))),
-        storage_size: Some(resize::common_size(view).0),
+        storage_size: Some(storage::common_size(view).0),
         cluster_id: view.record.cluster_id.clone(),
         uri: Some(discovery::uri(cluster)),
         rpc_uri: Some(discovery::rpc_uri(&cluster.nameservice)),
@@ -105,7 +106,7 @@ pub fn status(
         directories: or_last(namespace.map(|n| n.directories), |last| last.directories),
         bytes: or_last(namespace.map(|n| n.bytes), |last| last.bytes),
         data_nodes: view.datanodes.as_ref().map(|datanodes| {
-            datanode_status::status(datanodes, previous.and_then(|last| last.data_nodes.as_ref()))
+            datanodes::status(datanodes, previous.and_then(|last| last.data_nodes.as_ref()))
         }),
         tablestore: backup
             .map(|(tablestore, _)| backup_status::tablestore(tablestore, &reported, previous)),
@@ -328,7 +329,7 @@ fn without_volatile_numbers(status: &MetadataClusterStatus) -> MetadataClusterSt
         member.lag = None;
         member.disk_used_bytes = None;
     }
-    status.data_nodes.iter_mut().for_each(datanode_status::remove_volatile_numbers);
+    status.data_nodes.iter_mut().for_each(datanodes::remove_volatile_numbers);
     backup_status::remove_volatile_numbers(&mut status);
     status
 }

@@ -2,11 +2,12 @@
 
 use metafs_crds::{MetadataClusterStatus, condition};
 
-use super::condition::{ConditionValue, sentence};
-use crate::backup::conditions::{BACKUP_EXISTS, SETTINGS_REFUSED, closed, restore_limit};
-use crate::backup::reported::{ReportedBackup, is_running};
+use super::condition::ConditionValue;
+use crate::convert::sentence;
 use crate::decide::{Decision, Reason};
+use crate::status::backup::conditions::{BACKUP_EXISTS, SETTINGS_REFUSED, closed, restore_limit};
 use crate::validate::ValidatedCluster;
+use crate::view::backup::{ReportedBackup, is_running};
 use crate::view::{MemberView, View};
 
 /// Reason: an object cannot be applied until a person changes something.

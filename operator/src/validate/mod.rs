@@ -3,6 +3,8 @@
 //! The schema has the same rules. They are checked again, because a resource can be older than a
 //! rule.
 
+pub mod backup;
+pub mod datanodes;
 pub mod invalid;
 mod settings;
 #[cfg(test)]
@@ -21,9 +23,9 @@ use metafs_crds::{
 };
 use metafs_namespace::Settings;
 
+use self::backup::ValidatedTablestore;
+use self::datanodes::ValidatedDataNodes;
 use self::invalid::Invalid;
-use crate::backup::spec::ValidatedTablestore;
-use crate::datanodes::spec::ValidatedDataNodes;
 use crate::{config, names};
 
 /// Endings of the names of Services and StatefulSets.
@@ -55,7 +57,7 @@ pub struct ValidatedCluster {
     pub storage: Storage,
     /// The declared size of the volumes in bytes.
     pub storage_bytes: u64,
-    /// The size of new volumes ([`crate::resize::new_volume_size`]).
+    /// The size of new volumes ([`crate::apply::resize::new_volume_size`]).
     pub new_volume_size: Quantity,
     pub volume_retention: VolumeRetention,
     pub resources: ResourceRequirements,

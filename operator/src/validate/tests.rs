@@ -89,7 +89,7 @@ fn violations_of_the_schema_are_rejected() {
     assert!(bad(|s| s.limits.inline_limit_bytes = 2 << 20).contains("inlineLimitBytes"));
     assert!(
         bad(|s| {
-            let mut upload = crate::backup::tests::upload_spec();
+            let mut upload = crate::status::backup::tests::upload_spec();
             upload.endpoint = "inst.example.com".into();
             s.tablestore = Some(upload);
         })
@@ -97,7 +97,7 @@ fn violations_of_the_schema_are_rejected() {
     );
     assert!(
         bad(|s| {
-            let mut upload = crate::backup::tests::upload_spec();
+            let mut upload = crate::status::backup::tests::upload_spec();
             upload.credentials_secret.name = "demo-tablestore".into();
             s.tablestore = Some(upload);
         })

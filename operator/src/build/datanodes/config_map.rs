@@ -3,11 +3,12 @@
 use k8s_openapi::api::core::v1::ConfigMap;
 use metafs_crds::DataNodes;
 
-use crate::build::PodCounts;
 use crate::build::config_map::hash;
 use crate::build::discovery::{self, Line, property, site};
+use crate::build::metadata::datanode_metadata;
 use crate::build::pod::USER;
-use crate::datanodes::names::HostNames;
+use crate::build::pod_counts::PodCounts;
+use crate::names::datanodes::HostNames;
 use crate::validate::ValidatedCluster;
 
 /// Key of the file that replaces /etc/passwd. Hadoop fails if its user has no name, and images
@@ -40,7 +41,7 @@ pub fn build(cluster: &ValidatedCluster, spec: &DataNodes, pods: PodCounts) -> C
         (PASSWD, format!("hdfs:x:{USER}:{USER}::/tmp:/bin/bash\n")),
     ];
     ConfigMap {
-        metadata: super::metadata(cluster),
+        metadata: datanode_metadata(cluster),
         data: Some(files.map(|(name, text)| (name.to_owned(), text)).into()),
         ..ConfigMap::default()
     }

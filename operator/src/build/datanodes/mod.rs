@@ -2,18 +2,21 @@
 
 mod config_map;
 mod pod;
+#[cfg(test)]
+mod tests;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Service};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
-use kube::core::ObjectMeta;
 use metafs_crds::{DataNodeStorage, DataNodes};
 
+use super::metadata::datanode_metadata;
 use super::network_policy::{allow, ingress_policy, pods_with};
+use super::pod_counts::PodCounts;
 use super::stateful_set::{claim_template, set_spec};
-use super::{PodCounts, pdb, services};
-use crate::datanodes::names;
+use super::{pdb, services};
+use crate::names::datanodes as names;
 use crate::validate::ValidatedCluster;
 
 #[derive(Clone, Debug)]
@@ -34,9 +37,9 @@ pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Option<DataNodeOb
     let selector = || names::selector(&cluster.name);
     Some(DataNodeObjects {
         config: config_map::build(cluster, spec, pods),
-        service: services::headless(metadata(cluster), selector(), &names::PORTS),
+        service: services::headless(datanode_metadata(cluster), selector(), &names::PORTS),
         network_policy: cluster.access.network_policy.then(|| network_policy(cluster)),
-        disruption_budget: pdb::one_at_a_time(metadata(cluster), selector()),
+        disruption_budget: pdb::one_at_a_time(datanode_metadata(cluster), selector()),
         stateful_set: stateful_set(cluster, spec, pods.datanodes),
     })
 }
@@ -49,7 +52,7 @@ pub fn stateful_set(cluster: &ValidatedCluster, spec: &DataNodes, pods: u32) -> 
         claim_template(&names::disk(disk), labels, storage_class_name.clone(), size.clone())
     });
     StatefulSet {
-        metadata: metadata(cluster),
+        metadata: datanode_metadata(cluster),
         spec: Some(set_spec(
             pods,
             names::stateful_set(&cluster.name),
@@ -68,11 +71,5 @@ fn network_policy(cluster: &ValidatedCluster) -> NetworkPolicy {
     let own = [selector.clone(), crate::names::cluster_selector(&cluster.name)].map(pods_with);
     let ports = names::PORTS.map(|(_, port)| port);
     let rules = [allow(Some(&own), &ports), allow(cluster.access.clients.as_deref(), &ports)];
-    ingress_policy(metadata(cluster), selector, rules)
-}
-
-fn metadata(cluster: &ValidatedCluster) -> ObjectMeta {
-    let mut metadata = super::metadata(cluster, names::stateful_set(&cluster.name));
-    metadata.labels.get_or_insert_default().extend(names::labels(&cluster.name));
-    metadata
+    ingress_policy(datanode_metadata(cluster), selector, rules)
 }

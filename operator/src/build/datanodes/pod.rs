@@ -10,7 +10,7 @@ use super::config_map::{PASSWD, POD_NAME, disk_path, restart_hash};
 use crate::build::pod::{
     config_volume, mount, pod_metadata, pod_name_variable, restricted_container, restricted_pod,
 };
-use crate::datanodes::names;
+use crate::names::datanodes as names;
 use crate::validate::ValidatedCluster;
 
 const CONFIG_DIR: &str = "/etc/hadoop/conf";

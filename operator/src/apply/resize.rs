@@ -1,0 +1,294 @@
+//! Sizes of the volumes.
+//!
+//! The operator requests the declared size for existing volume claims. New volumes get the size of
+//! the existing ones until these have grown. So a size that cannot be provided does not prevent the
+//! replacement of a server. Claims without a volume hold no data, so they are created again if size
+//! or storage class change.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, PersistentVolumeClaimSpec, Pod};
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use kube::api::{Api, DeleteParams, Patch, PatchParams, Preconditions};
+use kube::{Client, Resource, ResourceExt};
+use metafs_crds::quantity;
+use tracing::info;
+
+use crate::error::{Error, ErrorContext};
+use crate::fetch::FetchedObjects;
+use crate::names::{self, Group};
+use crate::ownership::ignore_missing;
+use crate::validate::ValidatedCluster;
+
+/// The storage in a list of resources, in bytes.
+fn storage(resources: Option<&BTreeMap<String, Quantity>>) -> Option<u64> {
+    quantity::value(resources?.get("storage")?).ok()
+}
+
+/// The bytes that a claim requests.
+fn requested(spec: Option<&PersistentVolumeClaimSpec>) -> Option<u64> {
+    storage(spec?.resources.as_ref()?.requests.as_ref())
+}
+
+/// The size of a claim's volume in bytes. `None`: the claim has no volume.
+pub fn capacity(claim: &PersistentVolumeClaim) -> Option<u64> {
+    claim.spec.as_ref()?.volume_name.as_ref().filter(|name| !name.is_empty())?;
+    storage(claim.status.as_ref()?.capacity.as_ref())
+}
+
+/// The bytes that a claim both requests and has. `None`: the claim has no volume.
+pub fn provided(claim: &PersistentVolumeClaim) -> Option<u64> {
+    Some(capacity(claim)?.min(requested(claim.spec.as_ref())?))
+}
+
+/// The size of new volumes: the declared size, unless existing volumes are smaller.
+pub fn new_volume_size(cluster: &ValidatedCluster, claims: &[PersistentVolumeClaim]) -> Quantity {
+    match claims.iter().filter_map(provided).min() {
+        Some(bytes) if bytes < cluster.storage_bytes => quantity::from_bytes(bytes),
+        _ => cluster.storage.size.clone(),
+    }
+}
+
+/// Whether the two StatefulSets differ in number, size or storage class of new volumes.
+pub fn template_differs(live: &StatefulSet, wanted: &StatefulSet) -> bool {
+    let template = |set: &StatefulSet| {
+        let claims = set.spec.as_ref()?.volume_claim_templates.as_ref()?;
+        let claim = claims.first()?;
+        let class = claim.spec.as_ref().and_then(|spec| spec.storage_class_name.clone());
+        Some((claims.len(), requested(claim.spec.as_ref()), class))
+    };
+    template(live) != template(wanted)
+}
+
+/// Whether the request of a claim must change so that its volume gets `wanted` bytes.
+fn must_resize(claim: &PersistentVolumeClaim, wanted: u64) -> bool {
+    let (Some(requested), Some(capacity)) = (requested(claim.spec.as_ref()), capacity(claim))
+    else {
+        return false;
+    };
+    // A request that was never met can be lowered, but only to more than the volume has.
+    capacity < wanted && requested != wanted
+}
+
+/// Requests the declared size for volumes that are smaller. Returns why Kubernetes rejects this, if
+/// it does. Only the API server knows whether a storage class allows it.
+///
+/// # Errors
+/// Errors that may pass.
+pub async fn resize_claims(
+    client: &Client,
+    cluster: &ValidatedCluster,
+    fetched: &FetchedObjects,
+) -> Result<Option<String>, Error> {
+    grow_claims(client, cluster, &fetched.claims, &cluster.storage.size, cluster.storage_bytes)
+        .await
+}
+
+/// Like [`resize_claims`], for these claims and this size.
+///
+/// # Errors
+/// Errors that may pass.
+pub async fn grow_claims(
+    client: &Client,
+    cluster: &ValidatedCluster,
+    existing: &[PersistentVolumeClaim],
+    size: &Quantity,
+    bytes: u64,
+) -> Result<Option<String>, Error> {
+    let claims: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), &cluster.namespace);
+    let mut rejection = None;
+    for claim in existing.iter().filter(|claim| claim.meta().deletion_timestamp.is_none()) {
+        if !must_resize(claim, bytes) {
+            continue;
+        }
+        let name = claim.name_any();
+        let requests = BTreeMap::from([("storage", size)]);
+        let patch = serde_json::json!({ "spec": { "resources": { "requests": requests } } });
+        let result = claims
+            .patch(&name, &PatchParams::default(), &Patch::Merge(&patch))
+            .await
+            .context(|| format!("resizing PersistentVolumeClaim {name} to {}", size.0));
+        match result {
+            Ok(_) => info!(
+                cluster = cluster.name,
+                namespace = cluster.namespace,
+                claim = name,
+                size = size.0,
+                "resizing a volume"
+            ),
+            Err(error) if error.is_permanent() => {
+                rejection.get_or_insert_with(|| error.user_message());
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(rejection)
+}
+
+/// Whether a claim never had a volume: no pod was scheduled with it, no data of a member is
+/// recorded for it, and it refers to no existing data or volume.
+fn was_never_used(
+    claim: &PersistentVolumeClaim,
+    pod: Option<&Pod>,
+    fetched: &FetchedObjects,
+) -> bool {
+    let volume = claim.spec.as_ref().and_then(|spec| spec.volume_name.as_deref());
+    let has_source = claim.spec.as_ref().is_some_and(|spec| {
+        spec.data_source.is_some() || spec.data_source_ref.is_some() || spec.selector.is_some()
+    });
+    let scheduled = pod.and_then(|pod| pod.spec.as_ref()?.node_name.as_ref()).is_some();
+    let recorded = fetched.record().claims.into_values().any(|uid| Some(uid) == claim.uid());
+    volume.is_none_or(str::is_empty) && !has_source && !scheduled && !recorded
+}
+
+/// Deletes the claims of a group that never had a volume, and their pods.
+///
+/// This happens before the StatefulSet is created. The claims may ask for a size or a storage class
+/// that does not exist.
+///
+/// # Errors
+/// [`Error::Kubernetes`]
+pub async fn delete_unused_claims(
+    client: &Client,
+    cluster: &ValidatedCluster,
+    fetched: &FetchedObjects,
+    group: Group,
+) -> Result<(), Error> {
+    let claims: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), &cluster.namespace);
+    let pods: Api<Pod> = Api::namespaced(client.clone(), &cluster.namespace);
+    let set = names::stateful_set(&cluster.name, group);
+    for claim in fetched.claims.iter().filter(|claim| claim.meta().deletion_timestamp.is_none()) {
+        let name = claim.name_any();
+        let Some(ordinal) = names::claim_ordinal(&set, &name) else { continue };
+        let pod = fetched.pods.iter().find(|pod| pod.name_any() == names::pod(&set, ordinal));
+        if !was_never_used(claim, pod, fetched) {
+            continue;
+        }
+        info!(
+            cluster = cluster.name,
+            namespace = cluster.namespace,
+            claim = name,
+            "deleting a PersistentVolumeClaim without a volume"
+        );
+        // The API server rejects this if the claim got a volume meanwhile.
+        let unchanged = |uid, resource_version| DeleteParams {
+            preconditions: Some(Preconditions { uid, resource_version }),
+            ..DeleteParams::default()
+        };
+        match claims.delete(&name, &unchanged(claim.uid(), claim.resource_version())).await {
+            Err(kube::Error::Api(status)) if status.is_conflict() => continue,
+            other => ignore_missing(other.map(drop))
+                .context(|| format!("deleting PersistentVolumeClaim {name}"))?,
+        }
+        if let Some(pod) = pod {
+            let name = pod.name_any();
+            ignore_missing(pods.delete(&name, &unchanged(pod.uid(), None)).await.map(drop))
+                .context(|| format!("deleting pod {name}"))?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::build::stateful_set;
+    use crate::validate::tests::valid;
+    use crate::view::FormationRecord;
+    use k8s_openapi::api::core::v1::TypedLocalObjectReference;
+    use metafs_crds::{MetadataClusterSpec, Storage};
+    use serde_json::json;
+
+    fn cluster(size: &str, class: Option<&str>) -> ValidatedCluster {
+        let storage =
+            Storage { size: Quantity(size.into()), storage_class_name: class.map(str::to_owned) };
+        valid(MetadataClusterSpec { storage, ..MetadataClusterSpec::default() })
+    }
+
+    /// A claim that requests `requested`, with a volume of size `capacity`.
+    fn claim(requested: &str, capacity: Option<&str>) -> PersistentVolumeClaim {
+        serde_json::from_value(json!({
+            "apiVersion": "v1", "kind": "PersistentVolumeClaim",
+            "metadata": { "name": "data-demo-0", "uid": "u" },
+            "spec": {
+                "resources": { "requests": { "storage": requested } },
+                "volumeName": capacity.map(|_| "v"),
+            },
+            "status": { "capacity": capacity.map(|size| json!({ "storage": size })) },
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn new_volumes_have_the_size_of_existing_ones_until_these_have_grown() {
+        // Requested size, actual size, declared size, and the size of new volumes.
+        for (requested, capacity, wanted, new) in [
+            ("10Gi", Some("10Gi"), "10Gi", "10Gi"),
+            ("10Gi", Some("10Gi"), "20Gi", "10Gi"),
+            ("20Gi", Some("10Gi"), "20Gi", "10Gi"),
+            ("20Gi", Some("20Gi"), "20Gi", "20Gi"),
+            ("20Gi", Some("20Gi"), "10Gi", "10Gi"),
+            // A static volume can be larger than its claim. A new one may not be.
+            ("1Gi", Some("20Gi"), "100Gi", "1Gi"),
+            ("1Gi", None, "20Gi", "20Gi"),
+        ] {
+            let size = new_volume_size(&cluster(wanted, None), &[claim(requested, capacity)]);
+            assert_eq!(size.0, new, "{requested} {capacity:?} {wanted}");
+        }
+        let mixed = [claim("20Gi", Some("20Gi")), claim("10Gi", Some("10Gi")), claim("5Gi", None)];
+        assert_eq!(new_volume_size(&cluster("20Gi", None), &mixed).0, "10Gi");
+    }
+
+    #[test]
+    fn claims_are_resized_only_if_their_volume_is_smaller() {
+        let resizes = |requested: &str, capacity: Option<&str>, wanted: u64| {
+            must_resize(&claim(requested, capacity), wanted << 30)
+        };
+        assert!(resizes("10Gi", Some("10Gi"), 20));
+        assert!(!resizes("20Gi", Some("10Gi"), 20), "it is requested already");
+        assert!(!resizes("1Gi", Some("20Gi"), 20), "the volume has it already");
+        assert!(!resizes("20Gi", Some("20Gi"), 10), "volumes do not shrink");
+        assert!(!resizes("10Gi", None, 20), "Kubernetes does not resize a claim without a volume");
+        // A request that cannot be met is lowered, but only to more than the volume has.
+        assert!(resizes("20Gi", Some("10Gi"), 15));
+        assert!(!resizes("20Gi", Some("10Gi"), 10));
+    }
+
+    #[test]
+    fn another_size_or_class_changes_the_volume_template() {
+        let set = |size, class| stateful_set::build(&cluster(size, class), Group::Voters, 3, "h");
+        assert!(!template_differs(&set("10Gi", None), &set("10240Mi", None)));
+        assert!(template_differs(&set("10Gi", None), &set("20Gi", None)));
+        assert!(template_differs(&set("10Gi", None), &set("10Gi", Some("fast"))));
+        assert!(template_differs(&set("10Gi", Some("fast")), &set("10Gi", None)));
+    }
+
+    #[test]
+    fn only_claims_that_never_had_a_volume_are_unused() {
+        let empty = claim("10Gi", None);
+        let fetched = FetchedObjects::default();
+        assert!(was_never_used(&empty, None, &fetched));
+        assert!(!was_never_used(&claim("10Gi", Some("10Gi")), None, &fetched));
+        let mut from_snapshot = empty.clone();
+        from_snapshot.spec.as_mut().unwrap().data_source = Some(TypedLocalObjectReference {
+            kind: "VolumeSnapshot".into(),
+            ..TypedLocalObjectReference::default()
+        });
+        assert!(!was_never_used(&from_snapshot, None, &fetched));
+        let pod = |node: Option<&str>| -> Pod {
+            serde_json::from_value(json!({ "spec": { "nodeName": node, "containers": [] } }))
+                .unwrap()
+        };
+        assert!(was_never_used(&empty, Some(&pod(None)), &fetched));
+        assert!(!was_never_used(&empty, Some(&pod(Some("n"))), &fetched));
+        // Data of a member is recorded for the claim.
+        let secret = serde_json::from_value(json!({
+            "data": { "claims": k8s_openapi::ByteString(b"0000000000000001=u".to_vec()) },
+        }))
+        .unwrap();
+        let fetched = FetchedObjects { secret: Some(secret), ..FetchedObjects::default() };
+        assert_ne!(fetched.record(), FormationRecord::default());
+        assert!(!was_never_used(&empty, None, &fetched));
+    }
+}

@@ -1,0 +1,29 @@
+//! Name, labels and owner of the built objects.
+
+use kube::core::ObjectMeta;
+
+use crate::names::{self, Group};
+use crate::validate::ValidatedCluster;
+
+/// Metadata of an object that is deleted with the resource.
+pub fn metadata(cluster: &ValidatedCluster, name: String) -> ObjectMeta {
+    group_metadata(cluster, Group::Voters, name)
+}
+
+/// Metadata of an object of a group that is deleted with the resource.
+pub fn group_metadata(cluster: &ValidatedCluster, group: Group, name: String) -> ObjectMeta {
+    ObjectMeta {
+        name: Some(name),
+        namespace: Some(cluster.namespace.clone()),
+        labels: Some(names::labels(&cluster.name, group)),
+        owner_references: Some(vec![cluster.owner.clone()]),
+        ..ObjectMeta::default()
+    }
+}
+
+/// Metadata of an object of the DataNodes.
+pub fn datanode_metadata(cluster: &ValidatedCluster) -> ObjectMeta {
+    let mut metadata = metadata(cluster, names::datanodes::stateful_set(&cluster.name));
+    metadata.labels.get_or_insert_default().extend(names::datanodes::labels(&cluster.name));
+    metadata
+}

@@ -1,0 +1,36 @@
+//! The sizes of the StatefulSets.
+
+use super::stateful_set;
+use crate::fetch::FetchedObjects;
+use crate::names::Group;
+use crate::validate::ValidatedCluster;
+
+/// How many pods the StatefulSets have now. This can be more than the spec declares
+/// ([`stateful_set::voter_pods`]).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PodCounts {
+    pub voters: u32,
+    pub read_replicas: u32,
+    pub datanodes: u32,
+}
+
+impl PodCounts {
+    pub fn new(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> Self {
+        let is_formed = fetched.record().cluster_id.is_some();
+        let highest_claim = fetched.highest_claim(&cluster.name);
+        let live = |group| fetched.live_replicas(group);
+        Self {
+            voters: stateful_set::voter_pods(
+                cluster.replicas,
+                live(Group::Voters),
+                is_formed,
+                highest_claim,
+            ),
+            read_replicas: stateful_set::read_replica_pods(
+                cluster.read_replicas,
+                live(Group::ReadReplicas),
+            ),
+            datanodes: fetched.datanodes.pod_count(cluster),
+        }
+    }
+}

@@ -1,0 +1,354 @@
+//! Reconciles the MetadataClusters. [`crate`] describes the steps.
+//!
+//! An invalid resource gets a condition with the error, and does not affect the others.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use k8s_openapi::jiff::Timestamp;
+use kube::runtime::controller::Action;
+use kube::{Resource, ResourceExt};
+use metafs_crds::{MetadataCluster, MetadataClusterStatus};
+use tracing::{debug, info, warn};
+
+use super::context::Context;
+use super::status_writer::{StatusWriter, untyped_resources};
+use crate::apply::{self, AppliedObjects, resize};
+use crate::build::PodCounts;
+use crate::decide::{Decision, Housekeeping, Reason, decide};
+use crate::error::{Error, ErrorContext};
+use crate::execute::{StepContext, execute, execute_housekeeping};
+use crate::fetch::{self, FetchedObjects, fetch};
+use crate::finalize::{self, Progress};
+use crate::installation::{self, Manager};
+use crate::metrics::ClusterLabels;
+use crate::observe::{AdminClients, observe};
+use crate::status::{self, Blockers};
+use crate::triggers::{Counts, GuardedCluster, PolledLeader, WatchTargets};
+use crate::validate::invalid::Invalid;
+use crate::validate::{ValidatedCluster, validate};
+use crate::view::View;
+use crate::view::backup::TriggerState;
+use crate::{build, events};
+
+/// Timeout for a reconcile. Steps and requests to servers have shorter ones.
+const RECONCILE_TIMEOUT: Duration = Duration::from_secs(120);
+/// Timeout for polling the leader between two reconciles.
+const POLL_TIMEOUT: Duration = Duration::from_secs(2);
+/// Delay after a step, to observe its effect.
+const AFTER_STEP: Duration = Duration::from_secs(1);
+/// Delay while the cluster is not ready. Not every change triggers a reconcile.
+const WHILE_UNREADY: Duration = Duration::from_secs(3);
+/// Longest delay after a failed reconcile.
+const MAX_BACKOFF: Duration = Duration::from_secs(120);
+/// Time between two events about another operator that manages the resource. Kubernetes keeps
+/// events for an hour.
+const EVENT_INTERVAL: Duration = Duration::from_secs(50 * 60);
+
+pub async fn reconcile(
+    object: Arc<GuardedCluster>,
+    context: Arc<Context>,
+) -> Result<Action, Error> {
+    let start = Instant::now();
+    let reconcile = reconcile_resource(&object, &context);
+    let result = match tokio::time::timeout(RECONCILE_TIMEOUT, reconcile).await {
+        Ok(result) => result,
+        Err(_) => Err(Error::Timeout(RECONCILE_TIMEOUT)),
+    };
+    context.metrics.record_reconcile(result.is_ok(), start.elapsed());
+    result
+}
+
+/// Handles a failed reconcile: logs the error, and retries with an increasing delay.
+pub fn on_error(object: Arc<GuardedCluster>, error: &Error, context: Arc<Context>) -> Action {
+    let labels = labels_of(&object);
+    let failures = context.with_history(&labels, |history| {
+        history.failures = history.failures.saturating_add(1);
+        history.failures
+    });
+    let delay = Duration::from_secs(1 << failures.min(7)).min(MAX_BACKOFF);
+    let ClusterLabels { namespace, name } = labels;
+    warn!(cluster = name, namespace, %error, failures, ?delay, "reconcile failed; retrying");
+    Action::requeue(delay)
+}
+
+fn labels_of(object: &GuardedCluster) -> ClusterLabels {
+    ClusterLabels { namespace: object.namespace().unwrap_or_default(), name: object.name_any() }
+}
+
+/// Reconciles a resource, unless another installation manages it. Handles invalid and deleted
+/// resources.
+async fn reconcile_resource(object: &GuardedCluster, context: &Context) -> Result<Action, Error> {
+    let labels = labels_of(object);
+    let installation = &context.settings.installation;
+    let manager = installation::manager(&context.client, object, installation).await?;
+    if let Manager::OtherInstallation(other) = &manager {
+        return Ok(leave_alone(context, &labels, object, other).await);
+    }
+    let resource = match &object.0 {
+        Ok(resource) => resource,
+        Err(invalid) => return report_unreadable(context, &labels, object, &invalid.error).await,
+    };
+    if resource.meta().deletion_timestamp.is_some() {
+        return Ok(match finalize::finalize(&context.client, resource).await? {
+            Progress::Waiting => Action::requeue(AFTER_STEP),
+            Progress::Done => {
+                context.forget(&labels);
+                Action::await_change()
+            }
+        });
+    }
+    if manager == Manager::Unassigned {
+        installation::assign(&context.client, resource, installation).await?;
+        // This change triggers the next reconcile.
+        return Ok(Action::await_change());
+    }
+    reconcile_cluster(context, &labels, resource).await
+}
+
+/// Takes the steps that [`crate`] describes.
+async fn reconcile_cluster(
+    context: &Context,
+    labels: &ClusterLabels,
+    resource: &MetadataCluster,
+) -> Result<Action, Error> {
+    let client = &context.client;
+    let previous = resource.status.as_ref();
+    let reference = resource.object_ref(&());
+    let writer = StatusWriter { context, labels, reference, previous };
+
+    let mut cluster = match validate(resource, &context.settings) {
+        Ok(cluster) => cluster,
+        Err(error) => {
+            let generation = resource.meta().generation.unwrap_or_default();
+            let now = Timestamp::now();
+            writer.write(&status::invalid_spec(generation, &error, previous, now)).await?;
+            return Ok(Action::await_change());
+        }
+    };
+    if finalize::ensure_finalizer(client, resource).await? {
+        // This change triggers the next reconcile.
+        return Ok(Action::await_change());
+    }
+
+    let mut fetched =
+        fetch(client, &cluster.namespace, &cluster.name, cluster.credentials_secret()).await?;
+    fetched.datanodes = fetch::datanodes::fetch(client, &cluster).await?;
+    add_existing_state(&mut cluster, &fetched);
+    let applied = if cluster.paused {
+        AppliedObjects::unchanged(&cluster, &fetched)
+    } else {
+        match apply::ensure_secret(client, &cluster, &fetched).await {
+            Ok(secret) => fetched.secret = Some(secret),
+            // Without a key, the servers cannot start, and the operator cannot ask them anything.
+            Err(error) if error.is_permanent() => {
+                let (error, now) = (error.user_message(), Timestamp::now());
+                let status = status::secret_rejected(cluster.generation, error, previous, now);
+                writer.write(&status).await?;
+                return Ok(Action::requeue(context.settings.poll));
+            }
+            Err(error) => return Err(error),
+        }
+        let objects = build::objects(&cluster, PodCounts::new(&cluster, &fetched))?;
+        apply::apply(&context.applier, &cluster, &fetched, &objects).await?
+    };
+
+    let admin = AdminClients::new(&fetched.pods, fetched.key().unwrap_or_default());
+    let view = observe(client, &cluster, &fetched, &applied, &admin).await?;
+    let decision = decide(&view);
+    debug!(cluster = cluster.name, namespace = cluster.namespace, ?decision, "decided");
+    let step_context =
+        StepContext { client, cluster: &cluster, fetched: &fetched, view: &view, admin: &admin };
+    let blockers = execute_decision(context, resource, step_context, &applied, &decision).await;
+
+    let now = Timestamp::now();
+    let status = status::status(&cluster, &view, &decision, &blockers, previous, now);
+    let shown = if writer.write(&status).await? { Some(&status) } else { previous };
+    let shown_counts = shown.map(Counts::shown).unwrap_or_default();
+    context.with_history(labels, |history| history.failures = 0);
+    context.triggers.watch(labels, watch_targets(&cluster, &view, &admin, shown_counts));
+    let delay = requeue_delay(step_context, &decision, &blockers, context.settings.poll);
+    Ok(Action::requeue(delay))
+}
+
+/// Completes the validated spec with values that depend on existing objects.
+fn add_existing_state(cluster: &mut ValidatedCluster, fetched: &FetchedObjects) {
+    cluster.new_volume_size = resize::new_volume_size(cluster, &fetched.claims);
+    if let Some(tablestore) = &mut cluster.settings.tablestore {
+        tablestore.stands_in_for = fetched.record().stands_in_for;
+    }
+}
+
+/// Executes housekeeping and, unless something forbids it, the step.
+async fn execute_decision(
+    context: &Context,
+    resource: &MetadataCluster,
+    step_context: StepContext<'_>,
+    applied: &AppliedObjects,
+    decision: &Decision,
+) -> Blockers {
+    let mut blockers = Blockers {
+        object_error: applied.object_error.clone(),
+        resize_error: applied.resize_error.clone(),
+        datanode_resize_error: applied.datanode_resize_error.clone(),
+        step_error: None,
+        settings_error: execute_housekeeping(step_context, &decision.housekeeping).await,
+        credentials_error: applied.credentials_error.clone(),
+    };
+    let StepContext { cluster, view, .. } = step_context;
+    let Some(step) = decision.step.as_ref().filter(|_| !cluster.paused) else { return blockers };
+    // While a StatefulSet is being replaced, the present pod template is unknown.
+    if applied.replacing_set || applied.voter_set.is_none() {
+        return blockers;
+    }
+    // If an object is rejected, the pod template may be wrong. So no healthy server is restarted.
+    if blockers.object_error.is_some() && decision.interrupts_healthy_server(view) {
+        return blockers;
+    }
+    let ValidatedCluster { name, namespace, .. } = cluster;
+    info!(cluster = name, namespace, reason = decision.reason.as_str(), "{}", decision.message);
+    match execute(step_context, step).await {
+        Ok(events) => {
+            context.metrics.record_step();
+            events::publish(&context.recorder, &resource.object_ref(&()), &events).await;
+        }
+        Err(error) => {
+            warn!(cluster = name, namespace, ?step, %error, "the step failed; retrying");
+            blockers.step_error = Some(error.to_string());
+        }
+    }
+    blockers
+}
+
+/// Returns the delay until the next reconcile if nothing triggers it before.
+fn requeue_delay(
+    step_context: StepContext<'_>,
+    decision: &Decision,
+    blockers: &Blockers,
+    poll: Duration,
+) -> Duration {
+    let StepContext { cluster, fetched, view, .. } = step_context;
+    let is_rejected = blockers.object_error.is_some();
+    match decision {
+        _ if cluster.paused => poll,
+        _ if fetched.voter_set.is_none() && is_rejected => poll,
+        _ if fetched.voter_set.is_none() => AFTER_STEP,
+        Decision { step: Some(_), .. }
+            if is_rejected && decision.interrupts_healthy_server(view) =>
+        {
+            poll
+        }
+        Decision { step: Some(_), .. } if blockers.step_error.is_none() => AFTER_STEP,
+        _ if blockers.settings_error.is_some() => WHILE_UNREADY.min(poll),
+        // Some conditions are Unknown until the leader has applied the settings.
+        Decision { housekeeping, .. } if housekeeping.contains(&Housekeeping::PutSettings) => {
+            AFTER_STEP
+        }
+        Decision { reason: Reason::Ready, .. } => poll,
+        _ => WHILE_UNREADY.min(poll),
+    }
+}
+
+/// Returns what to watch until the next reconcile.
+fn watch_targets(
+    cluster: &ValidatedCluster,
+    view: &View,
+    admin: &AdminClients,
+    shown_counts: Counts,
+) -> WatchTargets {
+    let leader = view.leader().and_then(|leader| {
+        let client = admin.client(&leader.member.name, POLL_TIMEOUT).ok()??;
+        Some(PolledLeader { client, last_state: TriggerState::new(leader.status), shown_counts })
+    });
+    WatchTargets { secret: cluster.credentials_secret().map(str::to_owned), leader }
+}
+
+/// Skips a resource that another installation manages. An event reports it every 50 minutes,
+/// because that installation may not exist any more.
+async fn leave_alone(
+    context: &Context,
+    labels: &ClusterLabels,
+    object: &GuardedCluster,
+    other: &str,
+) -> Action {
+    context.metrics.set_ready(labels, None);
+    context.triggers.forget(labels);
+    let is_due = context.with_history(labels, |history| {
+        let last = history.other_manager_reported;
+        let is_due = last.is_none_or(|last| last.elapsed() >= EVENT_INTERVAL);
+        if is_due {
+            history.other_manager_reported = Some(Instant::now());
+        }
+        is_due
+    });
+    if is_due {
+        let ClusterLabels { namespace, name } = labels;
+        let event = installation::other_manager_event(name, &context.settings.installation, other);
+        info!(cluster = name, namespace, reason = event.reason, "{}", event.message);
+        events::publish(&context.recorder, &object.object_ref(&()), &[event]).await;
+    }
+    Action::requeue(EVENT_INTERVAL)
+}
+
+/// Reports a resource that does not match the present schema. Its status is read separately, so
+/// that it keeps the reported state of the servers.
+async fn report_unreadable(
+    context: &Context,
+    labels: &ClusterLabels,
+    object: &GuardedCluster,
+    error: &str,
+) -> Result<Action, Error> {
+    let raw = untyped_resources(context, &labels.namespace).get_opt(&labels.name).await;
+    let Some(raw) = raw.context(|| format!("reading MetadataCluster {}", labels.name))? else {
+        return Ok(Action::await_change());
+    };
+    let previous: Option<MetadataClusterStatus> =
+        raw.data.get("status").and_then(|status| serde_json::from_value(status.clone()).ok());
+    let previous = previous.as_ref();
+    let generation = object.meta().generation.unwrap_or_default();
+    let invalid = Invalid::field("spec", error);
+    let status = status::invalid_spec(generation, &invalid, previous, Timestamp::now());
+    let reference = object.object_ref(&());
+    StatusWriter { context, labels, reference, previous }.write(&status).await?;
+    Ok(Action::await_change())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fake_api::FakeApi;
+    use crate::validate::tests::{config, resource};
+    use metafs_crds::{MetadataClusterSpec, OPERATOR_ANNOTATION, condition};
+    use serde_json::json;
+
+    #[tokio::test]
+    async fn a_resource_that_becomes_unreadable_gets_a_condition() {
+        let api = FakeApi::default();
+        let context = Context::new(api.client(), config(), Arc::default(), None);
+        let mut resource = resource(MetadataClusterSpec::default());
+        resource.annotations_mut().insert(OPERATOR_ANNOTATION.into(), config().installation);
+        let mut resource = serde_json::to_value(resource).unwrap();
+        resource["status"] = json!({
+            "leader": "demo-1",
+            "conditions": [{
+                "type": "Ready", "status": "True", "reason": "Ready", "message": "",
+                "lastTransitionTime": "2026-01-01T00:00:00Z",
+            }],
+        });
+        resource["spec"]["replicas"] = "three".into();
+        api.put::<MetadataCluster>(&resource);
+        let resource: GuardedCluster = serde_json::from_value(resource).unwrap();
+        // The previous reconcile was successful, and wrote the status a moment ago.
+        let written = Some(Instant::now());
+        context.with_history(&labels_of(&resource), |history| history.status_written = written);
+
+        reconcile_resource(&resource, &context).await.unwrap();
+        let status = api.get::<MetadataCluster>("demo")["status"].take();
+        let status: MetadataClusterStatus = serde_json::from_value(status).unwrap();
+        let ready = status.conditions.iter().find(|c| c.type_ == condition::READY).unwrap();
+        assert_eq!((ready.status.as_str(), ready.reason.as_str()), ("False", "InvalidSpec"));
+        assert!(ready.message.contains("three"), "{}", ready.message);
+        assert_eq!(status.leader.as_deref(), Some("demo-1"));
+        assert!(api.writes().contains(&"POST events".to_owned()));
+    }
+}

@@ -1,0 +1,9 @@
+mod properties;
+pub(crate) mod simulator;
+mod steps;
+
+use metafs_crds::{DataNodes, MetadataClusterSpec};
+
+pub(crate) fn spec(datanodes: DataNodes) -> MetadataClusterSpec {
+    MetadataClusterSpec { data_nodes: Some(datanodes), ..MetadataClusterSpec::default() }
+}

@@ -1,0 +1,225 @@
+use std::time::Duration;
+
+use metafs_namespace::settings::{HostSettings, Service};
+
+use super::simulator::{Simulator, blocks, host, leader, name, ordinal};
+use crate::decide::datanodes::{new_settings, next};
+use crate::decide::{DataNodeStep, Reason, Step, decide};
+use crate::status::tests::ready_cluster;
+use crate::view::datanodes::DataNodesView;
+
+/// Three DataNodes, of which the last one is decommissioned.
+fn decommissioned() -> Simulator {
+    let mut simulator = Simulator::ready(3);
+    simulator.wanted = 2;
+    assert_eq!((simulator.reconcile(), simulator.reconcile()), (None, None));
+    simulator.advance(2);
+    simulator
+}
+
+/// Asserts that there is a step, and that each of the changes prevents it.
+fn assert_prevented(view: &DataNodesView, changes: &[fn(&mut DataNodesView)]) {
+    assert!(next(view).step.is_some());
+    for (number, change) in changes.iter().enumerate() {
+        let mut view = view.clone();
+        change(&mut view);
+        assert_eq!(next(&view).step, None, "change {number}");
+    }
+}
+
+#[test]
+fn a_decommissioned_datanode_loses_its_pod_and_then_its_volumes() {
+    let mut simulator = decommissioned();
+    let delete = DataNodeStep::DeleteVolumes { pod: name(2), uids: vec![name(2)] };
+    assert_eq!(simulator.settle(), [DataNodeStep::Shrink { to: 2 }, delete]);
+    assert!(simulator.is_excluded(2), "the servers would count its replicas again");
+}
+
+#[test]
+fn a_pod_stays_while_the_leader_may_not_know_all_blocks() {
+    assert_prevented(
+        &decommissioned().view(),
+        &[
+            |view| view.authoritative = false,
+            |view| view.leader = None,
+            |view| leader(view).blocks = None,
+            |view| leader(view).datanodes[2].reported = false,
+            |view| blocks(view).paused = true,
+            |view| blocks(view).from_future = 1,
+        ],
+    );
+}
+
+#[test]
+fn volumes_stay_while_they_may_have_a_last_replica() {
+    let mut simulator = decommissioned();
+    simulator.reconcile();
+    simulator.advance(2);
+    assert_prevented(
+        &simulator.view(),
+        &[
+            |view| view.authoritative = false,
+            |view| leader(view).datanodes.truncate(2),
+            |view| blocks(view).missing = 1,
+            |view| blocks(view).orphaned = 1,
+            |view| blocks(view).waiting_for_backup = 1,
+        ],
+    );
+}
+
+#[test]
+fn a_pod_that_never_had_a_volume_leaves_whatever_the_blocks_need() {
+    let mut view = decommissioned().view();
+    leader(&mut view).datanodes.truncate(2);
+    blocks(&mut view).under_replicated = 1;
+    view.nodes[2].unbound = true;
+    assert_prevented(&view, &[|view| view.nodes[2].unbound = false]);
+}
+
+#[test]
+fn an_unknown_pod_that_cannot_start_leaves_unless_blocks_are_missing() {
+    let mut view = decommissioned().view();
+    leader(&mut view).datanodes.truncate(2);
+    blocks(&mut view).under_replicated = 1;
+    let pod = view.nodes[2].pod.as_mut().unwrap();
+    (pod.ready, pod.unready_for) = (false, crate::view::STARTING);
+    pod.start_error = Some("no such image".into());
+    let starts = |view: &mut DataNodesView| view.nodes[2].pod.as_mut().unwrap().start_error = None;
+    assert_prevented(
+        &view,
+        &[starts, |view| blocks(view).missing = 1, |view| leader(view).blocks = None],
+    );
+
+    leader(&mut view).datanodes.clear();
+    leader(&mut view).blocks = None;
+    assert_prevented(&view, &[starts]);
+}
+
+#[test]
+fn a_name_is_not_recommissioned_while_its_removed_datanode_counts_as_live() {
+    let mut simulator = decommissioned();
+    simulator.settle();
+    simulator.wanted = 3;
+    simulator.reconcile();
+    assert!(simulator.is_excluded(2));
+    simulator.settle();
+    assert!(!simulator.is_excluded(2));
+}
+
+#[test]
+fn settings_keep_other_hosts_maintenance_and_the_rack_of_a_missing_pod() {
+    let mut simulator = Simulator::ready(3);
+    assert_eq!(simulator.settings.hosts[&host(1)].rack.as_deref(), Some("/zone-1"));
+    let other = HostSettings { rack: Some("/far".into()), service: Service::Decommission };
+    simulator.settings.hosts.insert("elsewhere".into(), other);
+    simulator.settings.hosts.get_mut(&host(0)).unwrap().service = Service::Maintenance;
+    simulator.node(1).pod = None;
+    assert_eq!(new_settings(&simulator.view()), None);
+}
+
+#[test]
+fn a_template_that_cannot_start_stops_the_rollout_until_the_next_one() {
+    let mut simulator = Simulator::ready(3);
+    simulator.template += 1;
+    simulator.reconcile();
+    simulator.advance(2);
+    let mut view = simulator.view();
+    view.nodes[2].pod.as_mut().unwrap().start_error = Some("no image".into());
+    assert_eq!((next(&view).reason, next(&view).step), (Reason::PodStuck, None));
+    view.nodes[2].pod.as_mut().unwrap().outdated = true;
+    assert!(next(&view).message.starts_with("Restarting demo-datanode-2"));
+}
+
+#[test]
+fn pods_that_serve_but_fail_their_probe_get_the_next_template_one_by_one() {
+    let mut view = Simulator::ready(3).view();
+    for pod in view.nodes.iter_mut().filter_map(|node| node.pod.as_mut()) {
+        (pod.ready, pod.unready_for, pod.outdated) = (false, crate::view::STARTING, true);
+    }
+    assert_prevented(&view, &[|view| view.nodes[2].pod = None]);
+}
+
+/// Three outdated pods that started long ago. `lacking` has the ordinal and the server of each
+/// report that is missing.
+fn outdated_without_reports(lacking: &[(u32, usize)]) -> DataNodesView {
+    let mut simulator = Simulator::ready(3);
+    simulator.template += 1;
+    for &(ordinal, server) in lacking {
+        simulator.node(ordinal).reports[server] = None;
+    }
+    let mut view = simulator.view();
+    for pod in view.nodes.iter_mut().filter_map(|node| node.pod.as_mut()) {
+        pod.ready_for = crate::view::STARTING;
+    }
+    view
+}
+
+fn restarted(view: &DataNodesView) -> Option<u32> {
+    match next(view).step? {
+        Step::DataNodes(DataNodeStep::Restart { pod, .. }) => Some(ordinal(&pod)),
+        step => panic!("{step:?} is no restart"),
+    }
+}
+
+#[test]
+fn ready_pods_that_do_not_report_to_the_same_server_are_restarted_first() {
+    for server in 0..3 {
+        let view = outdated_without_reports(&[(0, server), (1, server)]);
+        assert_eq!(restarted(&view), Some(1), "server {server}");
+    }
+}
+
+#[test]
+fn a_rollout_waits_for_reports_that_may_still_come() {
+    assert_prevented(
+        &outdated_without_reports(&[(0, 2), (1, 2)]),
+        &[
+            |view| view.leader = None,
+            |view| view.settled_servers.retain(|server| server != "demo-2"),
+            |view| view.nodes[1].pod = None,
+            |view| view.nodes[1].pod.as_mut().unwrap().terminating = true,
+            |view| {
+                let pod = view.nodes[1].pod.as_mut().unwrap();
+                (pod.outdated, pod.ready_for) = (false, Duration::ZERO);
+            },
+        ],
+    );
+}
+
+#[test]
+fn stale_datanodes_are_not_restarted_while_a_server_sends_readers_to_them() {
+    let mut view = outdated_without_reports(&[]);
+    leader(&mut view).datanodes[..2].iter_mut().for_each(|known| known.last_contact_ms = 60_000);
+    assert_eq!(restarted(&view), None);
+    leader(&mut view).datanodes[..2].iter_mut().for_each(|known| known.live = false);
+    assert_eq!(restarted(&view), Some(1));
+}
+
+#[test]
+fn no_restart_takes_a_second_datanode_from_a_server() {
+    for bits in 0..512_u32 {
+        let missing = (0..9_u32).filter(|&bit| (bits >> bit) & 1 == 1);
+        let lacking: Vec<(u32, usize)> = missing.map(|bit| (bit / 3, bit as usize % 3)).collect();
+        let Some(node) = restarted(&outdated_without_reports(&lacking)) else { continue };
+        let loses_nothing = |&(_, server): &(u32, usize)| lacking.contains(&(node, server));
+        assert!(lacking.iter().all(loses_nothing), "{node} restarts without {lacking:?}");
+    }
+}
+
+#[test]
+fn a_rollout_of_servers_comes_first_and_waits_a_while_for_reports() {
+    let mut view = ready_cluster().view();
+    for member in &mut view.members {
+        member.pod.as_mut().unwrap().outdated = member.name != "demo-2";
+    }
+    let mut simulator = Simulator::ready(3);
+    simulator.template += 1;
+    view.datanodes = Some(simulator.view());
+    assert!(matches!(decide(&view).step, Some(Step::Restart { .. })));
+    simulator.node(0).reports[2] = None;
+    view.datanodes = Some(simulator.view());
+    for (uptime_seconds, waits) in [(5, true), (300, false)] {
+        view.members[2].server.as_mut().unwrap().uptime_seconds = uptime_seconds;
+        assert_eq!(decide(&view).step.is_none(), waits);
+    }
+}

@@ -1,0 +1,169 @@
+//! Step 2: fetches the existing objects of a cluster from Kubernetes.
+
+pub mod datanodes;
+mod replicas;
+
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, Secret};
+use kube::api::{Api, ListParams};
+use kube::{Client, ResourceExt};
+
+use self::datanodes::FetchedDataNodes;
+use self::replicas::live_replicas;
+use crate::cluster_secret;
+use crate::error::{Error, ErrorContext};
+use crate::names::{self, Group};
+use crate::ownership::is_managed;
+use crate::view::FormationRecord;
+
+/// The existing objects of a cluster. The operator created them unless a field notes otherwise.
+#[derive(Clone, Debug, Default)]
+pub struct FetchedObjects {
+    /// StatefulSet of the voters.
+    pub voter_set: Option<StatefulSet>,
+    /// StatefulSet of the read replicas.
+    pub read_replica_set: Option<StatefulSet>,
+    /// Pods of both StatefulSets.
+    pub pods: Vec<Pod>,
+    pub claims: Vec<PersistentVolumeClaim>,
+    /// Volume claims that pods use although others made them. The operator never changes or deletes
+    /// them.
+    pub foreign_claims: Vec<PersistentVolumeClaim>,
+    /// Secret with the cluster's key and id.
+    pub secret: Option<Secret>,
+    /// Secret with the credentials for Tablestore that the pods mount. Others may have made it.
+    pub tablestore_secret: Option<Secret>,
+    /// The user's Secret with the credentials.
+    pub user_credentials: Option<Secret>,
+    /// Objects of the DataNodes, which [`crate::fetch::datanodes::fetch`] adds.
+    pub datanodes: FetchedDataNodes,
+}
+
+/// Fetches all objects. `credentials` is the name of the user's Secret with credentials for
+/// Tablestore.
+///
+/// # Errors
+/// [`Error::Kubernetes`]
+pub async fn fetch(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+    credentials: Option<&str>,
+) -> Result<FetchedObjects, Error> {
+    let stateful_sets: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
+    let pods: Api<Pod> = Api::namespaced(client.clone(), namespace);
+    let volume_claims: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), namespace);
+    let secrets: Api<Secret> = Api::namespaced(client.clone(), namespace);
+    let managed = names::format_selector(&names::managed_selector(name));
+    let managed = ListParams::default().labels(&managed);
+    let secret_name = names::secret(name);
+    let read_replica_set_name = names::stateful_set(name, Group::ReadReplicas);
+    let tablestore_secret_name = names::tablestore_secret(name);
+    let user_credentials = async {
+        match credentials {
+            Some(name) => secrets.get_opt(name).await,
+            None => Ok(None),
+        }
+    };
+    let sets = futures::future::join(
+        stateful_sets.get_opt(name),
+        stateful_sets.get_opt(&read_replica_set_name),
+    );
+    let (sets, pods, claims, secret, tablestore_secret, user_credentials) = futures::join!(
+        sets,
+        pods.list(&managed),
+        volume_claims.list(&managed),
+        secrets.get_opt(&secret_name),
+        secrets.get_opt(&tablestore_secret_name),
+        user_credentials,
+    );
+    let (voter_set, read_replica_set) = sets;
+    let voter_set = voter_set.context(|| format!("reading StatefulSet {name}"))?;
+    let read_replica_set =
+        read_replica_set.context(|| format!("reading StatefulSet {read_replica_set_name}"))?;
+    let secret = secret.context(|| format!("reading Secret {secret_name}"))?;
+    let pods = pods.context(|| "listing pods".into())?.items;
+    let mut claims = claims.context(|| "listing PersistentVolumeClaims".into())?.items;
+    let mut foreign_claims = Vec::new();
+    for claim in pods.iter().map(|pod| names::claim(&pod.name_any())) {
+        if claims.iter().any(|listed| listed.name_any() == claim) {
+            continue;
+        }
+        let unlisted = volume_claims.get_opt(&claim).await;
+        match unlisted.context(|| format!("reading PersistentVolumeClaim {claim}"))? {
+            // The StatefulSet controller created it after the list request.
+            Some(claim) if is_managed(&claim.metadata, name) => claims.push(claim),
+            Some(claim) => foreign_claims.push(claim),
+            None => {}
+        }
+    }
+    Ok(FetchedObjects {
+        voter_set: voter_set.filter(|set| is_managed(&set.metadata, name)),
+        read_replica_set: read_replica_set.filter(|set| is_managed(&set.metadata, name)),
+        pods,
+        claims,
+        foreign_claims,
+        secret: secret.filter(|secret| is_managed(&secret.metadata, name)),
+        tablestore_secret: tablestore_secret
+            .context(|| format!("reading Secret {tablestore_secret_name}"))?,
+        user_credentials: user_credentials
+            .context(|| "reading the Secret in spec.tablestore.credentialsSecret".into())?,
+        datanodes: FetchedDataNodes::default(),
+    })
+}
+
+impl FetchedObjects {
+    pub fn stateful_set(&self, group: Group) -> Option<&StatefulSet> {
+        match group {
+            Group::Voters => self.voter_set.as_ref(),
+            Group::ReadReplicas => self.read_replica_set.as_ref(),
+        }
+    }
+
+    /// The number of pods in the StatefulSet of a group, unless it is being deleted.
+    pub fn live_replicas(&self, group: Group) -> Option<u32> {
+        self.stateful_set(group).and_then(live_replicas)
+    }
+
+    /// The volume claim that a pod uses. Others may have made it.
+    pub fn claim_of(&self, pod: &str) -> Option<&PersistentVolumeClaim> {
+        let name = names::claim(pod);
+        self.claims.iter().chain(&self.foreign_claims).find(|claim| claim.name_any() == name)
+    }
+
+    /// The highest ordinal of a voter that has a volume claim.
+    pub fn highest_claim(&self, cluster: &str) -> Option<u32> {
+        self.claims
+            .iter()
+            .filter_map(|claim| names::claim_ordinal(cluster, &claim.name_any()))
+            .max()
+    }
+
+    /// The cluster's key.
+    pub fn key(&self) -> Option<String> {
+        field(self.secret.as_ref()?, cluster_secret::KEY)
+    }
+
+    /// What the cluster's Secret records about its formation.
+    pub fn record(&self) -> FormationRecord {
+        let Some(secret) = &self.secret else { return FormationRecord::default() };
+        let formed_of = field(secret, cluster_secret::FORMED_OF).map(|text| {
+            // Invalid ids are skipped. The record then matches no set of volumes.
+            text.split(',').filter_map(|id| id.parse().ok()).collect()
+        });
+        let claims =
+            field(secret, cluster_secret::CLAIMS).map(|text| cluster_secret::parse_claims(&text));
+        FormationRecord {
+            cluster_id: field(secret, cluster_secret::CLUSTER_ID),
+            formed_of,
+            claims: claims.unwrap_or_default(),
+            stands_in_for: field(secret, cluster_secret::STANDS_IN_FOR),
+        }
+    }
+}
+
+fn field(secret: &Secret, name: &str) -> Option<String> {
+    let bytes = &secret.data.as_ref()?.get(name)?.0;
+    let text = std::str::from_utf8(bytes).ok()?.trim();
+    (!text.is_empty()).then(|| text.to_owned())
+}

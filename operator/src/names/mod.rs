@@ -1,0 +1,234 @@
+//! Names, labels and ports of all objects of a cluster.
+//!
+//! They must not change: users refer to the Services and ConfigMaps, and kept volumes are found by
+//! their names.
+
+pub mod datanodes;
+
+use std::collections::BTreeMap;
+
+/// Field manager of all objects except the status.
+pub const FIELD_MANAGER: &str = "metafs-operator";
+/// Field manager of the status.
+pub const STATUS_MANAGER: &str = "metafs-operator-status";
+/// Finalizer of a resource whose volumes are deleted with it.
+pub const FINALIZER: &str = "metafs.dev/volumes";
+/// Pod annotation with the hash of the configuration. It covers only what requires a restart.
+pub const CONFIG_HASH: &str = "metafs.dev/config-hash";
+/// Pod annotation with the version of the Secret that has the credentials for Tablestore.
+///
+/// A kubelet updates mounted files when the pod changes, and otherwise only about once a minute.
+pub const CREDENTIALS_VERSION: &str = "metafs.dev/tablestore-credentials";
+/// Pod label with the server's role for Hadoop clients, one of [`mod@role`].
+pub const ROLE: &str = "metafs.dev/role";
+/// Name of the container in each pod.
+pub const CONTAINER: &str = "metaserver";
+/// Name of the volume claim template.
+pub const VOLUME: &str = "data";
+
+/// Port of Hadoop RPC.
+pub const RPC_PORT: u16 = 8020;
+/// Port of WebHDFS.
+pub const WEB_PORT: u16 = 9870;
+/// Port of Raft.
+pub const RAFT_PORT: u16 = 8030;
+/// Port of the admin API.
+pub const ADMIN_PORT: u16 = 8031;
+/// Port of health checks and metrics.
+pub const HEALTH_PORT: u16 = 9872;
+/// All ports of a server with their names.
+pub const PORTS: [(&str, u16); 5] = [
+    ("rpc", RPC_PORT),
+    ("web", WEB_PORT),
+    ("raft", RAFT_PORT),
+    ("admin", ADMIN_PORT),
+    ("health", HEALTH_PORT),
+];
+
+/// Values of [`ROLE`]: the roles that Hadoop knows.
+pub mod role {
+    /// Handles writes.
+    pub const ACTIVE: &str = "active";
+    /// Can take over.
+    pub const STANDBY: &str = "standby";
+    /// Answers reads.
+    pub const OBSERVER: &str = "observer";
+}
+
+/// Label with the name of the cluster that an object belongs to.
+///
+/// `app.kubernetes.io/instance` is not used, because other tools claim it: Argo CD deletes objects
+/// that have its application's name there.
+pub const CLUSTER: &str = "metafs.dev/cluster";
+/// Label with the kind of pods that an object belongs to.
+pub const COMPONENT: &str = "app.kubernetes.io/component";
+/// Label of all objects that the operator made.
+pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
+/// Selects all objects that the operator made, for all clusters.
+pub const MANAGED_SELECTOR: &str =
+    "app.kubernetes.io/name=metafs,app.kubernetes.io/managed-by=metafs-operator";
+
+/// The two groups of servers in a cluster. Each has a StatefulSet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Group {
+    /// Servers with a vote.
+    Voters,
+    /// Additional observers without a vote.
+    ReadReplicas,
+}
+
+impl Group {
+    fn component(self) -> &'static str {
+        match self {
+            Group::Voters => CONTAINER,
+            Group::ReadReplicas => "read-replica",
+        }
+    }
+}
+
+/// Labels that select the pods of all servers of a cluster.
+pub fn cluster_selector(cluster: &str) -> BTreeMap<String, String> {
+    BTreeMap::from([(CLUSTER.into(), cluster.into())])
+}
+
+/// Labels that select the pods and volume claims of a cluster that the operator made.
+pub fn managed_selector(cluster: &str) -> BTreeMap<String, String> {
+    let mut labels = cluster_selector(cluster);
+    labels.insert(MANAGED_BY.into(), FIELD_MANAGER.into());
+    labels
+}
+
+/// Labels that select the pods of a group. They never change, because a StatefulSet's selector is
+/// immutable.
+pub fn group_selector(cluster: &str, group: Group) -> BTreeMap<String, String> {
+    let mut labels = cluster_selector(cluster);
+    labels.insert(COMPONENT.into(), group.component().into());
+    labels
+}
+
+/// Labels that select the pods of a cluster that have this role now.
+pub fn role_selector(cluster: &str, role: &str) -> BTreeMap<String, String> {
+    let mut labels = cluster_selector(cluster);
+    labels.insert(ROLE.into(), role.into());
+    labels
+}
+
+/// Labels of all objects of a group.
+pub fn labels(cluster: &str, group: Group) -> BTreeMap<String, String> {
+    with_managed_labels(group_selector(cluster, group))
+}
+
+/// Adds the labels of [`MANAGED_SELECTOR`].
+pub fn with_managed_labels(mut labels: BTreeMap<String, String>) -> BTreeMap<String, String> {
+    labels.insert("app.kubernetes.io/name".into(), "metafs".into());
+    labels.insert(MANAGED_BY.into(), FIELD_MANAGER.into());
+    labels
+}
+
+/// Annotations that keep Argo CD from deleting the cluster's Secret and the volume claims. These
+/// outlive the resource, so they have no owner.
+pub fn kept_annotations() -> BTreeMap<String, String> {
+    BTreeMap::from([
+        ("argocd.argoproj.io/sync-options".into(), "Prune=false,Delete=false".into()),
+        ("argocd.argoproj.io/compare-options".into(), "IgnoreExtraneous".into()),
+    ])
+}
+
+/// Formats labels as a label selector.
+pub fn format_selector(labels: &BTreeMap<String, String>) -> String {
+    labels.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(",")
+}
+
+/// Headless Service with a stable DNS name for each pod.
+pub fn members_service(cluster: &str) -> String {
+    format!("{cluster}-members")
+}
+
+/// Service of the active server.
+pub fn active_service(cluster: &str) -> String {
+    format!("{cluster}-active")
+}
+
+/// Service of the observers.
+pub fn observers_service(cluster: &str) -> String {
+    format!("{cluster}-observers")
+}
+
+/// ConfigMap with the configuration of the servers.
+pub fn config(cluster: &str) -> String {
+    format!("{cluster}-config")
+}
+
+/// ConfigMap with the configuration for Hadoop clients.
+pub fn discovery(cluster: &str) -> String {
+    format!("{cluster}-discovery")
+}
+
+/// Secret with the cluster's key and id.
+pub fn secret(cluster: &str) -> String {
+    format!("{cluster}-cluster")
+}
+
+/// Secret with the credentials for Tablestore that the pods mount.
+pub fn tablestore_secret(cluster: &str) -> String {
+    format!("{cluster}-tablestore")
+}
+
+/// StatefulSet of a group. The names of its pods begin with this name.
+pub fn stateful_set(cluster: &str, group: Group) -> String {
+    match group {
+        Group::Voters => cluster.to_owned(),
+        Group::ReadReplicas => format!("{cluster}-read"),
+    }
+}
+
+/// Pod of a StatefulSet.
+pub fn pod(stateful_set: &str, ordinal: u32) -> String {
+    format!("{stateful_set}-{ordinal}")
+}
+
+/// Volume claim of a pod.
+pub fn claim(pod: &str) -> String {
+    format!("{VOLUME}-{pod}")
+}
+
+/// Returns the ordinal of a pod, if it belongs to this StatefulSet.
+pub fn ordinal(stateful_set: &str, pod: &str) -> Option<u32> {
+    let digits = pod.strip_prefix(stateful_set)?.strip_prefix('-')?;
+    let canonical = !digits.is_empty() && (digits == "0" || !digits.starts_with('0'));
+    if canonical && digits.bytes().all(|b| b.is_ascii_digit()) { digits.parse().ok() } else { None }
+}
+
+/// Returns the ordinal of a volume claim, if it belongs to this StatefulSet.
+pub fn claim_ordinal(stateful_set: &str, claim: &str) -> Option<u32> {
+    ordinal(stateful_set, claim.strip_prefix(VOLUME)?.strip_prefix('-')?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn objects_have_no_label_that_argo_cd_tracks() {
+        for group in [Group::Voters, Group::ReadReplicas] {
+            let labels = labels("demo", group);
+            assert!(!labels.contains_key("app.kubernetes.io/instance"));
+            assert!(group_selector("demo", group).iter().all(|(key, value)| labels[key] == *value));
+        }
+    }
+
+    #[test]
+    fn ordinals_are_parsed_from_names_of_the_same_stateful_set_only() {
+        assert_eq!(ordinal("demo", &pod("demo", 12)), Some(12));
+        assert_eq!(claim_ordinal("demo", &claim(&pod("demo", 3))), Some(3));
+        let read = stateful_set("demo", Group::ReadReplicas);
+        assert_eq!(ordinal(&read, &pod(&read, 0)), Some(0));
+        assert_eq!(ordinal("demo", &pod(&read, 0)), None);
+        assert_eq!(claim_ordinal("demo", &claim(&pod(&read, 0))), None);
+        for other in ["demo", "demo-", "demo-01", "demo-x", "demo-members-0", "demo2-0", "other-0"]
+        {
+            assert_eq!(ordinal("demo", other), None, "{other}");
+        }
+        assert_eq!(claim_ordinal("demo", "demo-0"), None);
+    }
+}

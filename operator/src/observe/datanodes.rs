@@ -1,0 +1,154 @@
+//! Asks the servers about DataNodes, and combines their answers with pods, volumes and nodes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::future::join_all;
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{Node, PersistentVolumeClaim};
+use k8s_openapi::jiff::Timestamp;
+use kube::api::{Api, ListParams};
+use kube::{Client, ResourceExt};
+use metafs_admin_api::DatanodesStatus;
+use tracing::debug;
+
+use super::admin::{AdminClients, STATUS_TIMEOUT};
+use super::pods::{StatefulSetView, pod_view};
+use crate::error::{Error, ErrorContext};
+use crate::fetch::datanodes::FetchedDataNodes;
+use crate::names::datanodes::{self as names, HostNames};
+use crate::validate::ValidatedCluster;
+use crate::validate::datanodes::MAX_REPLICAS;
+use crate::view::View;
+use crate::view::datanodes::{DataNodeView, DataNodesView, REPORT_TIMEOUT_SECONDS, Rack};
+
+/// Observes the DataNodes. `None`: none is declared, and none runs elsewhere.
+///
+/// # Errors
+/// The nodes cannot be read.
+pub async fn observe(
+    client: &Client,
+    cluster: &ValidatedCluster,
+    fetched: &FetchedDataNodes,
+    set: Option<&StatefulSet>,
+    admin: &AdminClients,
+    view: &View,
+) -> Result<Option<DataNodesView>, Error> {
+    let declared = cluster.datanodes.as_ref();
+    let requests = view.members.iter().filter(|member| member.ready()).map(|member| async {
+        (member.name.clone(), request_datanodes(admin, &member.name).await)
+    });
+    let answers: BTreeMap<_, _> = join_all(requests).await.into_iter().collect();
+    let hosts = HostNames::new(&cluster.name, &cluster.namespace, &cluster.cluster_domain);
+    // The servers also remember removed pods.
+    let any_elsewhere = answers
+        .values()
+        .flatten()
+        .any(|answer| answer.datanodes.iter().any(|known| hosts.pod(&known.host_name).is_none()));
+    if declared.is_none() && !any_elsewhere {
+        return Ok(None);
+    }
+    let leader =
+        view.leader().filter(|leader| matches!(answers.get(&leader.member.name), Some(Some(_))));
+    let racks = match declared {
+        Some(declared) => fetch_racks(client, &declared.spec.rack_labels).await?,
+        None => BTreeMap::new(),
+    };
+    let settled_servers = view
+        .members
+        .iter()
+        .filter(|member| matches!(answers.get(&member.name), Some(Some(_))))
+        .filter(|member| {
+            let server = member.server.as_ref();
+            server.is_some_and(|server| server.uptime_seconds >= REPORT_TIMEOUT_SECONDS)
+        })
+        .map(|member| member.name.clone())
+        .collect();
+    let set = StatefulSetView::new(set);
+    let pods = fetched.pod_count(cluster);
+    Ok(Some(DataNodesView {
+        wanted: declared.map_or(0, |declared| declared.replicas),
+        pods,
+        dead_after_seconds: declared.map(|declared| declared.spec.dead_after_seconds),
+        template_observed: declared.is_none() || set.template_observed(),
+        nodes: node_views(&hosts, fetched, pods, set.revision, &racks),
+        hosts,
+        leader: leader.map(|leader| leader.member.name.clone()),
+        servers: answers
+            .into_iter()
+            .map(|(name, answer)| (name, answer.unwrap_or_default()))
+            .collect(),
+        settled_servers,
+        servers_annotation: format!("{}+{}", view.voter_pods, view.read_replica_pods),
+        authoritative: leader.is_some_and(|leader| {
+            let backup = leader.status.backup.as_ref();
+            leader.is_followed() && backup.is_none_or(|backup| !backup.closed && !backup.read_only)
+        }),
+    }))
+}
+
+async fn request_datanodes(admin: &AdminClients, pod: &str) -> Option<DatanodesStatus> {
+    let answer = admin.client(pod, STATUS_TIMEOUT).ok()??.datanodes().await;
+    answer.inspect_err(|error| debug!(pod, %error, "the server did not list its DataNodes")).ok()
+}
+
+/// Returns the rack of each Kubernetes node.
+async fn fetch_racks(client: &Client, keys: &[String]) -> Result<BTreeMap<String, Rack>, Error> {
+    let nodes: Api<Node> = Api::all(client.clone());
+    let nodes = nodes.list_metadata(&ListParams::default().match_any()).await;
+    let nodes = nodes.context(|| "listing nodes".into())?;
+    Ok(nodes.iter().map(|node| (node.name_any(), rack(keys, node.labels()))).collect())
+}
+
+/// Returns the rack of a node with these labels. All racks have the same depth, which Hadoop's
+/// tools require.
+pub(crate) fn rack(keys: &[String], labels: &BTreeMap<String, String>) -> Rack {
+    if keys.is_empty() {
+        return Rack::Default;
+    }
+    let value = |key| labels.get(key).map(String::as_str).filter(|value| !value.is_empty());
+    Rack::Path(keys.iter().flat_map(|key| ["/", value(key).unwrap_or("default-rack")]).collect())
+}
+
+fn node_views(
+    hosts: &HostNames,
+    fetched: &FetchedDataNodes,
+    pod_count: u32,
+    revision: Option<&str>,
+    racks: &BTreeMap<String, Rack>,
+) -> Vec<DataNodeView> {
+    let (set, now) = (&hosts.stateful_set, Timestamp::now());
+    let pods: BTreeMap<u32, _> = fetched
+        .pods
+        .iter()
+        .filter_map(|pod| Some((crate::names::ordinal(set, &pod.name_any())?, pod)))
+        .collect();
+    let mut claims: BTreeMap<u32, Vec<&PersistentVolumeClaim>> = BTreeMap::new();
+    for claim in fetched.claims.iter().filter(|claim| claim.metadata.deletion_timestamp.is_none()) {
+        if let Some(ordinal) = names::claim_ordinal(set, &claim.name_any()) {
+            claims.entry(ordinal).or_default().push(claim);
+        }
+    }
+    let mut ordinals: BTreeSet<u32> = (0..pod_count.min(MAX_REPLICAS)).collect();
+    ordinals.extend(pods.keys().chain(claims.keys()));
+    let view = |ordinal| {
+        let name = crate::names::pod(set, ordinal);
+        let pod = pods.get(&ordinal).copied();
+        let claims = claims.remove(&ordinal).unwrap_or_default();
+        let ips = pod.and_then(|pod| pod.status.as_ref()?.pod_ips.as_ref());
+        let rack = pod.and_then(|pod| racks.get(pod.spec.as_ref()?.node_name.as_ref()?));
+        let mut volumes =
+            claims.iter().filter_map(|claim| claim.spec.as_ref()?.volume_name.as_ref());
+        DataNodeView {
+            ordinal,
+            host: hosts.host(&name),
+            name,
+            pod: pod.map(|pod| pod_view(pod, revision, now)),
+            addresses: ips.into_iter().flatten().map(|ip| ip.ip.clone()).collect(),
+            servers_annotation: pod.and_then(|pod| pod.annotations().get(names::SERVERS).cloned()),
+            rack: rack.cloned().unwrap_or(Rack::Unknown),
+            unbound: !claims.is_empty() && volumes.all(String::is_empty),
+            claims: claims.iter().filter_map(|claim| claim.uid()).collect(),
+        }
+    };
+    ordinals.into_iter().map(view).collect()
+}

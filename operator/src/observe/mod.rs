@@ -1,0 +1,174 @@
+//! Step 5: asks every server for its status, and combines it with the state of its Kubernetes
+//! objects. The result is a [`View`].
+
+mod admin;
+pub mod datanodes;
+mod local_volumes;
+mod pods;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures::future::join_all;
+use k8s_openapi::api::core::v1::PersistentVolumeClaim;
+use k8s_openapi::jiff::Timestamp;
+use kube::{Client, ResourceExt};
+use metafs_admin_api::Status;
+use tracing::debug;
+
+use self::admin::STATUS_TIMEOUT;
+use self::local_volumes::UnreachableMember;
+use self::pods::{StatefulSetView, pod_view};
+use crate::apply::AppliedObjects;
+use crate::apply::resize;
+use crate::error::Error;
+use crate::fetch::FetchedObjects;
+use crate::names::{self, Group};
+use crate::validate::ValidatedCluster;
+use crate::validate::backup::ValidatedTablestore;
+use crate::view::{MemberView, View, VolumeView};
+
+pub use self::admin::AdminClients;
+
+/// Observes the present state of a cluster.
+///
+/// # Errors
+/// Nodes or volumes cannot be read.
+pub async fn observe(
+    client: &Client,
+    cluster: &ValidatedCluster,
+    fetched: &FetchedObjects,
+    applied: &AppliedObjects,
+    admin: &AdminClients,
+) -> Result<View, Error> {
+    let now = Timestamp::now();
+    let voter_set = StatefulSetView::new(applied.voter_set.as_ref());
+    let read_replica_set = StatefulSetView::new(applied.read_replica_set.as_ref());
+    let voter_pods = voter_set.replicas.unwrap_or(cluster.replicas);
+    let read_replica_pods = read_replica_set.replicas.unwrap_or(match &fetched.read_replica_set {
+        Some(_) => cluster.read_replicas,
+        // It was deleted, or there never was one.
+        None => 0,
+    });
+
+    let name = &cluster.name;
+    let ordinals = |group: Group, count: u32| {
+        let set = names::stateful_set(name, group);
+        let mut ordinals: BTreeSet<u32> = (0..count).collect();
+        ordinals
+            .extend(fetched.pods.iter().filter_map(|pod| names::ordinal(&set, &pod.name_any())));
+        ordinals.extend(
+            fetched.claims.iter().filter_map(|claim| names::claim_ordinal(&set, &claim.name_any())),
+        );
+        ordinals.into_iter().map(move |ordinal| (group, ordinal, names::pod(&set, ordinal)))
+    };
+    let all = ordinals(Group::Voters, cluster.replicas.max(voter_pods))
+        .chain(ordinals(Group::ReadReplicas, cluster.read_replicas.max(read_replica_pods)));
+
+    let revisions = [voter_set.revision, read_replica_set.revision];
+    let members = join_all(all.map(|(group, ordinal, pod_name)| async move {
+        let [of_voters, of_read_replicas] = revisions;
+        let revision = match group {
+            Group::Voters => of_voters,
+            Group::ReadReplicas => of_read_replicas,
+        };
+        let pod = fetched.pods.iter().find(|pod| pod.name_any() == pod_name);
+        let claim = fetched.claim_of(&pod_name);
+        let ServerReport { server, server_error, log_filter } = match pod {
+            Some(_) => request_status(admin, &pod_name).await,
+            None => ServerReport::default(),
+        };
+        let pod_view = pod.map(|pod| pod_view(pod, revision, now));
+        let (node_gone_for, volume_node_gone_for) = match (&server, &pod_view) {
+            (None, view) if view.as_ref().is_none_or(|pod| !pod.ready || pod.terminating) => {
+                let unready_for = view.as_ref().map_or(Duration::ZERO, |pod| pod.unready_for);
+                let member = UnreachableMember { pod, claim, unready_for };
+                local_volumes::nodes_gone_for(client, member, now).await?
+            }
+            _ => (None, None),
+        };
+        let volume = claim.map(|claim| volume_view(claim, volume_node_gone_for));
+        Ok(MemberView {
+            group,
+            ordinal,
+            name: pod_name,
+            pod: pod_view,
+            volume,
+            node_gone_for,
+            server,
+            server_error,
+            log_filter,
+        })
+    }))
+    .await
+    .into_iter()
+    .collect::<Result<Vec<_>, Error>>()?;
+
+    let view = View {
+        cluster: name.clone(),
+        voters_wanted: cluster.replicas,
+        voter_pods,
+        read_replicas_wanted: cluster.read_replicas,
+        read_replica_pods,
+        template_observed: voter_set.template_observed()
+            && (read_replica_pods == 0 || read_replica_set.template_observed()),
+        record: fetched.record(),
+        restores_backup: cluster
+            .tablestore
+            .as_ref()
+            .is_some_and(ValidatedTablestore::restores_backup),
+        members,
+        settings_generation: cluster.settings.generation,
+        restore_roles: cluster.restore_roles,
+        log_filter: cluster.log_level.clone(),
+        node_loss_grace: cluster.node_loss_grace,
+        credentials_version: applied.credentials_version.clone(),
+        datanodes: None,
+    };
+    let set = applied.datanode_set.as_ref();
+    let datanodes =
+        datanodes::observe(client, cluster, &fetched.datanodes, set, admin, &view).await?;
+    Ok(View { datanodes, ..view })
+}
+
+/// What a server answered.
+#[derive(Default)]
+struct ServerReport {
+    server: Option<Status>,
+    server_error: Option<String>,
+    log_filter: Option<String>,
+}
+
+/// Requests status and log filter of the server in a pod. If it does not answer, the report is
+/// empty.
+async fn request_status(admin: &AdminClients, pod: &str) -> ServerReport {
+    let client = match admin.client(pod, STATUS_TIMEOUT) {
+        Ok(Some(client)) => client,
+        Ok(None) => return ServerReport::default(),
+        Err(error) => {
+            debug!(pod, %error, "creating a client for the admin API failed");
+            return ServerReport::default();
+        }
+    };
+    let (status, level) = futures::join!(client.status(), client.log_level());
+    let log_filter = level.ok().map(|level| level.filter);
+    match status {
+        Ok(server) => ServerReport { server: Some(server), server_error: None, log_filter },
+        Err(error) => {
+            debug!(pod, %error, "the server did not return its status");
+            let server_error = error.api_error().map(|error| error.message.clone());
+            ServerReport { server: None, server_error, log_filter }
+        }
+    }
+}
+
+fn volume_view(claim: &PersistentVolumeClaim, node_gone_for: Option<Duration>) -> VolumeView {
+    VolumeView {
+        uid: claim.uid().unwrap_or_default(),
+        lost: claim.status.as_ref().and_then(|status| status.phase.as_deref()) == Some("Lost"),
+        terminating: claim.metadata.deletion_timestamp.is_some(),
+        capacity: resize::capacity(claim),
+        provided: resize::provided(claim),
+        node_gone_for,
+    }
+}

@@ -1,0 +1,204 @@
+//! Reads the state of pods and of their StatefulSets.
+
+use std::time::Duration;
+
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt;
+
+use crate::convert::time_since;
+use crate::names;
+use crate::view::PodView;
+
+/// Time for the scheduler before an unscheduled pod counts as stuck. A new node may be starting.
+const SCHEDULING_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Reasons of a waiting container whose image cannot be pulled.
+const PULL_REASONS: [&str; 2] = ["ImagePullBackOff", "ErrImagePull"];
+/// Other reasons of a waiting container that do not pass by themselves.
+const STUCK_REASONS: [&str; 6] = [
+    "ErrImageNeverPull",
+    "InvalidImageName",
+    "CrashLoopBackOff",
+    "CreateContainerConfigError",
+    "CreateContainerError",
+    "RunContainerError",
+];
+/// Restarts after which a failing container counts as stuck.
+const MAX_RESTARTS: i32 = 2;
+
+pub(crate) struct StatefulSetView<'a> {
+    pub replicas: Option<u32>,
+    /// Revision of the present pod template, if the StatefulSet controller has processed it.
+    pub revision: Option<&'a str>,
+}
+
+impl<'a> StatefulSetView<'a> {
+    pub fn new(set: Option<&'a StatefulSet>) -> Self {
+        let replicas = set.and_then(|set| set.spec.as_ref()?.replicas);
+        let status = set.and_then(|set| set.status.as_ref());
+        let generation = set.and_then(|set| set.metadata.generation);
+        Self {
+            replicas: replicas.and_then(|n| u32::try_from(n).ok()),
+            revision: status
+                .filter(|status| status.observed_generation == generation)
+                .and_then(|status| status.update_revision.as_deref()),
+        }
+    }
+
+    pub fn template_observed(&self) -> bool {
+        self.revision.is_some()
+    }
+}
+
+pub(crate) fn pod_view(pod: &Pod, revision: Option<&str>, now: Timestamp) -> PodView {
+    let status = pod.status.as_ref();
+    let condition = |type_: &str| {
+        status?.conditions.as_deref()?.iter().find(|condition| condition.type_ == type_)
+    };
+    let ready = condition("Ready");
+    let changed = ready.and_then(|ready| ready.last_transition_time.as_ref());
+    let created = pod.metadata.creation_timestamp.as_ref();
+    let unchanged_for = time_since(changed.or(created).map(|time| time.0), now);
+    let is_ready = ready.is_some_and(|ready| ready.status == "True");
+    let is_running = |container: &ContainerStatus| {
+        container.state.as_ref().is_some_and(|state| state.running.is_some())
+    };
+    let pod_revision = pod.labels().get("controller-revision-hash").map(String::as_str);
+    PodView {
+        uid: pod.uid().unwrap_or_default(),
+        ready: is_ready,
+        running: status
+            .and_then(|status| status.container_statuses.as_ref())
+            .is_some_and(|containers| containers.iter().any(is_running)),
+        terminating: pod.metadata.deletion_timestamp.is_some(),
+        outdated: revision.is_some_and(|revision| pod_revision != Some(revision)),
+        unready_for: if is_ready { Duration::ZERO } else { unchanged_for },
+        ready_for: if is_ready { unchanged_for } else { Duration::ZERO },
+        role: pod.labels().get(names::ROLE).cloned(),
+        credentials_version: pod.annotations().get(names::CREDENTIALS_VERSION).cloned(),
+        start_error: start_error(pod, unchanged_for),
+    }
+}
+
+/// Returns why a pod cannot start, for users.
+fn start_error(pod: &Pod, unready_for: Duration) -> Option<String> {
+    let status = pod.status.as_ref()?;
+    if status.phase.as_deref() == Some("Failed") {
+        let reason = status.message.as_deref().or(status.reason.as_deref());
+        return Some(format!("the pod failed: {}", reason.unwrap_or("no reason given")));
+    }
+    scheduling_error(status, unready_for).or_else(|| {
+        let containers = status.container_statuses.iter().flatten();
+        containers.filter(|container| !container.ready).find_map(container_error)
+    })
+}
+
+fn scheduling_error(status: &PodStatus, unready_for: Duration) -> Option<String> {
+    let unscheduled = status.conditions.iter().flatten().find(|condition| {
+        condition.type_ == "PodScheduled"
+            && condition.status == "False"
+            && unready_for >= SCHEDULING_TIMEOUT
+    })?;
+    let reason = unscheduled.message.as_deref().unwrap_or("no reason given");
+    Some(format!("cannot be scheduled: {reason}"))
+}
+
+fn container_error(container: &ContainerStatus) -> Option<String> {
+    let image = &container.image;
+    // A crashing container also runs for a moment between two crashes.
+    let last_exit = container.last_state.as_ref().and_then(|state| state.terminated.as_ref());
+    let crash =
+        last_exit.filter(|exit| exit.exit_code != 0 && container.restart_count >= MAX_RESTARTS);
+    if let Some(exit) = crash {
+        let log = || exit.message.as_deref().unwrap_or_default().trim().lines();
+        // A DataNode prints a banner after the reason.
+        let last_line = log().rfind(|line| line.contains("Exiting with status")).or(log().last());
+        let reason = last_line.or(exit.reason.as_deref()).unwrap_or("no reason given");
+        let reason: String = reason.chars().take(300).collect();
+        return Some(format!(
+            "image {image} keeps crashing with exit code {}: {reason}",
+            exit.exit_code
+        ));
+    }
+    let waiting = container.state.as_ref().and_then(|state| state.waiting.as_ref())?;
+    match waiting.reason.as_deref()? {
+        // The kubelet alternates between two reasons. This text stays the same.
+        reason if PULL_REASONS.contains(&reason) => Some(format!("image {image} cannot be pulled")),
+        reason if STUCK_REASONS.contains(&reason) => {
+            let message = waiting.message.as_deref().unwrap_or_default();
+            Some(format!("{reason} of image {image}: {message}"))
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn pod(status: serde_json::Value) -> Pod {
+        serde_json::from_value(json!({
+            "apiVersion": "v1", "kind": "Pod",
+            "metadata": { "name": "demo-0", "uid": "u", "labels": { "controller-revision-hash": "a" } },
+            "status": status,
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn the_error_explains_why_a_pod_cannot_start() {
+        let waiting = |reason: &str, last: serde_json::Value| {
+            let status = json!({ "containerStatuses": [{
+                "name": "metaserver", "image": "x:1", "imageID": "", "ready": false, "restartCount": 0,
+                "state": { "waiting": { "reason": reason, "message": "back-off" } }, "lastState": last,
+            }]});
+            start_error(&pod(status), Duration::ZERO)
+        };
+        for reason in ["ImagePullBackOff", "ErrImagePull"] {
+            assert_eq!(waiting(reason, json!({})).as_deref(), Some("image x:1 cannot be pulled"));
+        }
+        let want = "InvalidImageName of image x:1: back-off";
+        assert_eq!(waiting("InvalidImageName", json!({})).as_deref(), Some(want));
+        assert_eq!(waiting("ContainerCreating", json!({})), None);
+    }
+
+    #[test]
+    fn a_crashing_container_has_an_error_also_between_crashes() {
+        let crashed = |restarts: i32, state: serde_json::Value, ready: bool| {
+            let status = json!({ "containerStatuses": [{
+                "name": "metaserver", "image": "x:1", "imageID": "", "ready": ready, "restartCount": restarts, "state": state,
+                "lastState": { "terminated": { "exitCode": 2, "message": "starting\nbad config\n" } },
+            }]});
+            start_error(&pod(status), Duration::ZERO)
+        };
+        let want = Some("image x:1 keeps crashing with exit code 2: bad config");
+        assert_eq!(
+            crashed(3, json!({ "waiting": { "reason": "CrashLoopBackOff" } }), false).as_deref(),
+            want
+        );
+        assert_eq!(crashed(3, json!({ "running": {} }), false).as_deref(), want);
+        assert_eq!(crashed(3, json!({ "running": {} }), true), None);
+        assert_eq!(crashed(1, json!({ "running": {} }), false), None);
+    }
+
+    #[test]
+    fn an_unscheduled_pod_has_an_error_only_after_a_timeout() {
+        let status = json!({ "conditions": [
+            { "type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "no node fits" },
+        ]});
+        assert_eq!(start_error(&pod(status.clone()), Duration::from_secs(10)), None);
+        let stuck = start_error(&pod(status), Duration::from_secs(300));
+        assert_eq!(stuck.as_deref(), Some("cannot be scheduled: no node fits"));
+    }
+
+    #[test]
+    fn a_pod_is_outdated_only_against_a_known_revision() {
+        let now = Timestamp::now();
+        assert!(!pod_view(&pod(json!({})), None, now).outdated);
+        assert!(!pod_view(&pod(json!({})), Some("a"), now).outdated);
+        assert!(pod_view(&pod(json!({})), Some("b"), now).outdated);
+    }
+}

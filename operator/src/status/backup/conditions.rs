@@ -1,0 +1,474 @@
+//! The conditions Synced, Uploading, Recovered, ReadOnly and RemoteFenced. They exist only with
+//! `spec.tablestore`.
+//!
+//! Synced, Uploading and RemoteFenced come from the present leader, after it has applied the
+//! present spec. So `kubectl wait` never returns because of an outdated status. Recovered and
+//! ReadOnly are replicated, so any server can report them.
+//!
+//! Messages have no numbers that change all the time. Those are in [`crate::status::backup::fields`].
+
+use metafs_admin_api::{
+    Backup, BackupOwner, Problem, ProblemReport, RecoveryState, RecoveryStatus, UploadPhase,
+    UploadStatus,
+};
+use metafs_crds::{MetadataClusterStatus, condition};
+use metafs_namespace::settings::TablestoreMode;
+
+use crate::status::condition::ConditionValue;
+use crate::validate::backup::ValidatedTablestore;
+use crate::view::backup::{ReportedBackup, is_far_behind, persistent};
+
+/// Another cluster owns the backup and is alive.
+pub const WAITING_FOR_OWNER: &str = "WaitingForOwner";
+/// There is a backup that must not be replaced.
+pub const BACKUP_EXISTS: &str = "BackupExists";
+/// The servers reject the present spec.
+pub const SETTINGS_REFUSED: &str = "SettingsRefused";
+/// The backup was up to date a moment ago.
+pub const LAGGING: &str = "Lagging";
+/// The backup has been behind for more than a minute.
+pub const FAR_BEHIND: &str = "FarBehind";
+/// Another cluster has taken the backup over.
+pub const TAKEN_OVER: &str = "TakenOver";
+
+/// What the conditions depend on, apart from the servers' reports.
+#[derive(Clone, Copy, Debug)]
+pub struct ConditionInputs<'a> {
+    pub tablestore: &'a ValidatedTablestore,
+    /// What is wrong with the user's Secret.
+    pub credentials_error: Option<&'a str>,
+    /// Why the servers reject the present spec.
+    pub settings_error: Option<&'a str>,
+    pub previous: Option<&'a MetadataClusterStatus>,
+}
+
+/// Returns the five conditions with their types.
+pub fn conditions(
+    reported: &ReportedBackup<'_>,
+    inputs: ConditionInputs<'_>,
+) -> [(&'static str, ConditionValue); 5] {
+    [
+        (condition::SYNCED, synced(reported, inputs)),
+        (condition::UPLOADING, uploading(reported, inputs)),
+        (condition::RECOVERED, recovered(reported, inputs)),
+        (condition::READ_ONLY, read_only(reported)),
+        (condition::REMOTE_FENCED, fenced(reported, inputs)),
+    ]
+}
+
+/// Returns the reason for a problem. No other reason has the same text.
+pub fn problem_reason(problem: Problem) -> &'static str {
+    match problem {
+        Problem::CredentialsMissing => "CredentialsMissing",
+        Problem::CredentialsRefused => "CredentialsRefused",
+        Problem::PermissionDenied => "PermissionDenied",
+        Problem::InstanceMissing => "InstanceMissing",
+        Problem::QuotaExceeded => "QuotaExceeded",
+        Problem::Unreachable => "Unreachable",
+        Problem::Throttled => "Throttled",
+        Problem::ForeignTables => "ForeignTables",
+        Problem::NoCopy => "NoCopy",
+        Problem::Damaged => "Damaged",
+        Problem::Mismatch => "Mismatch",
+        Problem::NewerFormat => "NewerFormat",
+        Problem::Other => "TablestoreError",
+    }
+}
+
+/// All results of [`problem_reason`].
+pub const PROBLEMS: [&str; 13] = [
+    "CredentialsMissing",
+    "CredentialsRefused",
+    "PermissionDenied",
+    "InstanceMissing",
+    "QuotaExceeded",
+    "Unreachable",
+    "Throttled",
+    "ForeignTables",
+    "NoCopy",
+    "Damaged",
+    "Mismatch",
+    "NewerFormat",
+    "TablestoreError",
+];
+
+fn problem(ProblemReport { kind, message, seconds: _ }: &ProblemReport) -> ConditionValue {
+    ConditionValue::new(false, problem_reason(*kind), message)
+}
+
+fn credentials_missing(message: &str) -> ConditionValue {
+    ConditionValue::new(false, problem_reason(Problem::CredentialsMissing), message)
+}
+
+/// Returns why the leader's report is missing or outdated.
+fn no_report(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Option<ConditionValue> {
+    if reported.leader.is_none() {
+        return Some(no_leader());
+    }
+    let is_outdated = !reported.settings_applied && inputs.settings_error.is_none();
+    if is_outdated && !keeps_uploading(reported, inputs) {
+        return Some(ConditionValue::unknown(
+            "SettingsPending",
+            "The leader has not applied the current spec yet.",
+        ));
+    }
+    reported
+        .leader_backup()
+        .is_none()
+        .then(|| ConditionValue::unknown("NotReported", "The leader reports no backup."))
+}
+
+fn no_leader() -> ConditionValue {
+    ConditionValue::unknown("NoLeader", "No leader answers.")
+}
+
+/// Whether the pending spec does not affect the upload. Its location can change only while the mode
+/// is Disabled.
+fn keeps_uploading(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> bool {
+    let uploads = |mode: TablestoreMode| mode == TablestoreMode::AsyncUpload;
+    uploads(inputs.tablestore.settings.mode)
+        && reported.leader_backup().is_some_and(|backup| uploads(backup.mode))
+}
+
+/// Returns the upload, or why there is none.
+fn upload<'a>(
+    reported: &ReportedBackup<'a>,
+    inputs: ConditionInputs<'_>,
+) -> Result<&'a UploadStatus, ConditionValue> {
+    if let Some(no_report) = no_report(reported, inputs) {
+        return Err(no_report);
+    }
+    if let Some(error) = inputs.settings_error {
+        return Err(ConditionValue::new(false, SETTINGS_REFUSED, error));
+    }
+    match reported.leader_backup().map(|backup| backup.mode) {
+        Some(TablestoreMode::AsyncUpload) => {}
+        Some(TablestoreMode::Recovery) => {
+            let message = "The cluster is being restored, or is read-only after a restore. Nothing \
+                           is uploaded.";
+            return Err(ConditionValue::new(false, "Recovering", message));
+        }
+        Some(TablestoreMode::Disabled) | None => {
+            let message = "spec.tablestore.mode is Disabled. Nothing is uploaded.";
+            return Err(ConditionValue::new(false, "Disabled", message));
+        }
+    }
+    reported.upload().ok_or_else(|| match inputs.credentials_error {
+        Some(error) => credentials_missing(error),
+        None => ConditionValue::unknown("Starting", "The leader has not started to upload yet."),
+    })
+}
+
+/// Returns what prevents the upload.
+fn upload_blocker(upload: &UploadStatus, inputs: ConditionInputs<'_>) -> Option<ConditionValue> {
+    let owner = upload.owner.as_ref();
+    match upload.phase {
+        UploadPhase::Fenced => {
+            return Some(ConditionValue::new(false, "Fenced", taken_over(owner)));
+        }
+        UploadPhase::WaitingForOwner => {
+            return Some(ConditionValue::new(false, WAITING_FOR_OWNER, waiting_for(owner)));
+        }
+        UploadPhase::BackupExists => {
+            return Some(ConditionValue::new(false, BACKUP_EXISTS, backup_exists(upload, false)));
+        }
+        UploadPhase::Starting
+        | UploadPhase::TakingOver
+        | UploadPhase::Backfill
+        | UploadPhase::Tailing => {}
+    }
+    inputs
+        .credentials_error
+        .map(credentials_missing)
+        .or_else(|| persistent(upload.problem.as_ref()).map(problem))
+}
+
+fn synced(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
+    let upload = match upload(reported, inputs) {
+        Ok(upload) => upload,
+        Err(value) => return value,
+    };
+    if upload.synced {
+        let message = "Everything that was acknowledged until 5 seconds ago is in Tablestore.";
+        return ConditionValue::new(true, "Synced", message);
+    }
+    if let Some(blocker) = upload_blocker(upload, inputs) {
+        return blocker;
+    }
+    let (reason, message) = match upload.phase {
+        UploadPhase::Backfill => ("Backfilling", "The leader is still writing the base backup."),
+        UploadPhase::Tailing if is_far_behind(upload) => {
+            (FAR_BEHIND, "The backup has been behind for more than a minute.")
+        }
+        UploadPhase::Tailing if was_synced(inputs.previous) => {
+            (LAGGING, "The backup was up to date a moment ago, and is slightly behind now.")
+        }
+        UploadPhase::Tailing => ("CatchingUp", "The backup is not up to date yet."),
+        UploadPhase::Starting
+        | UploadPhase::TakingOver
+        | UploadPhase::WaitingForOwner
+        | UploadPhase::BackupExists
+        | UploadPhase::Fenced => ("Starting", "The leader is inspecting Tablestore."),
+    };
+    ConditionValue::new(false, reason, message)
+}
+
+fn was_synced(previous: Option<&MetadataClusterStatus>) -> bool {
+    previous.is_some_and(|previous| {
+        let mut conditions = previous.conditions.iter();
+        conditions
+            .any(|c| c.type_ == condition::SYNCED && (c.status == "True" || c.reason == LAGGING))
+    })
+}
+
+fn uploading(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
+    let upload = match upload(reported, inputs) {
+        Ok(upload) => upload,
+        Err(value) => return value,
+    };
+    if let Some(blocker) = upload_blocker(upload, inputs) {
+        return blocker;
+    }
+    match upload.phase {
+        UploadPhase::Backfill => {
+            ConditionValue::new(true, "Backfilling", "The leader is writing the base backup.")
+        }
+        UploadPhase::Tailing => {
+            ConditionValue::new(true, "Tailing", "The leader is writing the journal.")
+        }
+        UploadPhase::TakingOver => {
+            let message = "The leader is taking over the backup from its previous owner.";
+            ConditionValue::new(false, "TakingOver", message)
+        }
+        UploadPhase::Starting
+        | UploadPhase::WaitingForOwner
+        | UploadPhase::BackupExists
+        | UploadPhase::Fenced => {
+            ConditionValue::new(false, "Starting", "The leader is inspecting Tablestore.")
+        }
+    }
+}
+
+fn recovered(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
+    let Some(recovery) = reported.recovery() else { return no_recovery(reported, inputs) };
+    let RecoveryStatus { state, problem: report, source, .. } = recovery;
+    let (reason, message) = match state {
+        RecoveryState::Finished => return finished(),
+        RecoveryState::Failed => match report {
+            Some(report) => return problem(report),
+            None => ("Failed", "The restore failed. See the leader's log for the cause."),
+        },
+        RecoveryState::Waiting => match persistent(report.as_ref()) {
+            Some(report) if inputs.credentials_error.is_none() => return problem(report),
+            _ => return waiting(inputs, source.as_ref()),
+        },
+        RecoveryState::Loading | RecoveryState::Verifying => match persistent(report.as_ref()) {
+            Some(report) => return problem(report),
+            None if *state == RecoveryState::Loading => {
+                ("Loading", "The servers are reading the backup and do not serve clients yet.")
+            }
+            None => ("Verifying", "The servers are comparing counts and checksum with the backup."),
+        },
+    };
+    ConditionValue::new(false, reason, message)
+}
+
+/// The condition Recovered while no server reports a restore.
+fn no_recovery(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
+    let is_declared = inputs.tablestore.settings.mode == TablestoreMode::Recovery;
+    match (reported.leader, reported.replicated) {
+        // A finished restore stays finished, even while no server answers.
+        (None, _) if was_recovered(inputs.previous) => finished(),
+        (None, _) => no_leader(),
+        (Some(_), _) if !is_declared => {
+            let message = "This cluster was not restored from a backup.";
+            ConditionValue::new(false, "NotRecovered", message)
+        }
+        (Some(_), Some(_)) => waiting(inputs, None),
+        (Some(_), None) => ConditionValue::unknown("NotReported", "The leader reports no restore."),
+    }
+}
+
+fn finished() -> ConditionValue {
+    ConditionValue::new(true, "Finished", "FINISH: The namespace is identical to the backup.")
+}
+
+fn waiting(inputs: ConditionInputs<'_>, source: Option<&BackupOwner>) -> ConditionValue {
+    match (inputs.credentials_error, source) {
+        (Some(error), _) => credentials_missing(error),
+        (None, Some(_)) => ConditionValue::new(false, WAITING_FOR_OWNER, waiting_for(source)),
+        (None, None) => ConditionValue::new(false, "Waiting", "The restore has not begun yet."),
+    }
+}
+
+fn was_recovered(previous: Option<&MetadataClusterStatus>) -> bool {
+    previous.is_some_and(|previous| {
+        previous.conditions.iter().any(|c| c.type_ == condition::RECOVERED && c.status == "True")
+    })
+}
+
+fn read_only(reported: &ReportedBackup<'_>) -> ConditionValue {
+    let Some(backup) = reported.replicated else {
+        return match reported.leader {
+            Some(_) => ConditionValue::unknown("NotReported", "The leader reports no restore."),
+            None => no_leader(),
+        };
+    };
+    if !backup.read_only {
+        return ConditionValue::new(false, "Writable", "The cluster accepts writes.");
+    }
+    let (reason, message) = match backup.recovery.as_ref().map(|recovery| recovery.state) {
+        Some(RecoveryState::Finished) => (
+            "RecoveryFinished",
+            "The restore has finished. Writes fail with error 25021 until spec.tablestore.mode is \
+             AsyncUpload or Disabled.",
+        ),
+        Some(RecoveryState::Failed) => (
+            "RecoveryFailed",
+            "The restore failed. See the condition Recovered for the cause and what to do.",
+        ),
+        Some(RecoveryState::Waiting | RecoveryState::Loading | RecoveryState::Verifying) | None => {
+            ("Recovering", "The cluster is being restored. Writes fail with error 25021.")
+        }
+    };
+    ConditionValue::new(true, reason, message)
+}
+
+fn fenced(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
+    if let Some(no_report) = no_report(reported, inputs) {
+        return no_report;
+    }
+    match reported.upload() {
+        Some(upload) if upload.phase == UploadPhase::Fenced => {
+            ConditionValue::new(true, TAKEN_OVER, taken_over(upload.owner.as_ref()))
+        }
+        _ => {
+            let message = "No other cluster has taken the backup over.";
+            ConditionValue::new(false, "NotFenced", message)
+        }
+    }
+}
+
+fn owner_name(owner: Option<&BackupOwner>) -> String {
+    match owner {
+        Some(BackupOwner { cluster_id, name, epoch: _ }) if cluster_id.is_empty() => name.clone(),
+        Some(BackupOwner { cluster_id, name, epoch: _ }) => {
+            format!("{name} (cluster {cluster_id})")
+        }
+        None => "Another cluster".into(),
+    }
+}
+
+fn waiting_for(owner: Option<&BackupOwner>) -> String {
+    format!(
+        "{} owns the backup and is alive. Stop that cluster, or set another \
+         spec.tablestore.tablePrefix for this one, or set spec.tablestore.takeover to true to take \
+         the backup over.",
+        owner_name(owner)
+    )
+}
+
+fn taken_over(owner: Option<&BackupOwner>) -> String {
+    format!(
+        "{} has taken over the backup, so this cluster stopped uploading. Set \
+         spec.tablestore.mode to Disabled. Or, to take the backup back, stop that cluster and set \
+         spec.tablestore.takeover to true.",
+        owner_name(owner)
+    )
+}
+
+/// Describes the existing backup, and what to do about it. `closed`: the new cluster serves no
+/// client yet.
+fn backup_exists(upload: &UploadStatus, closed: bool) -> String {
+    let (origin, id) = match &upload.existing_backup {
+        Some(Backup { cluster_id, cluster_name, .. }) if cluster_name.is_empty() => {
+            (format!("cluster {cluster_id}"), cluster_id.as_str())
+        }
+        Some(Backup { cluster_id, cluster_name, .. }) => {
+            (format!("{cluster_name} (cluster {cluster_id})"), cluster_id.as_str())
+        }
+        None => ("another cluster".into(), "its id"),
+    };
+    let found = format!(
+        "Tablestore has a backup of {origin} with this tablePrefix \
+         (status.tablestore.existingBackup), and it is not replaced."
+    );
+    if closed {
+        format!(
+            "{found} No client is served until you decide: set spec.tablestore.existingBackup to \
+             Restore to restore the backup, or set spec.tablestore.replaceBackupOf to {id} to give \
+             it up."
+        )
+    } else {
+        format!(
+            "{found} Set spec.tablestore.replaceBackupOf to {id} to give the backup up. Or set the \
+             mode to Disabled, change tablePrefix, and set the mode again."
+        )
+    }
+}
+
+/// Returns why a new cluster serves no client yet. `None`: it does, or has another reason.
+pub fn closed(
+    reported: &ReportedBackup<'_>,
+    credentials_error: Option<&str>,
+) -> Option<ConditionValue> {
+    reported.replicated.filter(|backup| backup.closed)?;
+    let upload = reported.upload();
+    if let Some(upload) = upload.filter(|upload| upload.phase == UploadPhase::BackupExists) {
+        return Some(ConditionValue::new(false, BACKUP_EXISTS, backup_exists(upload, true)));
+    }
+    let problem = persistent(upload.and_then(|upload| upload.problem.as_ref())).map(problem);
+    let cause = credentials_error.map(credentials_missing).or(problem);
+    Some(match cause {
+        Some(ConditionValue { status, reason, message }) => {
+            let message = format!(
+                "The new cluster serves no client until it has looked for an existing backup. This \
+                 fails: {message} With spec.tablestore.mode Disabled the cluster starts empty."
+            );
+            ConditionValue { status, reason, message }
+        }
+        None => {
+            let message = "The new cluster is checking for a backup before it serves clients.";
+            ConditionValue::new(false, "LookingForBackup", message)
+        }
+    })
+}
+
+/// How a restore limits the service for clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RestoreLimit {
+    /// The restore is running: neither reads nor writes.
+    Restoring,
+    /// The restore failed: neither reads nor writes.
+    Failed,
+    /// The restore has finished: only reads.
+    ReadOnly,
+}
+
+/// Returns the limit that a restore sets at present.
+pub fn restore_limit(reported: &ReportedBackup<'_>) -> Option<RestoreLimit> {
+    let backup = reported.replicated.filter(|backup| backup.read_only)?;
+    Some(match backup.recovery.as_ref().map(|recovery| recovery.state) {
+        Some(RecoveryState::Finished) => RestoreLimit::ReadOnly,
+        Some(RecoveryState::Failed) => RestoreLimit::Failed,
+        Some(RecoveryState::Waiting | RecoveryState::Loading | RecoveryState::Verifying) | None => {
+            RestoreLimit::Restoring
+        }
+    })
+}
+
+impl RestoreLimit {
+    pub fn message(self) -> &'static str {
+        match self {
+            RestoreLimit::Restoring => {
+                "The cluster is being restored, and serves no client meanwhile (status.recovery)."
+            }
+            RestoreLimit::Failed => {
+                "The restore failed (condition Recovered), so no client is served."
+            }
+            RestoreLimit::ReadOnly => {
+                "The cluster is read-only after a restore (condition ReadOnly)."
+            }
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! `status.dataNodes`, and the conditions about DataNodes and blocks. Pure.
+
+pub mod events;
+#[cfg(test)]
+mod tests;
+
+use metafs_admin_api::{AdminState, BlocksStatus, DatanodeStatus};
+use metafs_crds::status::MAX_LISTED_DATANODES;
+use metafs_crds::{DataNodeStatus, DataNodesStatus, condition};
+
+use crate::convert::{count, int};
+use crate::decide::Reason;
+use crate::decide::datanodes as decide;
+use crate::status::condition::ConditionValue;
+use crate::view::datanodes::DataNodesView;
+
+/// Reason of BlocksHealthy while files cannot be read.
+pub const MISSING: &str = "MissingBlocks";
+/// Reason of BlocksHealthy while replicas are damaged.
+pub const CORRUPT: &str = "CorruptReplicas";
+
+/// Whether a DataNode is silent although it should run.
+pub fn is_dead(node: &DataNodeStatus) -> bool {
+    !node.live && !matches!(node.state, AdminState::Decommissioned | AdminState::InMaintenance)
+}
+
+/// The DataNodes that the leader knows, without removed pods and the predecessors of pods.
+fn listed(view: &DataNodesView) -> Option<Vec<(&DatanodeStatus, DataNodeStatus)>> {
+    let leader = view.leader()?;
+    let listed = leader.datanodes.iter().filter_map(|status| {
+        let name = match view.hosts.pod(&status.host_name) {
+            Some(pod) => {
+                let node = view.nodes_in_set().find(|node| node.name == pod)?;
+                let latest = node.registrations(leader).min_by_key(|known| known.registered_ms)?;
+                (latest.uuid == status.uuid).then_some(pod)?
+            }
+            None => &status.host_name,
+        };
+        let shown = DataNodeStatus {
+            name: name.to_owned(),
+            address: status.address.clone(),
+            rack: status.rack.clone(),
+            live: status.live,
+            state: status.admin_state,
+        };
+        Some((status, shown))
+    });
+    Some(listed.collect())
+}
+
+/// Returns `status.dataNodes`. While no leader answers, its numbers keep their last values.
+pub fn status(view: &DataNodesView, previous: Option<&DataNodesStatus>) -> DataNodesStatus {
+    let replicas = count(view.nodes_in_set().count());
+    let ready = view.wanted_nodes().filter(|node| view.why_unready(node).is_none()).count();
+    let ready = format!("{ready}/{}", view.wanted);
+    let Some(listed) = listed(view) else {
+        return DataNodesStatus { replicas, ready, ..previous.cloned().unwrap_or_default() };
+    };
+    let (known, nodes): (Vec<_>, Vec<_>) = listed.into_iter().unzip();
+    let number =
+        |test: fn(&DataNodeStatus) -> bool| count(nodes.iter().filter(|node| test(node)).count());
+    let sum = |bytes: fn(&DatanodeStatus) -> u64| {
+        int(known.iter().copied().filter(|node| node.live).map(bytes).fold(0, u64::saturating_add))
+    };
+    DataNodesStatus {
+        replicas,
+        ready,
+        live: number(|node| node.live),
+        dead: number(is_dead),
+        decommissioning: number(|node| node.state == AdminState::Decommissioning),
+        capacity_bytes: sum(|node| node.capacity_bytes),
+        used_bytes: sum(|node| node.used_bytes),
+        remaining_bytes: sum(|node| node.remaining_bytes),
+        blocks: view.blocks(),
+        nodes: nodes.into_iter().take(MAX_LISTED_DATANODES).collect(),
+    }
+}
+
+/// Removes the numbers that change all the time, so that two statuses can be compared.
+pub fn remove_volatile_numbers(status: &mut DataNodesStatus) {
+    (status.capacity_bytes, status.used_bytes, status.remaining_bytes) = (0, 0, 0);
+    status.blocks = None;
+}
+
+/// Returns the conditions. Their messages have no counts of blocks, because a new message
+/// is written at once.
+pub fn conditions(view: &DataNodesView) -> [(&'static str, ConditionValue); 5] {
+    let no_leader = || ConditionValue::unknown("NoLeader", "No leader answers.");
+    let of_blocks = |condition: fn(BlocksStatus) -> ConditionValue| match view.blocks() {
+        Some(blocks) => condition(blocks),
+        None if view.leader.is_none() => no_leader(),
+        None => ConditionValue::unknown("Checking", "The leader has not checked all blocks yet."),
+    };
+    [
+        (condition::DATANODES_READY, ready(view).unwrap_or_else(no_leader)),
+        (condition::BLOCKS_HEALTHY, of_blocks(healthy)),
+        (condition::DELETING_AHEAD_OF_BACKUP, of_blocks(deleting_ahead)),
+        (condition::ORPHANED_BLOCKS, of_blocks(orphaned)),
+        (condition::BLOCKS_FROM_FUTURE, of_blocks(from_future)),
+    ]
+}
+
+fn ready(view: &DataNodesView) -> Option<ConditionValue> {
+    let nodes = listed(view)?.into_iter().map(|(_, node)| node);
+    let dead: Vec<String> = nodes.filter(is_dead).map(|node| node.name).collect();
+    let decision = decide::next(view);
+    let is_ready = decision.reason == Reason::Ready;
+    Some(if is_ready && !dead.is_empty() {
+        let message = format!("These DataNodes send no heartbeats: {}.", dead.join(", "));
+        ConditionValue::new(false, "Dead", message)
+    } else {
+        ConditionValue::new(is_ready, decision.reason.as_str(), decision.message)
+    })
+}
+
+fn healthy(blocks: BlocksStatus) -> ConditionValue {
+    let (reason, message) = if blocks.missing > 0 {
+        let message = "Some blocks have no replica on a live DataNode, so their files cannot be \
+                       read. Bring the DataNodes back with their volumes. See hdfs fsck.";
+        (MISSING, message)
+    } else if blocks.corrupt > 0 {
+        (CORRUPT, "Some replicas are damaged and are being replaced. Check the disks.")
+    } else if blocks.under_replicated > 0 {
+        let message = "Some blocks have too few replicas. The leader adds replicas if there are \
+                       enough DataNodes with free space.";
+        ("UnderReplicated", message)
+    } else {
+        return ConditionValue::new(true, "Healthy", "All blocks have their replicas.");
+    };
+    ConditionValue::new(false, reason, message)
+}
+
+fn deleting_ahead(blocks: BlocksStatus) -> ConditionValue {
+    if !blocks.deleting_ahead_of_backup {
+        return ConditionValue::new(false, "NotAhead", "No block that a backup needs is deleted.");
+    }
+    let message = "The backup lags and the DataNodes are nearly full, so they delete the blocks of \
+                   removed files that the backup still has. A restore would bring these files back \
+                   without their data. Repair the backup, or add space.";
+    ConditionValue::new(true, "DisksFull", message)
+}
+
+fn orphaned(blocks: BlocksStatus) -> ConditionValue {
+    if blocks.orphaned == 0 {
+        return ConditionValue::new(false, "NoneFound", "No blocks of a former cluster are kept.");
+    }
+    let message = "The DataNodes keep blocks that the former cluster wrote after its last backup. \
+                   List them with metactl datanodes orphans, and add --delete to free their space.";
+    ConditionValue::new(true, "WrittenAfterBackup", message)
+}
+
+fn from_future(blocks: BlocksStatus) -> ConditionValue {
+    if blocks.from_future == 0 {
+        return ConditionValue::new(false, "NoneFound", "No block is newer than the namespace.");
+    }
+    let message = "The DataNodes have blocks that are newer than the namespace, so no replica is \
+                   deleted. Check whether the servers run on old copies of their volumes.";
+    ConditionValue::new(true, "NamespaceIsOlder", message)
+}

@@ -1,0 +1,62 @@
+//! What the user sees of the sizes of the volumes.
+
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use metafs_crds::quantity;
+
+use super::condition::ConditionValue;
+use super::summary::Blockers;
+use crate::convert::sentence;
+use crate::names;
+use crate::validate::ValidatedCluster;
+use crate::view::{MemberView, View};
+
+/// Reason of the condition StorageReady while Kubernetes rejects larger volumes.
+pub const REFUSED: &str = "ResizeRefused";
+
+/// The size that every volume has. The declared size can be set back to it. 0: there is no volume.
+pub fn common_size(view: &View) -> Quantity {
+    let volumes = view.members.iter().filter_map(|member| member.volume.as_ref());
+    quantity::from_bytes(volumes.filter_map(|volume| volume.provided).min().unwrap_or(0))
+}
+
+/// Returns the condition StorageReady.
+pub fn condition(cluster: &ValidatedCluster, view: &View, blockers: &Blockers) -> ConditionValue {
+    let size = &cluster.storage.size.0;
+    let claims = |matches: &dyn Fn(Option<u64>) -> bool| -> Vec<String> {
+        let capacity = |member: &MemberView| member.volume.as_ref()?.capacity;
+        let members = view.all_wanted().filter(|member| matches(capacity(member)));
+        members.map(|member| names::claim(&member.name)).collect()
+    };
+    let smaller = claims(&|bytes| bytes.is_some_and(|bytes| bytes < cluster.storage_bytes));
+    let unbound = claims(&|bytes| bytes.is_none());
+    if let Some(error) = &blockers.resize_error {
+        let message = format!(
+            "The volumes cannot be resized to {size}, and keep their size. {} Set \
+             spec.storage.size back to {}, or let the storage class expand volumes. The cluster \
+             works without this.",
+            sentence(error),
+            common_size(view).0,
+        );
+        return ConditionValue::new(false, REFUSED, message);
+    }
+    if let Some(error) = &blockers.datanode_resize_error {
+        let message = format!(
+            "The volumes of the DataNodes keep their size. {} Set spec.dataNodes.storage.size \
+             back, or let the storage class expand volumes.",
+            sentence(error),
+        );
+        return ConditionValue::new(false, REFUSED, message);
+    }
+    if !unbound.is_empty() {
+        let mut message = format!("Waiting for the volumes of {}.", unbound.join(", "));
+        if common_size(view).0 == "0" {
+            message += " Until the first volume exists, spec.storage can be changed.";
+        }
+        return ConditionValue::new(false, "Unbound", message);
+    }
+    if !smaller.is_empty() {
+        let message = format!("Waiting until {} have grown to {size}.", smaller.join(", "));
+        return ConditionValue::new(false, "Resizing", message);
+    }
+    ConditionValue::new(true, "AsWanted", format!("Every volume has {size} or more."))
+}

@@ -1,0 +1,133 @@
+//! The observed state of the DataNodes: the input of all decisions about them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use metafs_admin_api::{BlocksStatus, DatanodeStatus, DatanodesStatus};
+
+use super::pod::PodView;
+use crate::names::datanodes::{DATA_PORT, HostNames};
+
+/// A DataNode without a heartbeat for this long is stale, as in HDFS.
+const STALE_MS: u64 = 30_000;
+
+/// Seconds after the start of a server in which a rollout waits for reports to it. A DataNode that
+/// runs elsewhere may never learn of a new server.
+pub const REPORT_TIMEOUT_SECONDS: u64 = 300;
+
+#[derive(Clone, Debug)]
+pub struct DataNodesView {
+    pub hosts: HostNames,
+    /// Declared number of DataNodes.
+    pub wanted: u32,
+    /// Number of pods in the StatefulSet.
+    pub pods: u32,
+    /// `None`: the resource declares no DataNodes, so all of them run elsewhere.
+    pub dead_after_seconds: Option<u32>,
+    /// The StatefulSet controller has processed the present pod template.
+    pub template_observed: bool,
+    /// All ordinals of the StatefulSet and those that have a pod or a volume, in ascending order.
+    pub nodes: Vec<DataNodeView>,
+    /// Name of the leader, if it has answered.
+    pub leader: Option<String>,
+    /// The answer of each ready server by its name. It is empty if the request failed.
+    pub servers: BTreeMap<String, DatanodesStatus>,
+    /// The servers that have answered, and have run for [`REPORT_TIMEOUT_SECONDS`].
+    pub settled_servers: BTreeSet<String>,
+    /// The wanted value of the annotation [`crate::names::datanodes::SERVERS`].
+    pub servers_annotation: String,
+    /// A majority follows the leader, and its namespace accepts writes. Otherwise the leader may
+    /// not know all files, for example before a restore.
+    pub authoritative: bool,
+}
+
+/// The observed state of one ordinal.
+#[derive(Clone, Debug)]
+pub struct DataNodeView {
+    pub ordinal: u32,
+    /// Name of the pod.
+    pub name: String,
+    /// The name that the DataNode registers with.
+    pub host: String,
+    pub pod: Option<PodView>,
+    /// IP addresses of the pod.
+    pub addresses: Vec<String>,
+    /// Value of the annotation [`crate::names::datanodes::SERVERS`].
+    pub servers_annotation: Option<String>,
+    pub rack: Rack,
+    /// Uids of the volume claims that are not being deleted.
+    pub claims: Vec<String>,
+    /// It has claims, and none of them has a volume. So it never stored a block.
+    pub unbound: bool,
+}
+
+/// The rack of a pod, from the labels of its node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Rack {
+    /// The pod has no node at present.
+    Unknown,
+    Default,
+    Path(String),
+}
+
+/// Whether a server knows the blocks of a DataNode, and receives its heartbeats.
+pub fn is_reporting(status: &DatanodeStatus) -> bool {
+    status.live && status.reported && status.last_contact_ms < STALE_MS
+}
+
+impl DataNodeView {
+    /// What a server knows under this name. It may remember predecessors with other volumes.
+    pub fn registrations<'a>(
+        &self,
+        server: &'a DatanodesStatus,
+    ) -> impl Iterator<Item = &'a DatanodeStatus> {
+        server.datanodes.iter().filter(|status| status.host_name == self.host)
+    }
+
+    /// Whether a registration comes from the present pod.
+    pub fn is_present(&self, status: &DatanodeStatus) -> bool {
+        let ip = status.address.strip_suffix(&format!(":{DATA_PORT}")).unwrap_or_default();
+        self.addresses.iter().any(|address| address == ip.trim_matches(['[', ']']))
+    }
+
+    /// Whether the present pod has reported its blocks to a server.
+    pub fn reports_to(&self, server: &DatanodesStatus) -> bool {
+        self.registrations(server).any(|status| self.is_present(status) && is_reporting(status))
+    }
+}
+
+impl DataNodesView {
+    /// The answer of the leader.
+    pub fn leader(&self) -> Option<&DatanodesStatus> {
+        self.servers.get(self.leader.as_ref()?)
+    }
+
+    pub fn blocks(&self) -> Option<BlocksStatus> {
+        self.leader()?.blocks
+    }
+
+    /// The declared DataNodes.
+    pub fn wanted_nodes(&self) -> impl Iterator<Item = &DataNodeView> {
+        self.nodes.iter().filter(|node| node.ordinal < self.wanted)
+    }
+
+    /// The ordinals of the StatefulSet.
+    pub fn nodes_in_set(&self) -> impl DoubleEndedIterator<Item = &DataNodeView> {
+        self.nodes.iter().filter(|node| node.ordinal < self.pods)
+    }
+
+    /// Returns why a DataNode is not ready, for users. `None`: all servers have its report.
+    pub fn why_unready(&self, node: &DataNodeView) -> Option<String> {
+        let name = &node.name;
+        Some(match &node.pod {
+            None => format!("{name} has no pod yet"),
+            Some(pod) if pod.terminating => format!("{name} is terminating"),
+            Some(PodView { start_error: Some(error), .. }) => format!("{name}: {error}"),
+            Some(pod) if !pod.ready => format!("{name} is not ready"),
+            Some(_) if self.leader.is_none() => format!("{name} waits for a leader"),
+            Some(_) => {
+                let (server, _) = self.servers.iter().find(|(_, known)| !node.reports_to(known))?;
+                format!("{name} has not reported its blocks to {server}")
+            }
+        })
+    }
+}

@@ -1,0 +1,348 @@
+//! The observed state of a cluster: the input of all decisions.
+//!
+//! It has durations instead of points in time, so that the decisions need no clock.
+
+pub mod backup;
+pub mod datanodes;
+mod pod;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use metafs_admin_api::{MemberProgress, NodeId, Role, Status};
+use metafs_namespace::settings::DeclaredRole;
+
+use self::datanodes::DataNodesView;
+use crate::names::Group;
+
+pub use self::pod::PodView;
+
+/// Log entries by which a member may be behind the leader and still count as caught up. A busy
+/// leader appends about as many between two requests.
+pub const CAUGHT_UP: u64 = 1000;
+/// Time in which a pod that is not ready counts as starting and not as failed.
+pub const STARTING: Duration = Duration::from_secs(60);
+/// A member that the leader has not reached for longer is not caught up.
+pub const CONTACT: Duration = Duration::from_secs(5);
+
+/// What the cluster's Secret records about its formation.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct FormationRecord {
+    /// Id of the cluster. It is written before the cluster is formed.
+    pub cluster_id: Option<String>,
+    /// The volumes that the cluster was formed from, or will be.
+    pub formed_of: Option<BTreeSet<NodeId>>,
+    /// The uid of each member's volume claim.
+    pub claims: BTreeMap<NodeId, String>,
+    /// Id of the lost cluster that this one replaces. It starts with the backup of that one.
+    pub stands_in_for: Option<String>,
+}
+
+/// The observed state of a cluster.
+#[derive(Clone, Debug)]
+pub struct View {
+    /// Name of the cluster.
+    pub cluster: String,
+    /// Declared number of voters.
+    pub voters_wanted: u32,
+    /// Number of pods in the voters' StatefulSet.
+    pub voter_pods: u32,
+    /// Declared number of read replicas.
+    pub read_replicas_wanted: u32,
+    /// Number of pods in the read replicas' StatefulSet.
+    pub read_replica_pods: u32,
+    /// The StatefulSet controller has processed the present pod templates. Only then
+    /// [`PodView::outdated`] is valid.
+    pub template_observed: bool,
+    pub record: FormationRecord,
+    /// The spec asks to restore an existing backup into a new cluster.
+    pub restores_backup: bool,
+    /// All ordinals that are declared, or have a pod or a volume. The voters come first, each group
+    /// in ascending order.
+    pub members: Vec<MemberView>,
+    /// Generation of the declared settings.
+    pub settings_generation: u64,
+    /// The user asked to reset forced roles.
+    pub restore_roles: bool,
+    /// Declared log filter.
+    pub log_filter: String,
+    pub node_loss_grace: Duration,
+    /// Version of the Secret with credentials for Tablestore, if it exists.
+    pub credentials_version: Option<String>,
+    /// `None`: the cluster has no DataNodes.
+    pub datanodes: Option<DataNodesView>,
+}
+
+/// The observed state of one ordinal.
+#[derive(Clone, Debug)]
+pub struct MemberView {
+    pub group: Group,
+    /// Ordinal in the group.
+    pub ordinal: u32,
+    /// Name of the pod, and of the member.
+    pub name: String,
+    pub pod: Option<PodView>,
+    pub volume: Option<VolumeView>,
+    /// How long the pod's node has been lost or not ready.
+    pub node_gone_for: Option<Duration>,
+    /// Status of the server, if it answers.
+    pub server: Option<Status>,
+    /// The error that the server answers instead of its status, for example because its disk failed
+    /// or its key is another one.
+    pub server_error: Option<String>,
+    /// Present log filter of the server.
+    pub log_filter: Option<String>,
+}
+
+/// The observed state of a volume claim.
+#[derive(Clone, Debug, PartialEq)]
+pub struct VolumeView {
+    pub uid: String,
+    /// The claim has lost its volume.
+    pub lost: bool,
+    /// The claim is being deleted.
+    pub terminating: bool,
+    /// Size of the volume in bytes. `None`: the claim has no volume.
+    pub capacity: Option<u64>,
+    /// The part of it that the claim requests, in bytes.
+    pub provided: Option<u64>,
+    /// How long the only node that can use the volume has been lost or not ready. `None`: the node
+    /// is ready, or other nodes can use the volume too.
+    pub node_gone_for: Option<Duration>,
+}
+
+impl MemberView {
+    /// Role of the server, if it answers.
+    pub fn role(&self) -> Option<Role> {
+        self.server.as_ref().map(|server| server.role)
+    }
+
+    /// Whether the server answers with this volume, and its pod is not being deleted. A voter
+    /// without any log entry counts, because it can vote.
+    pub fn alive(&self, node: NodeId) -> bool {
+        !self.terminating() && self.node_id() == Some(node)
+    }
+
+    /// Node id of the server, if it answers.
+    pub fn node_id(&self) -> Option<NodeId> {
+        self.server.as_ref().map(|server| server.node_id)
+    }
+
+    /// Whether the pod is not ready, but may just be starting.
+    pub fn starting(&self) -> bool {
+        self.pod.as_ref().is_some_and(|pod| {
+            !pod.ready && pod.unready_for < STARTING && pod.start_error.is_none()
+        })
+    }
+
+    /// Whether the pod's node, or the only node that can use its volume, is lost or not ready.
+    pub fn node_is_gone(&self) -> bool {
+        let of_volume = self.volume.as_ref().and_then(|volume| volume.node_gone_for);
+        self.node_gone_for.or(of_volume).is_some()
+    }
+
+    /// Whether the pod is being deleted.
+    pub fn terminating(&self) -> bool {
+        self.pod.as_ref().is_some_and(|pod| pod.terminating)
+    }
+
+    /// Whether both the pod and the server are ready.
+    pub fn ready(&self) -> bool {
+        self.pod.as_ref().is_some_and(|pod| pod.ready && !pod.terminating)
+            && self.server.as_ref().is_some_and(|server| server.health.ready)
+    }
+}
+
+impl View {
+    /// The leader. After a partition an old leader may still consider itself the leader, so the
+    /// highest term wins.
+    pub fn leader(&self) -> Option<Leader<'_>> {
+        self.members
+            .iter()
+            .filter_map(|member| Some((member, member.server.as_ref()?)))
+            .filter(|(_, server)| server.role == Role::Active)
+            .max_by_key(|(_, server)| server.term)
+            .map(|(member, status)| Leader { view: self, member, status })
+    }
+
+    /// The status of the leader, or else of the member that has applied the most log entries.
+    pub fn latest_status(&self) -> Option<&Status> {
+        let most_applied = || {
+            let servers = self.members.iter().filter_map(|member| member.server.as_ref());
+            servers.max_by_key(|server| server.applied_index)
+        };
+        self.leader().map(|leader| leader.status).or_else(most_applied)
+    }
+
+    /// Forced roles by member name. `None`: no server answers.
+    pub fn forced_roles(&self) -> Option<&BTreeMap<String, DeclaredRole>> {
+        self.latest_status().map(|status| &status.forced_roles)
+    }
+
+    /// All ordinals of the voters' StatefulSet.
+    pub fn voter_group(&self) -> impl Iterator<Item = &MemberView> {
+        self.members.iter().filter(|member| member.group == Group::Voters)
+    }
+
+    /// The declared voters.
+    pub fn wanted_voters(&self) -> impl Iterator<Item = &MemberView> {
+        self.voter_group().filter(|member| self.wants(member))
+    }
+
+    /// The declared read replicas.
+    pub fn wanted_read_replicas(&self) -> impl Iterator<Item = &MemberView> {
+        let read_replicas = self.members.iter().filter(|m| m.group == Group::ReadReplicas);
+        read_replicas.filter(|member| self.wants(member))
+    }
+
+    /// The declared voters and read replicas.
+    pub fn all_wanted(&self) -> impl Iterator<Item = &MemberView> {
+        self.wanted_voters().chain(self.wanted_read_replicas())
+    }
+
+    /// Whether the resource declares this ordinal.
+    pub fn wants(&self, member: &MemberView) -> bool {
+        let wanted = match member.group {
+            Group::Voters => self.voters_wanted,
+            Group::ReadReplicas => self.read_replicas_wanted,
+        };
+        member.ordinal < wanted
+    }
+
+    /// Whether this ordinal has a pod or will get one.
+    pub fn expects_pod(&self, member: &MemberView) -> bool {
+        let pods = match member.group {
+            Group::Voters => self.voter_pods,
+            Group::ReadReplicas => self.read_replica_pods,
+        };
+        self.wants(member) || member.ordinal < pods
+    }
+
+    /// Whether a snapshot of the member's volume was restored: its claim is new, but its node id is
+    /// not. If this is so for all voters, the whole cluster was restored, which is allowed.
+    pub fn is_restored_snapshot(&self, member: &MemberView) -> bool {
+        let recorded = member.node_id().and_then(|node| self.record.claims.get(&node));
+        let present = member.volume.as_ref().map(|volume| &volume.uid);
+        let is_new = recorded.zip(present).is_some_and(|(old, new)| old != new);
+        is_new && self.voter_group().any(|member| self.has_recorded_claim(member))
+    }
+
+    /// Whether the member's volume claim held data of the cluster before.
+    pub fn has_recorded_claim(&self, member: &MemberView) -> bool {
+        let volume = member.volume.as_ref();
+        volume.is_some_and(|volume| self.record.claims.values().any(|uid| *uid == volume.uid))
+    }
+
+    pub fn member(&self, name: &str) -> Option<&MemberView> {
+        self.members.iter().find(|member| member.name == name)
+    }
+
+    /// Whether the resource declares a voter or a read replica of that name.
+    pub fn is_wanted(&self, name: &str) -> bool {
+        self.member(name).is_some_and(|member| self.wants(member))
+    }
+
+    /// Whether the resource declares a voter of that name.
+    pub fn is_wanted_voter(&self, name: &str) -> bool {
+        self.member(name).is_some_and(|member| member.group == Group::Voters && self.wants(member))
+    }
+}
+
+/// The leader and its view of the cluster.
+#[derive(Clone, Copy)]
+pub struct Leader<'a> {
+    pub view: &'a View,
+    pub member: &'a MemberView,
+    pub status: &'a Status,
+}
+
+impl<'a> Leader<'a> {
+    /// The members of the Raft group that have a vote.
+    pub fn voters(&self) -> impl Iterator<Item = (NodeId, &'a MemberProgress)> + use<'a> {
+        self.status
+            .members
+            .iter()
+            .filter(|(_, progress)| progress.voter)
+            .map(|(id, progress)| (*id, progress))
+    }
+
+    pub fn voter_ids(&self) -> BTreeSet<NodeId> {
+        self.voters().map(|(id, _)| id).collect()
+    }
+
+    /// Node id of the voter of that name.
+    pub fn voter_named(&self, name: &str) -> Option<NodeId> {
+        self.voters().find(|(_, progress)| progress.member.name == name).map(|(id, _)| id)
+    }
+
+    /// Whether the member with this node id answers.
+    pub fn is_alive(&self, node: NodeId) -> bool {
+        self.status
+            .members
+            .get(&node)
+            .and_then(|progress| self.view.member(&progress.member.name))
+            .is_some_and(|member| member.alive(node))
+    }
+
+    /// Whether the voters have a quorum without the member of that name.
+    pub fn quorum_without(&self, name: &str) -> bool {
+        let voters = self.status.members.values().filter(|progress| progress.voter).count();
+        let alive = self
+            .voters()
+            .filter(|(id, progress)| progress.member.name != name && self.is_alive(*id))
+            .count();
+        alive > voters / 2
+    }
+
+    /// Whether a majority of the voters follows this leader. A leader that was just replaced does
+    /// not know this yet, and no data may be deleted because of its view.
+    pub fn is_followed(&self) -> bool {
+        let follows = |(node, progress): &(NodeId, &MemberProgress)| {
+            let server = self.view.member(&progress.member.name).and_then(|m| m.server.as_ref());
+            server.is_some_and(|server| server.node_id == *node && server.term == self.status.term)
+        };
+        self.voters().filter(follows).count() > self.voters().count() / 2
+    }
+
+    /// Whether a majority of the voters has every acknowledged write without the member of that
+    /// name. Only voters that run and have been ready for at least `ready_for` count.
+    pub fn has_complete_majority_without(&self, name: &str, ready_for: Duration) -> bool {
+        let is_ready = |name: &str| {
+            let pod = self.view.member(name).and_then(|member| member.pod.as_ref());
+            pod.is_some_and(|pod| pod.ready && pod.ready_for >= ready_for)
+        };
+        let complete = self
+            .voters()
+            .filter(|(_, progress)| progress.member.name != name)
+            .filter(|(node, _)| self.is_alive(*node) && self.has_all_writes(*node))
+            .filter(|(_, progress)| is_ready(&progress.member.name))
+            .count();
+        complete > self.voters().count() / 2
+    }
+
+    /// Whether the member has every acknowledged write on its volume.
+    fn has_all_writes(&self, node: NodeId) -> bool {
+        let matched = self.status.members.get(&node).and_then(|progress| progress.matched_index);
+        self.caught_up(node)
+            && (node == self.status.node_id
+                || matched.is_some_and(|matched| matched >= self.status.committed_index))
+    }
+
+    /// Whether the member has nearly all of the leader's log. This is never so for a volume that
+    /// was restored from a snapshot. It may have lost entries that the leader counts as stored.
+    pub fn caught_up(&self, node: NodeId) -> bool {
+        if node == self.status.node_id {
+            return true;
+        }
+        let Some(progress) = self.status.members.get(&node) else { return false };
+        let member = self.view.member(&progress.member.name);
+        if member.is_some_and(|member| self.view.is_restored_snapshot(member)) {
+            return false;
+        }
+        progress
+            .matched_index
+            .is_some_and(|matched| matched.saturating_add(CAUGHT_UP) >= self.status.last_log_index)
+            && progress.snapshot_percent.is_none()
+            && progress.last_contact_ms.is_none_or(|ms| u128::from(ms) <= CONTACT.as_millis())
+    }
+}
