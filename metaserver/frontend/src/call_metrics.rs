@@ -1,14 +1,13 @@
 //! Counts the calls of a frontend, and how long they take.
 //!
-//! The histograms of the Prometheus library have one lock, which every call would take. Here each
-//! thread counts by itself, and a scrape adds the counts up.
+//! The families of the Prometheus library would hash the labels of each call twice, and take three
+//! locks. Here a call takes one lock, and hashes nothing.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_per_thread::PerThread;
 use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, NoLabelSet};
@@ -47,14 +46,13 @@ pub struct CallMetricNames {
 #[derive(Clone, Debug)]
 pub struct CallMetrics {
     names: CallMetricNames,
-    shards: Arc<PerThread<Shard>>,
+    series: Arc<Mutex<BTreeMap<Key, Series>>>,
 }
 
-#[derive(Debug, Default)]
-struct Shard(Mutex<BTreeMap<[(usize, usize); 2], Series>>);
+/// The address and length of the two names of a [`Series`], which compare faster than their text.
+type Key = [(usize, usize); 2];
 
-/// An operation, a result, and their calls. The key in a shard is the address and length of the two
-/// names, which compare faster than their text.
+/// An operation, a result, and their calls.
 type Series = (&'static str, &'static str, Durations);
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -76,16 +74,16 @@ impl Durations {
 
 impl CallMetrics {
     pub fn new(names: CallMetricNames) -> Self {
-        Self { names, shards: Arc::default() }
+        Self { names, series: Arc::default() }
     }
 
     /// Records a finished call.
     pub fn observe(&self, operation: &'static str, result: &'static str, duration: Duration) {
         let seconds = duration.as_secs_f64();
-        let mut shard = self.shards.own().0.lock();
+        let mut series = self.series.lock();
         let key = [operation, result].map(|name| (name.as_ptr().addr(), name.len()));
         let (.., durations) =
-            shard.entry(key).or_insert_with(|| (operation, result, Durations::default()));
+            series.entry(key).or_insert_with(|| (operation, result, Durations::default()));
         durations.seconds += seconds;
         durations.buckets[BOUNDS.partition_point(|bound| *bound < seconds)] += 1;
     }
@@ -95,11 +93,9 @@ impl Collector for CallMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut counts = BTreeMap::<_, u64>::new();
         let mut histograms = BTreeMap::<_, Durations>::new();
-        for shard in self.shards.all() {
-            for &(operation, result, ref durations) in shard.0.lock().values() {
-                *counts.entry((operation, result)).or_default() += durations.count();
-                histograms.entry(operation).or_default().add(durations);
-            }
+        for &(operation, result, ref durations) in self.series.lock().values() {
+            *counts.entry((operation, result)).or_default() += durations.count();
+            histograms.entry(operation).or_default().add(durations);
         }
         let CallMetricNames { label, counter, histogram } = self.names;
         let mut family =

@@ -35,4 +35,4 @@ pub use connections::{
 pub use datanodes::{check_reported, has_datanodes, is_corrupt, locate};
 pub use ha::{HaError, HaService};
 pub use metafs_types::{Role, SafeMode};
-pub use metrics::{ActiveGauge, ByteCounter, GaugeGuard, PortMetrics};
+pub use metrics::{ActiveGauge, GaugeGuard, PortMetrics};

@@ -4,8 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use metafs_per_thread::PerThread;
-use prometheus_client::encoding::{EncodeMetric, MetricEncoder, NoLabelSet};
+use prometheus_client::encoding::{EncodeMetric, MetricEncoder};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::Registry;
@@ -52,39 +51,9 @@ impl PortMetrics {
     }
 }
 
-/// A number that each thread counts by itself. Clones share it.
-#[derive(Clone, Debug, Default)]
-struct Sum(Arc<PerThread<AtomicU64>>);
-
-impl Sum {
-    fn get(&self) -> u64 {
-        self.0.all().map(|part| part.load(Relaxed)).fold(0, u64::wrapping_add)
-    }
-}
-
-/// A counter for the bytes of requests or responses.
-#[derive(Clone, Debug, Default)]
-pub struct ByteCounter(Sum);
-
-impl ByteCounter {
-    pub fn inc_by(&self, bytes: u64) {
-        self.0.0.own().fetch_add(bytes, Relaxed);
-    }
-}
-
-impl EncodeMetric for ByteCounter {
-    fn encode(&self, mut encoder: MetricEncoder<'_>) -> fmt::Result {
-        encoder.encode_counter::<NoLabelSet, _, u64>(&self.0.get(), None)
-    }
-
-    fn metric_type(&self) -> MetricType {
-        MetricType::Counter
-    }
-}
-
 /// A gauge for the connections or calls that are in progress.
 #[derive(Clone, Debug, Default)]
-pub struct ActiveGauge(Sum);
+pub struct ActiveGauge(Arc<AtomicU64>);
 
 /// Decrements the gauge when it is dropped. So a cancelled task is counted correctly.
 #[derive(Debug)]
@@ -93,13 +62,12 @@ pub struct GaugeGuard<'a>(&'a AtomicU64);
 impl ActiveGauge {
     /// Counts one more until the guard is dropped.
     pub fn begin(&self) -> GaugeGuard<'_> {
-        let part = self.0.0.own();
-        part.fetch_add(1, Relaxed);
-        GaugeGuard(part)
+        self.0.fetch_add(1, Relaxed);
+        GaugeGuard(&self.0)
     }
 
     pub fn get(&self) -> u64 {
-        self.0.get()
+        self.0.load(Relaxed)
     }
 }
 
@@ -125,7 +93,7 @@ mod tests {
 
     #[test]
     fn scrape_adds_up_the_counts_of_all_threads() {
-        let (bytes, calls) = (ByteCounter::default(), ActiveGauge::default());
+        let (bytes, calls) = (Counter::<u64>::default(), ActiveGauge::default());
         let mut registry = Registry::default();
         registry.register("bytes", "Bytes", bytes.clone());
         registry.register("calls", "Calls", calls.clone());

@@ -1,6 +1,7 @@
 //! Prometheus metrics of the frontend.
 
-use metafs_frontend::{ActiveGauge, ByteCounter, CallMetricNames, CallMetrics, PortMetrics};
+use metafs_frontend::{ActiveGauge, CallMetricNames, CallMetrics, PortMetrics};
+use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::Registry;
 
 const NAMES: CallMetricNames = CallMetricNames {
@@ -15,8 +16,8 @@ pub struct RpcMetrics {
     pub(crate) calls: CallMetrics,
     pub(crate) in_flight: ActiveGauge,
     pub(crate) port: PortMetrics,
-    pub(crate) received: ByteCounter,
-    pub(crate) sent: ByteCounter,
+    pub(crate) received: Counter,
+    pub(crate) sent: Counter,
 }
 
 impl Default for RpcMetrics {
@@ -25,8 +26,8 @@ impl Default for RpcMetrics {
             calls: CallMetrics::new(NAMES),
             in_flight: ActiveGauge::default(),
             port: PortMetrics::default(),
-            received: ByteCounter::default(),
-            sent: ByteCounter::default(),
+            received: Counter::default(),
+            sent: Counter::default(),
         }
     }
 }

@@ -29,9 +29,8 @@ use std::time::Duration;
 
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::{Rows, RowsError, Settings, View};
-use metafs_per_thread::ShardedLock;
 use openraft::async_runtime::WatchReceiver;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use prometheus_client::registry::Registry;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::AbortHandle;
@@ -78,7 +77,7 @@ pub struct Node {
     fatal: Fatal,
     role: watch::Receiver<RoleState>,
     /// The role in `role`. Each read on an observer checks it.
-    raft_role: Arc<ShardedLock<RaftRole>>,
+    raft_role: Arc<RwLock<RaftRole>>,
     reads: read_index::ReadQueue,
     lease: Arc<ReadLease>,
     proposals: mpsc::UnboundedSender<write::Proposal>,
@@ -108,7 +107,7 @@ impl Node {
             Ok((identity, log, Arc::new(store)))
         })
         .await?;
-        let raft_role = Arc::new(ShardedLock::new(RaftRole::Pristine));
+        let raft_role = Arc::new(RwLock::new(RaftRole::Pristine));
         let pause =
             yielding::pause(own.name.clone(), raft_role.clone(), store.clone(), log.clone());
         let applier = Applier::start(store.clone(), pause).map_err(StartError::State)?;
@@ -434,7 +433,7 @@ async fn watch_role(
     timings: Timings,
     metrics: ConsensusMetrics,
     fatal: Fatal,
-    (role, raft_role): (watch::Sender<RoleState>, Arc<ShardedLock<RaftRole>>),
+    (role, raft_role): (watch::Sender<RoleState>, Arc<RwLock<RaftRole>>),
 ) {
     let mut server = raft.server_metrics();
     let mut applied = store.applied();

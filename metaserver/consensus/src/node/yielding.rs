@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use metafs_namespace::settings::DeclaredRole;
-use metafs_per_thread::ShardedLock;
+use parking_lot::RwLock;
 
 use super::RaftRole;
 use crate::log::LogStore;
@@ -25,7 +25,7 @@ fn yields(role: RaftRole, declared: Option<DeclaredRole>, backlog: u64) -> bool 
 /// Returns what the apply thread of the member `name` calls between its steps.
 pub(super) fn pause(
     name: String,
-    role: Arc<ShardedLock<RaftRole>>,
+    role: Arc<RwLock<RaftRole>>,
     store: Arc<StateStore>,
     log: LogStore,
 ) -> impl Fn() + Send {

@@ -17,7 +17,6 @@ mod change_log;
 mod current;
 pub mod database;
 mod entry_cache;
-mod frequent;
 pub mod machine;
 mod name_filter;
 pub mod options;
@@ -38,9 +37,8 @@ use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::{Batch, RowsError, Settings, keys};
-use metafs_per_thread::{ShardedLock, ThreadCopies};
 use openraft::EntryPayload;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{FlushOptions, Options};
 use tokio::sync::watch;
@@ -65,10 +63,10 @@ pub struct StateStore {
     /// Held to change `current` or the database. So while its owner holds the read lock of
     /// `current`, no writer waits for that lock and keeps other readers out.
     writer: Mutex<()>,
-    current: ShardedLock<Current>,
+    current: RwLock<Current>,
     /// Updated under the write lock of `current`, so it is never behind the rows that a reader has
     /// seen.
-    summary: ShardedLock<Summary>,
+    summary: RwLock<Summary>,
     caches: Caches,
     applied: watch::Sender<u64>,
     /// The last state that is certainly on disk.
@@ -108,7 +106,7 @@ impl Total {
 #[derive(Default)]
 struct Summary {
     applied: Option<LogId>,
-    settings: Option<ThreadCopies<Settings>>,
+    settings: Option<Arc<Settings>>,
     /// See [`metafs_namespace::state::State::state_id_base`].
     state_id_base: u64,
 }
@@ -117,10 +115,7 @@ impl Summary {
     fn update(&mut self, current: &Current) {
         self.applied = current.meta.last_log_id;
         self.state_id_base = current.counters.state_id_base;
-        let copied = self.settings.as_ref().map(ThreadCopies::original);
-        if copied.map(Arc::as_ptr) != current.settings.as_ref().map(Arc::as_ptr) {
-            self.settings = current.settings.clone().map(ThreadCopies::new);
-        }
+        self.settings.clone_from(&current.settings);
     }
 }
 
@@ -148,7 +143,7 @@ impl StateStore {
         let options = options::database(sizes);
         let current = Current::load(Database::open(&root, &options)?)?;
         let caches = Caches::new(sizes.rows);
-        let summary = ShardedLock::<Summary>::default();
+        let summary = RwLock::<Summary>::default();
         summary.write().update(&current);
         let applied = watch::Sender::new(index(&current.meta));
         let flushed = watch::Sender::new(current.meta.clone());
@@ -159,7 +154,7 @@ impl StateStore {
             flushed,
             summary,
             writer: Mutex::default(),
-            current: ShardedLock::new(current),
+            current: RwLock::new(current),
             caches,
             applied_total: Total::default(),
             flushed_total: Total::default(),
@@ -182,7 +177,7 @@ impl StateStore {
 
     /// The replicated settings; `None` before the cluster is formed.
     pub fn settings(&self) -> Option<Arc<Settings>> {
-        self.summary.read().settings.as_ref().map(ThreadCopies::own)
+        self.summary.read().settings.clone()
     }
 
     /// Runs a long `scan` on a snapshot of the current rows. The scan does not block the apply

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
-use metafs_namespace::inode::{Dentry, Inode, Kind, ROOT};
+use metafs_namespace::inode::{Dentry, Inode, Kind};
 use metafs_namespace::state::State;
 use metafs_namespace::{
     Changes, Children, RowChange, Rows, RowsError, Settings, keys, read_child, read_children,
@@ -22,7 +22,6 @@ use rocksdb::{DB, DBAccess, DBRawIteratorWithThreadMode, ReadOptions, Snapshot};
 
 use super::change_log;
 use super::entry_cache::EntryCache;
-use super::frequent::FrequentRows;
 use super::name_filter::NameFilter;
 use super::path_cache::PathCache;
 use super::pending::{PendingRows, Visitor};
@@ -36,8 +35,6 @@ const MAX_LEASES: usize = 4096;
 /// The lock of the state machine keeps them equal to the rows. The apply thread updates them under
 /// the write lock, together with the rows. Readers add what they have read under the read lock.
 pub struct Caches {
-    /// In front of the others.
-    frequent: FrequentRows,
     inodes: Cache<u64, Arc<Inode>, InodeWeight>,
     entries: EntryCache,
     listings: Cache<u64, Listing, ListingWeight>,
@@ -85,7 +82,6 @@ impl Caches {
         // Listings and paths keep their inodes alive even if the inode cache has evicted them.
         let [entries, inodes, paths, listings] = [8, 3, 3, 2].map(|parts| bytes / 16 * parts);
         Self {
-            frequent: FrequentRows::default(),
             inodes: Cache::with_weighter(items(inodes), inodes, InodeWeight),
             entries: EntryCache::new(entries),
             // Assuming ten children in a listing.
@@ -98,7 +94,6 @@ impl Caches {
 
     /// Updates the caches with the changes of an applied batch.
     pub fn publish(&self, changes: &mut Changes) {
-        self.frequent.clear();
         if self.has_listings.load(Ordering::Relaxed) {
             self.invalidate_listings(changes);
         }
@@ -140,7 +135,6 @@ impl Caches {
     }
 
     pub fn clear(&self) {
-        self.frequent.clear();
         self.inodes.clear();
         self.entries.clear();
         self.listings.clear();
@@ -242,9 +236,6 @@ impl StateRows<'_> {
 
 impl Rows for StateRows<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
-        if key == keys::BLOCK_POOL_KEY {
-            return self.caches.frequent.block_pool(|| self.shared_get(key));
-        }
         match keys::split_retry(key) {
             Some(call) => self.replies.reply(call, |pack| self.shared_get(pack)),
             None => self.shared_get(key),
@@ -263,9 +254,6 @@ impl Rows for StateRows<'_> {
     }
 
     fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
-        if id == ROOT {
-            return self.caches.frequent.root(|| self.shared_inode(id));
-        }
         self.shared_inode(id)
     }
 
@@ -299,11 +287,11 @@ impl Rows for StateRows<'_> {
     }
 
     fn child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
-        self.caches.frequent.child(parent, name, || self.shared_child(parent, name))
+        self.shared_child(parent, name)
     }
 
     fn children(&self, directory: u64) -> Result<Listing, RowsError> {
-        self.caches.frequent.children(directory, || self.shared_children(directory))
+        self.shared_children(directory)
     }
 
     fn settings(&self) -> Result<Cow<'_, Option<Arc<Settings>>>, RowsError> {

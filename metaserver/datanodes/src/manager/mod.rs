@@ -253,7 +253,7 @@ impl Manager {
             let mut state = datanodes.state.write();
             for (id, stored) in ids.iter().zip(&stored) {
                 self.check(&mut state, round, *id, stored.as_ref(), may_copy);
-                state.bump();
+                parking_lot::RwLockWriteGuard::bump(&mut state);
             }
         }
         Ok(())

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::settings::DatanodeSettings;
-use metafs_per_thread::ShardedLock;
+use parking_lot::{RwLock, RwLockWriteGuard};
 use rand::seq::SliceRandom;
 use tokio::sync::Notify;
 
@@ -31,14 +31,14 @@ const SLICE: usize = 4096;
 /// a time that is a setting. Methods that need the time get it as `now`.
 #[derive(Debug)]
 pub struct Datanodes {
-    pub(crate) state: ShardedLock<State>,
+    pub(crate) state: RwLock<State>,
     /// Notified of new replicas. Each one is for the blocks with some ids.
     arrivals: [Notify; 32],
 }
 
 impl Default for Datanodes {
     fn default() -> Self {
-        Self { state: ShardedLock::new(State::new(Instant::now())), arrivals: Default::default() }
+        Self { state: RwLock::new(State::new(Instant::now())), arrivals: Default::default() }
     }
 }
 
@@ -140,7 +140,7 @@ impl Datanodes {
             }
             let mut state = self.state.write();
             state.add_reported(report, &slice)?;
-            state.unlock_fair();
+            RwLockWriteGuard::unlock_fair(state);
             self.arrivals.iter().for_each(Notify::notify_waiters);
             reported.extend(slice.iter().map(|replica| replica.block));
         }
@@ -150,7 +150,7 @@ impl Datanodes {
         while let Some(start) = next {
             let mut state = self.state.write();
             next = state.remove_unreported(report, &reported, start)?;
-            state.unlock_fair();
+            RwLockWriteGuard::unlock_fair(state);
         }
         Ok(())
     }

@@ -8,8 +8,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use metafs_frontend::ByteCounter;
 use metafs_frontend::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
+use prometheus_client::metrics::counter::Counter;
 use tokio::io::AsyncWrite as _;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
@@ -35,11 +35,11 @@ pub(super) struct Output {
     /// Runs while the client does not read fast enough.
     timeout: TransferTimeout,
     /// Counts written bytes.
-    sent: ByteCounter,
+    sent: Counter,
 }
 
 impl Output {
-    pub(super) fn new(write_timeout: Duration, sent: &ByteCounter) -> Self {
+    pub(super) fn new(write_timeout: Duration, sent: &Counter) -> Self {
         let (queued, writing) = (Batch::default(), Batch::default());
         let timeout = TransferTimeout::new(write_timeout, MIN_TRANSFER_RATE);
         Self { queued, writing, written: 0, timeout, sent: sent.clone() }
@@ -146,7 +146,7 @@ mod tests {
 
     #[test]
     fn growth_predicts_the_memory_of_a_response() {
-        let mut output = Output::new(Duration::from_secs(1), &ByteCounter::default());
+        let mut output = Output::new(Duration::from_secs(1), &Counter::default());
         for length in [10, 1000, 15_000, 15_000, 15_000, 300_000, 15_000] {
             let expected = output.memory() + output.growth(length);
             output.begin_response().extend_from_slice(&vec![0; length]);

@@ -6,7 +6,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use metafs_per_thread::ShardedLock;
+use parking_lot::RwLock;
 use rustix::time::{ClockId, clock_gettime};
 
 use crate::log::{LogStore, VOTE_PROMISE};
@@ -41,7 +41,7 @@ impl Confirmation {
 
 /// Keeps the last confirmation.
 pub(in crate::node) struct ReadLease {
-    last: ShardedLock<Option<Confirmation>>,
+    last: RwLock<Option<Confirmation>>,
     /// Whether a read has asked for the renewal of `last`.
     is_renewing: AtomicBool,
     log: LogStore,
@@ -49,7 +49,7 @@ pub(in crate::node) struct ReadLease {
 
 impl ReadLease {
     pub(in crate::node) fn new(log: LogStore) -> Self {
-        Self { last: ShardedLock::default(), is_renewing: AtomicBool::new(false), log }
+        Self { last: RwLock::default(), is_renewing: AtomicBool::new(false), log }
     }
 
     pub(super) fn renew(&self, confirmation: Confirmation) {
