@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::{Buf as _, Bytes};
-use metafs_namespace::{Command, encoding};
 use openraft::EntryPayload;
 use openraft::vote::RaftLeaderId;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -134,7 +133,7 @@ pub fn append<T: Serialize>(
     out: &mut Vec<u8>,
 ) -> Result<(), CodecError> {
     out.push(VERSION);
-    encoding::append(value, out).map_err(|e| CodecError::malformed(what, e))
+    postcard::to_io(value, out).map(drop).map_err(|e| CodecError::malformed(what, e))
 }
 
 /// Decodes the output of [`encode`]. Fails if bytes follow the value.
@@ -163,14 +162,6 @@ fn body<'a>(what: &'static str, bytes: &'a [u8]) -> Result<&'a [u8], CodecError>
     }
 }
 
-pub fn encode_command(command: &Command) -> Result<Vec<u8>, CodecError> {
-    encode("command", command)
-}
-
-pub fn decode_command(bytes: &[u8]) -> Result<Command, CodecError> {
-    decode("command", bytes)
-}
-
 #[derive(Serialize, Deserialize)]
 enum PayloadKind {
     Blank,
@@ -197,7 +188,7 @@ pub fn encode_entry(entry: &Entry, out: &mut Vec<u8>) -> Result<(), CodecError> 
         EntryPayload::Blank => {}
         EntryPayload::Normal(command) => out.extend_from_slice(&command.0),
         EntryPayload::Membership(m) => {
-            encoding::append(&MembershipCode::new(None, m), out).map_err(error)?;
+            postcard::to_io(&MembershipCode::new(None, m), out).map_err(error)?;
         }
     }
     Ok(())
@@ -264,7 +255,6 @@ pub fn entry_size(entry: &Entry) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use metafs_namespace::Op;
 
     fn id(index: u64) -> LogId {
         LogId::new(RaftLeaderId::new(3, 7), index)
@@ -295,10 +285,7 @@ mod tests {
         let blank = Entry { log_id: id(5), payload: EntryPayload::Blank };
         assert_eq!(round_trip(blank), [1, 3, 7, 5, 0]);
 
-        let command = Command { time_ms: 1, op: Op::Reap { max_inodes: 9 } };
-        let encoded = CommandBytes::encode(&command).unwrap();
-        assert_eq!(encoded.0.as_ref(), [1, 2, 2, 9]);
-        assert_eq!(encoded.decode().unwrap(), command);
+        let encoded = CommandBytes(Bytes::from_static(&[1, 2, 2, 9]));
         let normal = Entry { log_id: id(300), payload: EntryPayload::Normal(encoded) };
         assert_eq!(round_trip(normal), [1, 3, 7, 0xac, 2, 1, 1, 2, 2, 9]);
 

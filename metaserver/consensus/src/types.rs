@@ -1,13 +1,12 @@
 //! The types that openraft is instantiated with.
 
+use std::any::Any;
 use std::fmt;
 
 use bytes::Bytes;
-use metafs_namespace::{Command, FsError, Reply};
 use openraft::alias;
 use serde::{Deserialize, Serialize};
 
-use crate::codec::{self, CodecError};
 use crate::supervise::SupervisedRuntime;
 
 /// Name and addresses of a member.
@@ -30,23 +29,12 @@ impl fmt::Display for Peer {
     }
 }
 
-/// An encoded [`Command`].
+/// An encoded command.
 ///
 /// The leader encodes it once, and each replica decodes it when it applies it. The log and the
 /// network only pass the bytes on.
 #[derive(Clone, PartialEq, Eq)]
 pub struct CommandBytes(pub Bytes);
-
-impl CommandBytes {
-    #[cfg(test)]
-    pub fn encode(command: &Command) -> Result<Self, CodecError> {
-        codec::encode_command(command).map(|bytes| Self(bytes.into()))
-    }
-
-    pub fn decode(&self) -> Result<Command, CodecError> {
-        codec::decode_command(&self.0)
-    }
-}
 
 impl fmt::Debug for CommandBytes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -60,14 +48,12 @@ impl fmt::Display for CommandBytes {
     }
 }
 
-/// The result of applying a log entry.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome {
-    /// The reply of the namespace to a command.
-    Command(Result<Reply, FsError>),
-    /// Raft's own entry: a membership, or the blank entry of a new leader.
-    Internal,
-}
+/// What the state machine returns for a command. It never leaves the process, and is not encoded.
+pub type Reply = Box<dyn Any + Send + Sync>;
+
+/// The result of applying a log entry. `None` for Raft's own entries: a membership, or the blank
+/// entry of a new leader.
+pub type Outcome = Option<Reply>;
 
 openraft::declare_raft_types!(
     /// Openraft's type configuration.
@@ -90,4 +76,3 @@ pub type StoredMembership = alias::StoredMembershipOf<TypeConfig>;
 pub type Membership = openraft::Membership<u64, Peer>;
 /// The last applied log id and membership of a snapshot.
 pub type SnapshotMeta = alias::SnapshotMetaOf<TypeConfig>;
-pub type Raft = openraft::Raft<TypeConfig, crate::state::machine::StateMachine>;

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_consensus::{KeyFile, Node, ProposeError};
+use metafs_consensus::{KeyFile, ProposeError};
 use metafs_datanodes::Datanodes;
 use metafs_frontend::{Backend, CommittedView, Freshness, HaError, Role, SafeMode, Space};
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
@@ -17,6 +17,7 @@ use metafs_namespace::{
 use uuid::Uuid;
 
 use crate::read_wait_queue::ReadWaitQueue;
+use crate::replica::Replica;
 use crate::state::{ServerState, now_ms};
 use crate::subtree_removal::{self, Removal, RemovalError, WalkLimiter};
 use crate::{block_manager, roles};
@@ -25,7 +26,7 @@ use crate::{block_manager, roles};
 #[derive(Clone)]
 pub struct RaftBackend {
     server: Arc<ServerState>,
-    node: Arc<Node>,
+    node: Arc<Replica>,
     key: Arc<KeyFile>,
     waiting_reads: Arc<ReadWaitQueue>,
     walks: Arc<WalkLimiter>,
@@ -35,7 +36,7 @@ impl RaftBackend {
     /// `key` is for the admin API of the other members.
     pub fn new(
         server: Arc<ServerState>,
-        node: Arc<Node>,
+        node: Arc<Replica>,
         key: Arc<KeyFile>,
         waiting_reads: Arc<ReadWaitQueue>,
     ) -> Self {
@@ -46,7 +47,7 @@ impl RaftBackend {
         &self.server
     }
 
-    pub(crate) fn node(&self) -> &Arc<Node> {
+    pub(crate) fn node(&self) -> &Arc<Replica> {
         &self.node
     }
 

@@ -8,12 +8,13 @@ use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use metafs_admin_api::UploadPhase;
-use metafs_consensus::{Node, RaftRole};
+use metafs_consensus::RaftRole;
 use metafs_datanodes::{Manager, Outcome, Progress};
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::settings::TablestoreMode;
 use metafs_namespace::{Op, RowsError, View};
 
+use crate::replica::Replica;
 use crate::state::ServerState;
 
 /// Pause when there is nothing to do.
@@ -23,7 +24,7 @@ const IDLE_PAUSE: Duration = Duration::from_millis(200);
 const ERROR_PAUSE: Duration = Duration::from_secs(5);
 
 /// Runs until the server stops.
-pub async fn run(server: Arc<ServerState>, node: Arc<Node>) {
+pub async fn run(server: Arc<ServerState>, node: Arc<Replica>) {
     let (mut manager, mut role) = (None, node.role());
     let has_datanodes = || server.datanodes().capacity(Instant::now()).capacity > 0;
     loop {
@@ -49,7 +50,7 @@ pub async fn run(server: Arc<ServerState>, node: Arc<Node>) {
 }
 
 /// Returns the term of this server if it is the confirmed leader.
-pub fn leader_term(node: &Node) -> Option<u64> {
+pub fn leader_term(node: &Replica) -> Option<u64> {
     let role = node.role();
     let state = role.borrow();
     (state.role == RaftRole::Leader { confirmed: true }).then_some(state.term)
@@ -58,7 +59,7 @@ pub fn leader_term(node: &Node) -> Option<u64> {
 /// Starts or ends the manager, and runs a step. Returns whether the next one should follow at once.
 async fn advance(
     server: &Arc<ServerState>,
-    node: &Arc<Node>,
+    node: &Arc<Replica>,
     manager: &mut Option<Manager>,
 ) -> Result<bool, RowsError> {
     let changes = node.take_block_changes();
@@ -92,7 +93,7 @@ async fn advance(
 /// `None`: the namespace is being imported or restored, so it lacks blocks that were not removed.
 fn step(
     server: &ServerState,
-    node: &Node,
+    node: &Replica,
     manager: &mut Manager,
     changes: BlockChanges,
 ) -> Result<Option<Outcome>, RowsError> {

@@ -6,10 +6,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_consensus::{Node, RaftRole};
+use metafs_consensus::RaftRole;
 use metafs_namespace::{Op, Reply, RowsError};
 
 use crate::clock::Leadership;
+use crate::replica::Replica;
 use crate::state::ServerState;
 
 /// Maximum number of inodes that one command removes. A client's command never waits long for it.
@@ -50,7 +51,7 @@ fn next_task(observed: Observed) -> Option<Op> {
 ///
 /// The leader does this even without commands. So a new leader renews all leases at once, and its
 /// followers learn the time.
-async fn synchronise_clock(server: &ServerState, node: &Node) -> Result<(), RowsError> {
+async fn synchronise_clock(server: &ServerState, node: &Replica) -> Result<(), RowsError> {
     let replicated_ms = node.view(|view| view.time_ms())?;
     let role = node.raft_role();
     let leadership = match role {
@@ -73,7 +74,7 @@ async fn synchronise_clock(server: &ServerState, node: &Node) -> Result<(), Rows
     Ok(())
 }
 
-fn observe(server: &ServerState, node: &Node) -> Result<Observed, RowsError> {
+fn observe(server: &ServerState, node: &Replica) -> Result<Observed, RowsError> {
     let is_leader = matches!(node.raft_role(), RaftRole::Leader { confirmed: true });
     if !is_leader {
         return Ok(Observed {
@@ -94,7 +95,7 @@ fn observe(server: &ServerState, node: &Node) -> Result<Observed, RowsError> {
 }
 
 /// Runs until the server stops.
-pub async fn run(server: Arc<ServerState>, node: Arc<Node>) {
+pub async fn run(server: Arc<ServerState>, node: Arc<Replica>) {
     let mut pause = tokio::time::interval(IDLE_PAUSE);
     pause.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {

@@ -4,6 +4,7 @@
 //! and the backup, and serves the admin API, health checks and metrics.
 //!
 //! - [`run`]: startup and shutdown of a server; [`dev`]: a server for trying things out.
+//! - [`replica`]: joins the replicated log and the store.
 //! - [`state`]: what all parts of a server share.
 //! - [`backend`], [`ha`]: the traits through which the frontends use the namespace.
 //! - [`admin`], [`health`]: the admin API; health checks and metrics.
@@ -24,11 +25,13 @@ pub mod health;
 pub mod housekeeping;
 mod http_port;
 mod listen;
+mod live_backup;
 mod log_writer;
 pub mod logging;
 pub mod metactl;
 pub mod process;
 pub mod read_wait_queue;
+pub mod replica;
 mod resources;
 pub mod roles;
 pub mod run;

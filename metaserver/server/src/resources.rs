@@ -4,8 +4,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use metafs_consensus::{CONNECTIONS, CacheSizes, OPEN_FILES};
+use metafs_consensus::CONNECTIONS;
 use metafs_frontend::{Capacity, UNRESERVED_MEMORY};
+use metafs_store::{CacheSizes, OPEN_FILES};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// File descriptors that are reserved for the server itself. RocksDB fails if it cannot open a

@@ -10,11 +10,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use metafs_admin_api::Role;
-use metafs_consensus::{Node, RaftRole, Status};
+use metafs_consensus::{RaftRole, Status};
 use metafs_namespace::Settings;
 use metafs_namespace::settings::DeclaredRole;
 
 use crate::read_wait_queue::ObserverMetrics;
+use crate::replica::Replica;
 
 /// Number of election timeouts without a leader after which an observer campaigns. It may have the
 /// only copy of the last committed entry, and then no other member can be elected.
@@ -89,12 +90,12 @@ fn transfer_candidate(status: &Status, settings: &Settings, timeout: Duration) -
 }
 
 /// Returns the role that the settings declare for this server; `None` before the cluster is formed.
-pub fn declared(node: &Node) -> Option<DeclaredRole> {
+pub fn declared(node: &Replica) -> Option<DeclaredRole> {
     node.settings().map(|settings| settings.role_of(&node.own().name))
 }
 
 /// Decides at startup whether the server may campaign, before [`run`] does so regularly.
-pub fn initialise(node: &Node, election_max: Duration) {
+pub fn initialise(node: &Replica, election_max: Duration) {
     let observed = Observed {
         declared: declared(node).unwrap_or(DeclaredRole::Standby),
         is_leader: false,
@@ -106,7 +107,7 @@ pub fn initialise(node: &Node, election_max: Duration) {
 }
 
 /// Applies the decisions, and updates the lag metrics, until the server stops.
-pub async fn run(node: Arc<Node>, metrics: ObserverMetrics, election_max: Duration) {
+pub async fn run(node: Arc<Replica>, metrics: ObserverMetrics, election_max: Duration) {
     let mut tick = tokio::time::interval((election_max / 8).max(Duration::from_millis(20)));
     tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut campaigning: Option<bool> = None;

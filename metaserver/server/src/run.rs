@@ -10,9 +10,10 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_consensus::{CacheSizes, KeyFile, LogLimits, Node, NodeConfig, Timings, purge_stopped};
+use metafs_consensus::{KeyFile, LogLimits, NodeConfig, Timings};
 use metafs_frontend::{Connections, PortMetrics};
 use metafs_rpc::RpcMetrics;
+use metafs_store::CacheSizes;
 use metafs_webhdfs::WebMetrics;
 use parking_lot::RwLock;
 use prometheus_client::metrics::info::Info;
@@ -32,6 +33,7 @@ use crate::health::{self, HealthPort};
 use crate::logging::LogFilter;
 use crate::process::{self, ProcessCollector};
 use crate::read_wait_queue::{ObserverMetrics, ReadWaitQueue};
+use crate::replica::{Replica, purge_stopped};
 use crate::resources::{self, Resources};
 use crate::state::ServerState;
 use crate::tasks::Tasks;
@@ -261,21 +263,18 @@ async fn start_node(
     listener: TcpListener,
     key: Arc<KeyFile>,
     caches: CacheSizes,
-) -> Result<Arc<Node>, RunError> {
+) -> Result<Arc<Replica>, RunError> {
     let config = server.config();
     let RaftTimings { heartbeat_ms, election_min_ms, election_max_ms, read_leases } =
         config.timings;
-    let node = Node::start(NodeConfig {
-        data_dir: config.data_dir.clone(),
+    let node = NodeConfig {
         own: config.own.clone(),
         listener,
         key,
         timings: Timings { heartbeat_ms, election_min_ms, election_max_ms, read_leases },
         limits: LogLimits::default(),
-        caches,
-    })
-    .await?;
-    Ok(node)
+    };
+    Ok(Replica::start(&config.data_dir, caches, node).await?)
 }
 
 /// Waits until the volume has enough free space. Returns false if the server is asked to stop.

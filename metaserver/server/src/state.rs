@@ -4,19 +4,20 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use metafs_consensus::{Applied, Node, ProposeError};
+use metafs_consensus::ProposeError;
 use metafs_datanodes::Datanodes;
 use metafs_namespace::{Command, Op};
 
-use crate::backup::LiveStatus;
 use crate::clock::{Clock, Stamp};
 use crate::config::Config;
+use crate::live_backup::LiveStatus;
+use crate::replica::{Applied, Replica};
 
 /// The state of one server.
 pub struct ServerState {
     config: Config,
     started: Instant,
-    node: OnceLock<Arc<Node>>,
+    node: OnceLock<Arc<Replica>>,
     stopped: parking_lot::RwLock<Option<String>>,
     /// Whether `stopped` has a reason. Every request checks it, and so needs no lock.
     is_stopped: AtomicBool,
@@ -62,12 +63,12 @@ impl ServerState {
     }
 
     /// The Raft node; `None` until it has started.
-    pub fn node(&self) -> Option<&Arc<Node>> {
+    pub fn node(&self) -> Option<&Arc<Replica>> {
         self.node.get()
     }
 
     /// Sets the Raft node. Only the first call has an effect.
-    pub fn set_node(&self, node: Arc<Node>) {
+    pub fn set_node(&self, node: Arc<Replica>) {
         let _ = self.node.set(node);
     }
 
@@ -89,7 +90,7 @@ impl ServerState {
     ///
     /// # Errors
     /// The outcome is never unknown, as the command itself is not proposed yet.
-    pub async fn stamp(&self, node: &Node) -> Result<i64, ProposeError> {
+    pub async fn stamp(&self, node: &Replica) -> Result<i64, ProposeError> {
         let anchor = match self.clock.stamp(node.leader_time()) {
             Stamp::At(time_ms) => return Ok(time_ms),
             Stamp::RestartLeasesFirst(anchor) => anchor,

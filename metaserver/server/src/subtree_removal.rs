@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::io;
 use std::sync::Arc;
 
-use metafs_consensus::{Node, ProposeError, RaftRole};
+use metafs_consensus::{ProposeError, RaftRole};
 use metafs_namespace::subtree::{SubtreeVerdict, check_subtree};
 use metafs_namespace::{
     CallId, Caller, ErrorKind, Failure, FsError, Mutation, Op, Reply, command::RenameMode,
@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
 
+use crate::replica::Replica;
 use crate::state::ServerState;
 
 /// Maximum number of concurrent walks.
@@ -100,7 +101,7 @@ impl WalkLimiter {
 /// Checks and removes a tree. Dropping the future cancels the walk.
 pub async fn remove(
     server: Arc<ServerState>,
-    node: Arc<Node>,
+    node: Arc<Replica>,
     limiter: Arc<WalkLimiter>,
     removal: Removal,
 ) -> Result<Reply, RemovalError> {
@@ -128,7 +129,7 @@ fn interrupted() -> FsError {
 
 async fn run(
     server: &ServerState,
-    node: &Arc<Node>,
+    node: &Arc<Replica>,
     removal: &Removal,
     cancelled: &CancellationToken,
 ) -> Result<Reply, RemovalError> {
@@ -165,7 +166,7 @@ async fn run(
 
 /// Walks the tree of a check on a new thread.
 async fn check_on_thread(
-    node: Arc<Node>,
+    node: Arc<Replica>,
     check: u64,
     path: String,
     cancelled: CancellationToken,

@@ -4,11 +4,10 @@
 //! be read at once from memory ([`tail`]). One thread ([`writer`]) writes them to disk, with one
 //! fsync for all that are waiting (group commit).
 
-mod appender;
-mod record;
-mod segments;
+pub mod appender;
+pub mod record;
+pub mod segments;
 pub mod tail;
-mod upgrade;
 pub mod vote;
 mod writer;
 
@@ -27,11 +26,9 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use tokio::sync::{oneshot, watch};
 
-use crate::fatal::Fatal;
 use crate::high_water::HighWaterMarks;
-use crate::identity::Identity;
-use crate::metrics::ConsensusMetrics;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
+use crate::volume::Volume;
 use appender::{Appender, EncodedEntries};
 use record::State;
 use segments::Segments;
@@ -73,13 +70,9 @@ struct Inner {
 
 impl LogStore {
     /// Opens the log. Checks its newest segment; the others are checked when they are read.
-    pub fn open(
-        volume: Arc<Identity>,
-        fatal: Fatal,
-        metrics: ConsensusMetrics,
-    ) -> io::Result<Self> {
-        upgrade::run(&volume)?;
-        let segments = Segments::list(volume)?;
+    pub fn open(volume: Volume) -> io::Result<Self> {
+        let Volume { identity, fatal, metrics } = volume;
+        let segments = Segments::list(identity)?;
         let appender = Appender::open(segments.clone())?;
         appender.delete_purged();
         let State { last, purged, committed, vote, high_water: marks } = appender.state.clone();

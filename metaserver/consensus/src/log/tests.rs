@@ -6,12 +6,11 @@ use std::path::{Path, PathBuf};
 use openraft::EntryPayload;
 use openraft::vote::RaftLeaderId;
 use proptest::prelude::*;
-use rocksdb::{DB, Options};
 use tempfile::TempDir;
 
 use super::*;
-use crate::codec::{self, LogIdCode, VoteCode};
-use crate::node::common::copy;
+use crate::identity::Identity;
+use crate::testing::cluster::copy;
 use crate::types::CommandBytes;
 
 fn id(term: u64, index: u64) -> LogId {
@@ -26,13 +25,13 @@ fn entry(term: u64, index: u64, size: usize) -> Entry {
 async fn open(dir: &Path) -> io::Result<LogStore> {
     // The previous user of the volume may not have unlocked it yet.
     let volume = loop {
-        match Identity::open(dir) {
+        match Volume::open(dir) {
             Ok(volume) => break volume,
             Err(crate::identity::IdentityError::Locked(_)) => tokio::task::yield_now().await,
             Err(e) => panic!("{e}"),
         }
     };
-    LogStore::open(Arc::new(volume), Fatal::default(), ConsensusMetrics::default())
+    LogStore::open(volume)
 }
 
 /// Appends entries and waits until they are durable.
@@ -230,106 +229,6 @@ async fn most_writes_do_not_change_the_size_of_the_file() {
     log.close().await;
 }
 
-/// Writes a log of an earlier version: entries 0 to 2 in format 1, and 3 to 6 in format 2.
-fn write_rocksdb_log(dir: &Path, purged: Option<LogId>) -> Vec<Entry> {
-    drop(Identity::open(dir).unwrap());
-    let mut options = Options::default();
-    options.create_if_missing(true);
-    options.create_missing_column_families(true);
-    let db = DB::open_cf(&options, Identity::log_dir(dir), ["entries", "meta"]).unwrap();
-    let put = |family, key: &[u8], value: Vec<u8>| {
-        db.put_cf(db.cf_handle(family).unwrap(), key, value).unwrap();
-    };
-    let entries: Vec<_> = (0..7).map(|index| entry(1, index, 10)).collect();
-    for entry in &entries[..3] {
-        let mut record = Vec::new();
-        codec::encode_entry(entry, &mut record).unwrap();
-        put("entries", &entry.log_id.index.to_be_bytes(), record);
-    }
-    // This row was truncated.
-    put("entries", &9_u64.to_be_bytes(), vec![9]);
-    let family = db.cf_handle("entries").unwrap();
-    db.flush_cf(family).unwrap();
-    db.delete_range_cf(family, 3_u64.to_be_bytes(), u64::MAX.to_be_bytes()).unwrap();
-    let mut run = vec![0];
-    codec::encode_entries(&entries[3..], &mut run).unwrap();
-    put("entries", &6_u64.to_be_bytes(), run);
-    let log_id = |id: LogId| codec::encode("log id", &LogIdCode::from(id)).unwrap();
-    put("meta", b"committed", log_id(id(1, 5)));
-    put("meta", b"vote", codec::encode("vote", &VoteCode::from(Vote::new(4, 2))).unwrap());
-    let marks = HighWaterMarks::default();
-    marks.raise([(9, id(1, 2))]);
-    put("meta", b"high-water", marks.encode().unwrap());
-    purged.into_iter().for_each(|purged| put("meta", b"purged", log_id(purged)));
-    entries
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn log_in_rocksdb_is_converted_and_its_files_are_deleted() {
-    for (purged, first) in [(None, 0), (Some(id(1, 4)), 5), (Some(id(2, 50)), 7)] {
-        let dir = TempDir::new().unwrap();
-        let entries = write_rocksdb_log(dir.path(), purged);
-        let files = Identity::log_dir(dir.path());
-        let mut log = open(dir.path()).await.unwrap();
-        for _ in 0..2 {
-            assert_eq!(log.try_get_log_entries(..).await.unwrap(), entries[first..]);
-            assert_eq!((log.purged(), log.committed()), (purged, Some(id(1, 5))));
-            assert_eq!(
-                (log.vote(), log.high_water().get(9)),
-                (Some(Vote::new(4, 2)), Some(id(1, 2)))
-            );
-            assert_eq!(segments(dir.path()).len(), 1);
-            for leftover in ["UPGRADED", "000009.sst"] {
-                fs::write(files.join(leftover), "").unwrap();
-            }
-            log = reopen(log, dir.path()).await;
-        }
-        log.close().await;
-    }
-}
-
-/// The first attempt fails after most entries. It must have freed their space.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn conversion_frees_space_as_it_goes_and_continues_after_a_failure() {
-    let dir = TempDir::new().unwrap();
-    let mut entries = write_rocksdb_log(dir.path(), None);
-    entries.extend((7..207).map(|index| entry(1, index, 100_000)));
-    let put = |index: u64, record: Vec<u8>, compacts: bool| {
-        let (options, files) = (Options::default(), Identity::log_dir(dir.path()));
-        let db = DB::open_cf(&options, files, ["entries", "meta"]).unwrap();
-        let family = db.cf_handle("entries").unwrap();
-        db.put_cf(family, index.to_be_bytes(), record).unwrap();
-        if compacts {
-            db.compact_range_cf(family, None::<&[u8]>, None::<&[u8]>);
-        }
-    };
-    let run = |entries: &[Entry]| {
-        let mut run = vec![0];
-        codec::encode_entries(entries, &mut run).unwrap();
-        run
-    };
-    let (large, last) = entries[7..].split_at(195);
-    for part in large.chunks(5) {
-        put(part[4].log_id.index, run(part), true);
-    }
-    put(206, vec![9], false);
-    let tables = || {
-        segments(dir.path())
-            .iter()
-            .filter(|path| path.extension().is_some_and(|e| e == "sst"))
-            .count()
-    };
-    let before = tables();
-    let error = open(dir.path()).await.err().expect("an error").to_string();
-    assert!(error.contains("format version 9"), "{error}");
-    assert!(tables() < before / 2, "{} of {before}", tables());
-
-    put(206, run(last), false);
-    let mut log = open(dir.path()).await.unwrap();
-    assert!(log.try_get_log_entries(..).await.unwrap() == entries);
-    log.close().await;
-}
-
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
@@ -340,8 +239,10 @@ proptest! {
     ) {
         tokio::runtime::Runtime::new().unwrap().block_on(async {
             let dir = TempDir::new().unwrap();
-            let mut model = write_rocksdb_log(dir.path(), None);
+            let mut model: Vec<_> = (0..7).map(|index| entry(1, index, 10)).collect();
             let (mut log, mut first) = (open(dir.path()).await.unwrap(), 0);
+            append(&mut log, model.clone()).await.unwrap();
+            log = reopen(log, dir.path()).await;
             for ((step, count, reopens), term) in steps.into_iter().zip(2..) {
                 let end = model.len() as u64;
                 match step {

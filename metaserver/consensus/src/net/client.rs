@@ -14,7 +14,6 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt};
-use metafs_namespace::settings::DeclaredRole;
 use openraft::RaftNetworkFactory;
 use openraft::error::{ReplicationClosed, StreamingError};
 use openraft::network::{Backoff, RPCOption, RaftNetworkV2};
@@ -31,9 +30,9 @@ use super::append_stream::{
 use super::connection::{CallError, Connection, Link};
 use super::message::{self, AppendAnswer, TransferMessage, VoteAnswer, VoteMessage, request};
 use crate::codec::VoteCode;
+use crate::machine::StateMachine;
+use crate::machine::adapter::{NodeSnapshot, SnapshotData};
 use crate::snapshot;
-use crate::state::StateStore;
-use crate::state::machine::{NodeSnapshot, SnapshotData};
 use crate::types::{Peer, TypeConfig, Vote};
 
 /// The connections to all other members.
@@ -106,19 +105,19 @@ impl Peers {
 /// Creates a [`PeerClient`] for each use that openraft makes of a member.
 pub struct NetworkFactory {
     peers: Arc<Peers>,
-    store: Arc<StateStore>,
+    machine: Arc<dyn StateMachine>,
 }
 
 impl NetworkFactory {
-    /// `store` has the replicated settings, which contain the roles of the members.
-    pub fn new(peers: Arc<Peers>, store: Arc<StateStore>) -> Self {
-        Self { peers, store }
+    /// `machine` knows which members are observers.
+    pub fn new(peers: Arc<Peers>, machine: Arc<dyn StateMachine>) -> Self {
+        Self { peers, machine }
     }
 
     fn client(&self, target: u64, peer: &Peer, heartbeats: bool) -> PeerClient {
         let (context, links) = (self.peers.context.clone(), self.peers.links(target, peer));
-        let (store, name) = (self.store.clone(), peer.name.clone());
-        PeerClient { context, store, target, name, links, heartbeats }
+        let (machine, name) = (self.machine.clone(), peer.name.clone());
+        PeerClient { context, machine, target, name, links, heartbeats }
     }
 }
 
@@ -137,7 +136,7 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
 /// Sends openraft's requests to one member.
 pub struct PeerClient {
     context: Arc<Context>,
-    store: Arc<StateStore>,
+    machine: Arc<dyn StateMachine>,
     target: u64,
     name: String,
     links: Arc<Links>,
@@ -147,16 +146,16 @@ pub struct PeerClient {
 /// Whether the member `name` is notified of each new commit index at once.
 ///
 /// This is so for observers, because clients read there, and until the settings are known.
-fn notify_immediately(store: &StateStore, name: &str) -> bool {
-    store.settings().is_none_or(|settings| settings.role_of(name) == DeclaredRole::Observer)
+fn notify_immediately(machine: &dyn StateMachine, name: &str) -> bool {
+    machine.observers().is_none_or(|observers| observers.contains(name))
 }
 
 /// Whether the entries for a follower may wait while commits do not need it.
 ///
 /// Not in a cluster with observers. They need entries at once, so the standbys would be the ones
 /// that wait. After a crash of the leader, no standby would have enough entries to be elected.
-fn may_pause(store: &StateStore) -> bool {
-    store.settings().is_some_and(|settings| !settings.has_observers())
+fn may_pause(machine: &dyn StateMachine) -> bool {
+    machine.observers().is_some_and(|observers| observers.is_empty())
 }
 
 impl PeerClient {
@@ -222,16 +221,16 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
                 Ok(connection) => connection,
                 Err(error) => return Ok(failing_stream(input, rpc_error(error)).boxed()),
             };
-            let (store, name) = (self.store.clone(), self.name.clone());
+            let (machine, name) = (self.machine.clone(), self.name.clone());
             let config = StreamConfig {
                 context: self.context.clone(),
                 connection,
                 stream: self.links.next_stream.fetch_add(1, Ordering::Relaxed),
                 may_pause: {
-                    let store = store.clone();
-                    Box::new(move || may_pause(&store))
+                    let machine = machine.clone();
+                    Box::new(move || may_pause(&*machine))
                 },
-                notify_immediately: Box::new(move || notify_immediately(&store, &name)),
+                notify_immediately: Box::new(move || notify_immediately(&*machine, &name)),
             };
             Ok(append(config, input))
         })

@@ -28,10 +28,11 @@ use super::message::{
 };
 use crate::codec::VoteCode;
 use crate::log::LogStore;
+use crate::machine::StateMachine;
+use crate::machine::adapter::{Raft, SnapshotData};
 use crate::snapshot::receive::{Incoming, Received};
-use crate::state::machine::SnapshotData;
 use crate::supervise::catch_panic;
-use crate::types::{Raft, TypeConfig, Vote};
+use crate::types::{TypeConfig, Vote};
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -49,6 +50,7 @@ pub struct Server {
     context: Arc<Context>,
     raft: Raft,
     log: LogStore,
+    machine: Arc<dyn StateMachine>,
     admission: Admission,
     /// When a rejection was last logged, and how many were not logged since.
     rejections: Mutex<Option<(Instant, u64)>>,
@@ -57,12 +59,18 @@ pub struct Server {
 }
 
 impl Server {
-    /// `log` is the log of `raft`.
-    pub fn new(context: Arc<Context>, raft: Raft, log: LogStore) -> Arc<Self> {
+    /// `log` and `machine` are those of `raft`.
+    pub fn new(
+        context: Arc<Context>,
+        raft: Raft,
+        log: LogStore,
+        machine: Arc<dyn StateMachine>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             context,
             raft,
             log,
+            machine,
             admission: Admission::default(),
             rejections: Mutex::new(None),
             newest_snapshot: AtomicU64::new(0),
@@ -337,7 +345,7 @@ impl Session<'_> {
                     return Err(invalid("no snapshot"));
                 };
                 let vote = Vote::from(incoming.vote());
-                let received = incoming.finish().await?;
+                let received = incoming.finish(server.machine.clone()).await?;
                 return install(&server.raft, vote, received).await.map(Some);
             }
         }

@@ -10,26 +10,6 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use super::Node;
 use super::status::RaftRole;
 
-/// The exported RocksDB properties of the state machine, with their metric names and descriptions.
-const PROPERTIES: [(&str, &str, &str); 8] = [
-    ("estimate-num-keys", "rows", "Estimated number of rows in the state machine"),
-    ("total-sst-files-size", "sst_bytes", "Bytes of the state machine's SST files"),
-    ("total-blob-file-size", "blob_bytes", "Bytes of the state machine's blob files"),
-    ("cur-size-all-mem-tables", "memtable_bytes", "Bytes of the state machine's write buffers"),
-    ("block-cache-usage", "block_cache_bytes", "Bytes of the state machine's block cache in use"),
-    (
-        "estimate-table-readers-mem",
-        "table_reader_bytes",
-        "Bytes of the state machine's open tables",
-    ),
-    ("num-running-compactions", "compactions", "Running compactions of the state machine"),
-    (
-        "is-write-stopped",
-        "write_stopped",
-        "Whether RocksDB has stopped writes to the state machine",
-    ),
-];
-
 pub(super) struct Gauges(pub Arc<Node>);
 
 impl fmt::Debug for Gauges {
@@ -75,11 +55,6 @@ impl Collector for Gauges {
             "Log entries that the slowest follower does not have; 0 on followers",
             lag.unwrap_or(0),
         )?;
-        for (property, name, help) in PROPERTIES {
-            if let Some(value) = self.0.store.property(&format!("rocksdb.{property}")) {
-                gauge(&format!("metafs_rocksdb_{name}"), help, value)?;
-            }
-        }
         Ok(())
     }
 }

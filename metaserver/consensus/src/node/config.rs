@@ -1,7 +1,6 @@
 //! The configuration of a node, the errors of its start, and openraft's configuration.
 
 use std::io;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +10,6 @@ use tokio::net::TcpListener;
 
 use crate::identity::IdentityError;
 use crate::net::pacing::MAX_ENTRIES;
-use crate::state::options::CacheSizes;
 use crate::types::Peer;
 
 use super::maintenance::LogLimits;
@@ -60,7 +58,6 @@ impl Timings {
 }
 
 pub struct NodeConfig {
-    pub data_dir: PathBuf,
     /// The name and addresses of this member.
     pub own: Peer,
     /// Accepts connections from other members.
@@ -68,7 +65,6 @@ pub struct NodeConfig {
     pub key: Arc<KeyFile>,
     pub timings: Timings,
     pub limits: LogLimits,
-    pub caches: CacheSizes,
 }
 
 /// Why a node does not start.

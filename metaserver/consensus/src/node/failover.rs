@@ -11,8 +11,9 @@ use std::time::Duration;
 use openraft::async_runtime::WatchReceiver;
 
 use super::{Node, Timings};
+use crate::machine::adapter::Raft;
 use crate::net::Context;
-use crate::types::{Raft, Vote};
+use crate::types::Vote;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 

@@ -10,9 +10,10 @@ use tokio::time::{MissedTickBehavior, timeout};
 
 use super::config::Timings;
 use super::status::Metrics;
+use crate::machine::adapter::Raft;
 use crate::net::Context;
 use crate::net::client::Peers;
-use crate::types::{LogId, Raft};
+use crate::types::LogId;
 
 /// Returns the last committed entry that each member has confirmed, as this leader knows it.
 ///

@@ -1,7 +1,7 @@
 //! Flushes the state machine and purges the log.
 //!
 //! This limits the log entries that a restart must replay, and the size of the log on disk. For
-//! openraft the flush is the building of a snapshot: see [`crate::state::machine`].
+//! openraft the flush is the building of a snapshot: see [`crate::machine::adapter`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,9 +12,9 @@ use tokio::time::MissedTickBehavior;
 
 use crate::fatal::Fatal;
 use crate::log::LogStore;
+use crate::machine::adapter::Raft;
+use crate::machine::tracked::TrackedMachine;
 use crate::net::{Context, SnapshotTransfer};
-use crate::state::StateStore;
-use crate::types::Raft;
 
 use super::status::Metrics;
 use super::{ClusterError, Node};
@@ -117,7 +117,7 @@ impl Node {
     pub async fn compact(&self, keep: u64) -> Result<(), ClusterError> {
         let stopped = |e: &dyn std::error::Error| ClusterError::Stopped(self.fatal_reason_or(e));
         let applied = self.applied_index();
-        let mut flushed = self.store.watch_flushed();
+        let mut flushed = self.machine.watch_flushed();
         self.raft.trigger().snapshot().await.map_err(|e| stopped(&e))?;
         flushed
             .wait_for(|meta| meta.last_log_id.map_or(0, |id| id.index) >= applied)
@@ -140,7 +140,7 @@ impl Node {
 pub(super) struct Maintenance {
     pub raft: Raft,
     pub log: LogStore,
-    pub store: Arc<StateStore>,
+    pub machine: Arc<TrackedMachine>,
     pub context: Arc<Context>,
     pub limits: LogLimits,
     pub fatal: Fatal,
@@ -154,19 +154,19 @@ impl Maintenance {
         let mut last_clean = Instant::now();
         loop {
             tick.tick().await;
-            let (entries, bytes) = self.store.unflushed();
+            let (entries, bytes) = self.machine.unflushed();
             if entries == 0 {
                 last_clean = Instant::now();
             } else if entries >= self.limits.unflushed_entries
                 || bytes >= self.limits.unflushed_bytes
                 || last_clean.elapsed() >= MAX_UNFLUSHED_AGE
             {
-                let before = self.store.flushed().last_log_id;
+                let before = self.machine.flushed().last_log_id;
                 if let Err(error) = self.raft.trigger().snapshot().await {
                     return self.fatal.raft_has_stopped(error.to_string()).await;
                 }
                 let started = Instant::now();
-                while self.store.flushed().last_log_id == before
+                while self.machine.flushed().last_log_id == before
                     && started.elapsed() < 60 * CHECK_INTERVAL
                 {
                     tick.tick().await;
@@ -189,7 +189,6 @@ impl Maintenance {
         let sending = self.context.transfers.sending();
         // Keep this borrow short: it blocks openraft.
         let metrics = self.raft.metrics().borrow_watched().clone();
-        let size = |name: &str| self.store.property(name).unwrap_or(0);
         let free =
             (self.context.space)().map_or(0, |space| space.free.saturating_sub(space.reserve()));
         LogState {
@@ -199,8 +198,7 @@ impl Maintenance {
             // Openraft only purges entries of flushes that it knows of.
             flushed: metrics.snapshot.map_or(0, |id| id.index),
             slowest_follower: slowest_follower(&metrics, &sending, self.context.request_timeout),
-            snapshot_bytes: size("rocksdb.total-sst-files-size")
-                + size("rocksdb.total-blob-file-size"),
+            snapshot_bytes: self.machine.state().checkpoint_bytes(),
             // Half of the available space. The rest is for the state machine and for snapshots.
             available_bytes: (self.log.disk_bytes() + free) / 2,
         }

@@ -1,7 +1,7 @@
 //! A node: a member of a cluster, or a server with an empty volume that can become one.
 //!
-//! [`Node::start`] opens the volume, replays the log and starts Raft with its log, state machine
-//! and network. The server crate only uses [`Node`].
+//! [`Node::start`] replays the log and starts Raft with its log, state machine
+//! and network.
 
 mod batching;
 mod collector;
@@ -18,17 +18,12 @@ mod write;
 mod yielding;
 
 #[cfg(test)]
-#[path = "../../tests/it/common.rs"]
-pub(crate) mod common;
-#[cfg(test)]
 mod tests;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use metafs_namespace::blocks::BlockChanges;
-use metafs_namespace::{Rows, RowsError, Settings, View};
 use openraft::async_runtime::WatchReceiver;
 use parking_lot::{Mutex, RwLock};
 use prometheus_client::registry::Registry;
@@ -37,8 +32,11 @@ use tokio::task::AbortHandle;
 use tokio::time::MissedTickBehavior;
 
 use crate::fatal::{Fatal, FatalReason};
-use crate::identity::Identity;
 use crate::log::LogStore;
+use crate::machine::StateMachine;
+use crate::machine::adapter::{Adapter, Raft};
+use crate::machine::applier::Applier;
+use crate::machine::tracked::TrackedMachine;
 use crate::metrics::ConsensusMetrics;
 use crate::net::client::{NetworkFactory, Peers};
 use crate::net::server::Server;
@@ -47,12 +45,9 @@ use crate::net::{
     SnapshotTransfers,
 };
 use crate::space::Space;
-use crate::state::StateStore;
-use crate::state::applier::Applier;
-use crate::state::machine::StateMachine;
-use crate::state::rows::SnapshotRows;
 use crate::supervise;
-use crate::types::{Peer, Raft};
+use crate::types::Peer;
+use crate::volume::Volume;
 
 use failover::Failover;
 use maintenance::Maintenance;
@@ -63,13 +58,13 @@ pub use maintenance::LogLimits;
 pub use membership::ClusterError;
 pub use reclaim::purge_stopped;
 pub use status::{Member, PeerProgress, RaftRole, RoleState, Status, TransferProgress};
-pub use write::{Applied, ProposeError};
+pub use write::{Applied, MAX_COMMAND, ProposeError};
 
 /// A running node.
 pub struct Node {
     raft: Raft,
     log: LogStore,
-    store: Arc<StateStore>,
+    machine: Arc<TrackedMachine>,
     applier: Arc<Applier>,
     context: Arc<Context>,
     own: Peer,
@@ -88,29 +83,32 @@ pub struct Node {
 }
 
 impl Node {
-    /// Opens or creates the volume, replays the committed log entries and starts Raft.
+    /// Opens the log of the volume, replays its committed entries into `state`, and starts Raft.
     ///
     /// With a new volume the node waits until [`Node::initialise`] forms a cluster, or until the
     /// leader of a cluster connects to it.
-    pub async fn start(config: NodeConfig) -> Result<Arc<Self>, StartError> {
-        let NodeConfig { data_dir, own, listener, key, timings, limits, caches } = config;
+    pub async fn start(
+        config: NodeConfig,
+        volume: Volume,
+        state: Arc<dyn StateMachine>,
+    ) -> Result<Arc<Self>, StartError> {
+        let NodeConfig { own, listener, key, timings, limits } = config;
         let raft_config = Arc::new(config::raft_config(timings)?);
-        let (fatal, metrics) = (Fatal::default(), ConsensusMetrics::default());
-        let (f, m) = (fatal.clone(), metrics.clone());
-        let (identity, log, store) = blocking(move || {
-            let identity = Arc::new(Identity::open(&data_dir)?);
-            let log =
-                LogStore::open(identity.clone(), f.clone(), m.clone()).map_err(StartError::Log)?;
-            let store =
-                StateStore::open_with(identity.clone(), caches, f, m).map_err(StartError::State)?;
-            replay(&log, &store, u64::MAX)?;
-            Ok((identity, log, Arc::new(store)))
+        let Volume { identity, fatal, metrics } = volume.clone();
+        let machine = Arc::new(TrackedMachine::new(state.clone()));
+        let log = blocking({
+            let (volume, machine) = (volume.clone(), machine.clone());
+            move || {
+                let log = LogStore::open(volume).map_err(StartError::Log)?;
+                replay(&log, &machine, u64::MAX)?;
+                Ok(log)
+            }
         })
         .await?;
         let raft_role = Arc::new(RwLock::new(RaftRole::Pristine));
         let pause =
-            yielding::pause(own.name.clone(), raft_role.clone(), store.clone(), log.clone());
-        let applier = Applier::start(store.clone(), pause).map_err(StartError::State)?;
+            yielding::pause(own.name.clone(), raft_role.clone(), machine.clone(), log.clone());
+        let applier = Applier::start(machine.clone(), volume, pause).map_err(StartError::State)?;
 
         let context = Arc::new(Context {
             identity: identity.clone(),
@@ -125,9 +123,9 @@ impl Node {
             purge_target: PurgeTarget::default(),
             high_water: log.high_water().clone(),
             last_log_id: {
-                let (log, store) = (log.clone(), store.clone());
+                let (log, machine) = (log.clone(), machine.clone());
                 // After the installation of a snapshot, the log is updated a moment later.
-                Box::new(move || log.last().max(store.last_applied()))
+                Box::new(move || log.last().max(machine.last_applied()))
             },
             committed: {
                 let log = log.clone();
@@ -141,10 +139,10 @@ impl Node {
         });
         let id = identity.node_id();
         let peers = Peers::new(context.clone());
-        let network = NetworkFactory::new(peers.clone(), store.clone());
-        let machine = StateMachine::new(store.clone(), applier.clone(), metrics.clone());
-        let answered = machine.watch_answered();
-        let raft = Raft::new(id, raft_config, network, log.clone(), machine);
+        let network = NetworkFactory::new(peers.clone(), state.clone());
+        let adapter = Adapter::new(machine.clone(), applier.clone(), metrics.clone());
+        let answered = adapter.watch_answered();
+        let raft = Raft::new(id, raft_config, network, log.clone(), adapter);
         let raft = supervise::scope(fatal.clone(), raft)
             .await
             .map_err(|e| StartError::Raft(e.to_string()))?;
@@ -156,7 +154,7 @@ impl Node {
         let node = Arc::new(Self {
             raft: raft.clone(),
             log: log.clone(),
-            store: store.clone(),
+            machine: machine.clone(),
             applier,
             context: context.clone(),
             own,
@@ -171,11 +169,11 @@ impl Node {
             campaigns: Arc::new(AtomicBool::new(true)),
             tasks: Mutex::default(),
         });
-        let server = Server::new(context.clone(), raft.clone(), log.clone());
+        let server = Server::new(context.clone(), raft.clone(), log.clone(), state);
         let checker = LeadershipChecker::new(
             raft.clone(),
             log.clone(),
-            store.clone(),
+            machine.clone(),
             context.clone(),
             peers.clone(),
             timings,
@@ -187,7 +185,7 @@ impl Node {
         node.spawn("the write queue", writes);
         let roles = (role_sender, node.raft_role.clone());
         let role_watcher =
-            watch_role(raft.clone(), store.clone(), timings, metrics, fatal.clone(), roles);
+            watch_role(raft.clone(), machine.clone(), timings, metrics, fatal.clone(), roles);
         node.spawn("the role watcher", role_watcher);
         let high_water = high_water::run(raft.clone(), peers, context.clone(), timings);
         node.spawn("the sender of high-water marks", high_water);
@@ -195,7 +193,7 @@ impl Node {
         let failover =
             Failover { raft: raft.clone(), context: context.clone(), timings, campaigns };
         node.spawn("the failover", failover.run());
-        node.spawn("maintenance", Maintenance { raft, log, store, context, limits, fatal }.run());
+        node.spawn("maintenance", Maintenance { raft, log, machine, context, limits, fatal }.run());
         Ok(node)
     }
 
@@ -230,53 +228,17 @@ impl Node {
 
     /// Whether the volume was never part of a cluster.
     pub fn is_pristine(&self) -> bool {
-        self.log.is_empty() && self.store.last_applied().is_none()
-    }
-
-    /// Runs `query` on the applied state.
-    ///
-    /// It must be short and must not wait, because it blocks the state machine. It must not call
-    /// `view` again.
-    pub fn view<T>(
-        &self,
-        query: impl for<'v> FnOnce(&View<'v, dyn Rows + 'v>) -> T,
-    ) -> Result<T, RowsError> {
-        let result = self.store.read(|rows| View::new(rows as &dyn Rows).map(|view| query(&view)));
-        result.inspect_err(|e| self.fatal.set(FatalReason::Read(e.to_string())))
-    }
-
-    /// Runs a long `scan` on a snapshot of the current rows. Blocks, but not the state machine.
-    pub fn with_snapshot<T, E: From<RowsError>>(
-        &self,
-        scan: impl FnOnce(&SnapshotRows<'_>) -> Result<T, E>,
-    ) -> Result<T, E> {
-        self.store.with_snapshot(scan)
-    }
-
-    /// Returns the blocks that log entries have changed since the last call. Later views and
-    /// snapshots contain these changes.
-    pub fn take_block_changes(&self) -> BlockChanges {
-        self.store.take_block_changes()
+        self.log.is_empty() && self.machine.last_applied().is_none()
     }
 
     /// The index of the last applied entry; 0 if there is none.
     pub fn applied_index(&self) -> u64 {
-        self.store.applied_index()
-    }
-
-    /// The state id of this replica, for clients.
-    pub fn state_id(&self) -> u64 {
-        self.store.state_id()
-    }
-
-    /// The state id of log index 0.
-    pub fn state_id_base(&self) -> u64 {
-        self.store.state_id_base()
+        self.machine.applied_index()
     }
 
     /// Watches the index of the last applied entry.
     pub fn applied(&self) -> watch::Receiver<u64> {
-        self.store.applied()
+        self.machine.applied()
     }
 
     /// Watches the role, the term and the leader.
@@ -287,11 +249,6 @@ impl Node {
     /// The current role of [`Node::role`].
     pub fn raft_role(&self) -> RaftRole {
         *self.raft_role.read()
-    }
-
-    /// The replicated settings; `None` before the cluster is formed.
-    pub fn settings(&self) -> Option<Arc<Settings>> {
-        self.store.settings()
     }
 
     /// The time since the last message from a leader. It has no meaning on the leader itself.
@@ -323,9 +280,9 @@ impl Node {
         let local = status::Local {
             cluster_id: self.cluster_id(),
             election_max: self.timings.election_max(),
-            applied: self.store.last_applied(),
-            has_settings: self.settings().is_some(),
-            flushed: self.store.flushed().last_log_id.map_or(0, |id| id.index),
+            applied: self.machine.last_applied(),
+            has_settings: self.machine.state().observers().is_some(),
+            flushed: self.machine.flushed().last_log_id.map_or(0, |id| id.index),
             purged: self.log.purged().map_or(0, |id| id.index),
             sending: self.context.transfers.sending(),
             receiving: self.context.transfers.receiving(),
@@ -372,12 +329,12 @@ impl Node {
             tracing::error!("Raft did not stop cleanly");
         }
         self.context.lost_leader.clear();
-        let (store, applier) = (self.store.clone(), self.applier.clone());
+        let (machine, applier) = (self.machine.clone(), self.applier.clone());
         let failed = self.fatal_reason().is_some();
         let closed = tokio::task::spawn_blocking(move || {
             applier.join();
-            let flushed = if failed { Ok(()) } else { store.flush().map(drop) };
-            store.close();
+            let flushed = if failed { Ok(()) } else { machine.flush().map(drop) };
+            machine.state().close();
             flushed
         });
         if let Ok(Err(error)) = closed.await {
@@ -397,8 +354,8 @@ async fn blocking<T: Send + 'static>(
 /// Applies the committed log entries that the state machine does not have. Blocks.
 ///
 /// Stops early when `limit` bytes are unflushed.
-fn replay(log: &LogStore, store: &StateStore, limit: u64) -> Result<(), StartError> {
-    let applied = store.last_applied();
+fn replay(log: &LogStore, machine: &TrackedMachine, limit: u64) -> Result<(), StartError> {
+    let applied = machine.last_applied();
     if let Some(applied) = applied
         && log.is_empty()
     {
@@ -415,13 +372,13 @@ fn replay(log: &LogStore, store: &StateStore, limit: u64) -> Result<(), StartErr
         return Ok(());
     }
     tracing::info!(from = next, to = end - 1, "replaying the log");
-    while next < end && store.unflushed().1 < limit {
+    while next < end && machine.unflushed().1 < limit {
         let entries = log.read_blocking(next, end).map_err(StartError::Log)?;
         let Some(last) = entries.last() else {
             break;
         };
         next = last.log_id.index + 1;
-        store.apply(&entries).map_err(StartError::State)?;
+        machine.apply_all(&entries, &|| {}).map_err(StartError::State)?;
     }
     Ok(())
 }
@@ -429,14 +386,14 @@ fn replay(log: &LogStore, store: &StateStore, limit: u64) -> Result<(), StartErr
 /// Publishes the role, counts elections and leader changes, and reports if Raft has stopped.
 async fn watch_role(
     raft: Raft,
-    store: Arc<StateStore>,
+    machine: Arc<TrackedMachine>,
     timings: Timings,
     metrics: ConsensusMetrics,
     fatal: Fatal,
     (role, raft_role): (watch::Sender<RoleState>, Arc<RwLock<RaftRole>>),
 ) {
     let mut server = raft.server_metrics();
-    let mut applied = store.applied();
+    let mut applied = machine.applied();
     let mut previous: Option<(Option<u64>, u64)> = None;
     let mut tick = tokio::time::interval(timings.election_max() / 4);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -445,7 +402,7 @@ async fn watch_role(
         if let Err(e) = &raft_metrics.running_state {
             return fatal.raft_has_stopped(e.to_string()).await;
         }
-        let last_applied = store.last_applied();
+        let last_applied = machine.last_applied();
         let now = status::role_state(&raft_metrics, last_applied, timings.election_max());
         let unconfirmed = now.role == RaftRole::Leader { confirmed: false };
         let leader = (now.leader.as_ref().map(|(id, _)| *id), now.term);

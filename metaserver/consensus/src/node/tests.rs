@@ -9,13 +9,14 @@ use openraft::raft::VoteRequest;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::net::TcpListener;
 
-use super::common::{self, Cluster, TIMEOUT, exists, mkdirs};
 use super::{Node, ProposeError};
 use crate::fatal::FatalReason;
 use crate::log::VOTE_PROMISE;
 use crate::net::connection::dial;
 use crate::net::server::Server;
 use crate::net::testing::{KEY, member};
+use crate::testing::cluster::{Cluster, TIMEOUT, copy, propose_to};
+use crate::testing::subject::{add, exists};
 use crate::types::Vote;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -26,7 +27,7 @@ async fn panic_in_rafts_core_task_stops_the_node() {
     let reason = tokio::time::timeout(Duration::from_secs(20), node.fatal()).await;
     let message = "a bug in Raft".to_owned();
     assert_eq!(reason.expect("fatal"), FatalReason::Panicked { task: "Raft", message });
-    assert!(node.propose(mkdirs("/a")).await.is_err());
+    assert!(node.propose(add("/a")).await.is_err());
     assert!(node.status().fatal.is_some());
     cluster.members[0].stop(true).await;
 }
@@ -43,7 +44,8 @@ async fn panic_in_a_connection_closes_only_this_connection_and_is_counted() {
     });
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
-    let server = Server::new(host.context.clone(), node.raft.clone(), node.log.clone());
+    let server =
+        Server::new(host.context.clone(), node.raft.clone(), node.log.clone(), node.words.clone());
     let running = tokio::spawn(server.run(listener));
 
     let id = host.context.identity.node_id();
@@ -67,14 +69,14 @@ async fn command_that_outlives_its_leader_has_an_unknown_outcome() {
     let node = cluster.members[leader].node().clone();
     // From now on the leader commits commands, but fails before it can apply them.
     node.applier.join();
-    let answer = node.propose(mkdirs("/survives")).await;
+    let answer = node.propose(add("/survives")).await;
     assert!(matches!(answer, Err(ProposeError::OutcomeUnknown(_))), "{answer:?}");
     tokio::time::timeout(TIMEOUT, node.fatal()).await.expect("fatal");
-    let error = node.propose(mkdirs("/refused")).await;
+    let error = node.propose(add("/refused")).await;
     assert!(matches!(error, Err(ProposeError::Stopped(_))), "{error:?}");
 
     cluster.members[leader].stop(false).await;
-    cluster.propose(mkdirs("/later")).await.reply.unwrap();
+    cluster.propose(add("/later")).await.reply.unwrap();
     let next = cluster.members[cluster.leader().await].node();
     assert!(exists(next, "/survives") && !exists(next, "/refused"));
 }
@@ -118,7 +120,7 @@ async fn slow_state_machine_delays_neither_heartbeats_nor_votes() {
     cluster.checksum().await;
     let nodes: Vec<_> = cluster.members.iter().map(|member| member.node().clone()).collect();
     let term = nodes[leader].status().term;
-    nodes.iter().for_each(|node| node.store.stall.set(true));
+    nodes.iter().for_each(|node| node.words.set_stalled(true));
 
     let started = Instant::now();
     let mut writes = tokio::task::JoinSet::new();
@@ -126,18 +128,18 @@ async fn slow_state_machine_delays_neither_heartbeats_nor_votes() {
     while started.elapsed() < nodes[leader].timings.election_max() * 4 {
         for _ in 0..5 {
             let (node, number) = (nodes[leader].clone(), writes.len());
-            writes.spawn(async move { node.propose(mkdirs(&format!("/{number}"))).await });
+            writes.spawn(async move { node.propose(add(&format!("/{number}"))).await });
         }
         tokio::time::sleep(Duration::from_millis(2)).await;
         // Health probes and the network must not have to wait.
         assert!(nodes.iter().all(|node| node.status().fatal.is_none()));
-        assert!(nodes[leader].settings().is_some());
+        assert!(nodes[leader].status().has_settings);
     }
     let terms: Vec<u64> = nodes.iter().map(|node| node.status().term).collect();
     assert_eq!(terms, [term; 3], "there was an election");
     assert!(writes.len() > 2000, "{}", writes.len());
 
-    nodes.iter().for_each(|node| node.store.stall.set(false));
+    nodes.iter().for_each(|node| node.words.set_stalled(false));
     while let Some(written) = writes.join_next().await {
         written.unwrap().unwrap().reply.unwrap();
     }
@@ -177,18 +179,18 @@ async fn volume_restored_from_an_older_copy_is_rejected_by_all_members() {
     let id = cluster.members[restored].node().id();
     cluster.checksum().await;
     cluster.members[restored].stop(false).await;
-    let (dir, copy) = (cluster.members[restored].dir.clone(), cluster.root.path().join("copy"));
-    common::copy(&dir, &copy);
+    let (dir, older) = (cluster.members[restored].dir.clone(), cluster.root.path().join("copy"));
+    copy(&dir, &older);
 
     cluster.members[restored].start(&key).await;
-    let index = cluster.propose(mkdirs("/acknowledged")).await.index;
+    let index = cluster.propose(add("/acknowledged")).await.index;
     cluster.wait_applied(index).await;
     for member in [leader, other] {
         wait_for_mark(cluster.members[member].node(), id, index).await;
     }
     cluster.members[restored].stop(false).await;
     std::fs::remove_dir_all(&dir).unwrap();
-    std::fs::rename(&copy, &dir).unwrap();
+    std::fs::rename(&older, &dir).unwrap();
     cluster.members[restored].start(&key).await;
     let node = cluster.members[restored].node().clone();
     let rejected = async |by: &str| {
@@ -208,7 +210,7 @@ async fn volume_restored_from_an_older_copy_is_rejected_by_all_members() {
     assert_eq!(cluster.leader_now(), None);
 
     cluster.members[leader].start(&key).await;
-    cluster.propose(mkdirs("/later")).await.reply.unwrap();
+    cluster.propose(add("/later")).await.reply.unwrap();
     assert!(exists(cluster.members[other].node(), "/acknowledged"));
     assert!(!exists(&node, "/acknowledged"));
 }
@@ -240,7 +242,7 @@ async fn votes_confirm_at_least_the_read_index_of_openraft() {
     // In a task, as the reads of a server are. Otherwise each read would change threads.
     let rounds = tokio::spawn(async move {
         for round in 0..9 {
-            let written = common::propose_to(&leader, mkdirs(&format!("/{round}"))).await.index;
+            let written = propose_to(&leader, add(&format!("/{round}"))).await.index;
             let (start, mut index) = (cpu_time(), 0);
             for _ in 0..READS {
                 // On a busy machine, openraft may give up before the followers answer.

@@ -8,7 +8,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metafs_namespace::settings::DeclaredRole;
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::VoteRequest;
 
@@ -74,12 +73,8 @@ impl Node {
                 leader => Err(ClusterError::NotLeader { leader }),
             };
         }
-        let settings = self.settings();
-        let is_observer = |name: &str| {
-            settings
-                .as_ref()
-                .is_some_and(|settings| settings.role_of(name) == DeclaredRole::Observer)
-        };
+        let observers = self.machine.state().observers().unwrap_or_default();
+        let is_observer = |name: &str| observers.contains(name);
         let to = choose_target(&status, self.timings.election_min_ms, to, is_observer)
             .map_err(ClusterError::Rejected)?;
         tracing::info!(to, "transferring the leadership");
@@ -136,7 +131,8 @@ impl Node {
 mod tests {
     use super::*;
     use crate::node::Member;
-    use crate::node::common::{self, Cluster};
+    use crate::testing::cluster::{Cluster, wait_ready_for_transfer};
+    use crate::testing::subject::add;
     use crate::types::Peer;
 
     fn no_observers(_: &str) -> bool {
@@ -232,10 +228,10 @@ mod tests {
         let node = cluster.members[leader].node().clone();
         node.raft.trigger().transfer_leader(id).await.unwrap();
         assert_eq!(node.wait_other_leader(node.timings.election_max()).await, None);
-        let pending = node.propose(common::mkdirs("/a")).await;
+        let pending = node.propose(add("/a")).await;
         assert!(matches!(pending, Err(crate::ProposeError::Retriable(_))), "{pending:?}");
         node.undo_transfer(id, node.status().term).await.unwrap();
-        cluster.propose(common::mkdirs("/a")).await.reply.unwrap();
+        cluster.propose(add("/a")).await.reply.unwrap();
         assert_eq!(cluster.leader().await, leader);
 
         // By now the leader has noticed.
@@ -249,7 +245,7 @@ mod tests {
         let leader = cluster.leader().await;
         let node = cluster.members[leader].node();
         let (id, term) = (cluster.members[1 - leader].node().id(), node.status().term);
-        common::wait_ready_for_transfer(node, id).await;
+        wait_ready_for_transfer(node, id).await;
         assert_eq!(node.transfer_leader(Some(id)).await.unwrap(), id);
         node.undo_transfer(id, term).await.unwrap();
         let vote = node.raft.with_raft_state(|state| *state.vote_ref()).await.unwrap();

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use metafs_namespace::{Command, ErrorKind, FsError, Reply};
 use openraft::error::{ClientWriteError, ForwardReason, ForwardToLeader};
 use openraft::impls::ProgressResponder;
 use openraft::raft::ClientWriteResult;
@@ -11,13 +10,13 @@ use tokio::sync::{mpsc, watch};
 
 use super::Node;
 use super::batching::{extend_batch, next_batch};
-use crate::codec;
 use crate::fatal::Fatal;
 use crate::log::LogStore;
-use crate::types::{CommandBytes, Outcome, Peer, Raft, TypeConfig};
+use crate::machine::adapter::Raft;
+use crate::types::{CommandBytes, Peer, Reply, TypeConfig};
 
 /// Maximum size of an encoded command in bytes. An append request with it must fit into a frame.
-const MAX_COMMAND: usize = 16 << 20;
+pub const MAX_COMMAND: usize = 16 << 20;
 
 /// Maximum size of all commands in flight, in units of [`IN_FLIGHT_UNIT`] bytes. Others wait.
 pub(super) const MAX_IN_FLIGHT: usize = 64 << 10;
@@ -35,10 +34,10 @@ const LARGE_BATCH: usize = 128;
 
 /// The result of an applied command.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Applied {
+pub struct Applied<R = Reply> {
     /// The log index of the command.
     pub index: u64,
-    pub reply: Result<Reply, FsError>,
+    pub reply: R,
 }
 
 /// Why a command was not applied, or a linearizable read is not possible.
@@ -141,20 +140,9 @@ pub(super) async fn run(
 }
 
 impl Node {
-    /// Replicates a command and waits until it is applied.
-    pub async fn propose(&self, command: Command) -> Result<Applied, ProposeError> {
+    /// Replicates a command of at most [`MAX_COMMAND`] bytes, and waits until it is applied.
+    pub async fn propose(&self, bytes: Vec<u8>) -> Result<Applied, ProposeError> {
         self.ensure_serving()?;
-        let bytes = match codec::encode_command(&command) {
-            Ok(bytes) if bytes.len() <= MAX_COMMAND => bytes,
-            Ok(bytes) => {
-                let length = bytes.len();
-                return Ok(self.reject(format!(
-                    "An operation of {length} bytes is too large; the limit is {MAX_COMMAND} bytes"
-                )));
-            }
-            Err(e) => return Ok(self.reject(format!("The operation cannot be encoded: {e}"))),
-        };
-        drop(command);
         let units = (bytes.len() / IN_FLIGHT_UNIT + 1) as u32;
         let reason = || self.fatal_reason().unwrap_or_else(|| "shutting down".into());
         let stopped = || ProposeError::Stopped(reason());
@@ -174,8 +162,8 @@ impl Node {
         self.proposals.send((bytes, responder)).map_err(|_| stopped())?;
         match tokio::time::timeout(self.write_timeout(), &mut written).await {
             Ok(Ok(Ok(response))) => match response.data {
-                Outcome::Command(reply) => Ok(Applied { index: response.log_id.index, reply }),
-                Outcome::Internal => {
+                Some(reply) => Ok(Applied { index: response.log_id.index, reply }),
+                None => {
                     let reason = "the operation was applied without a result";
                     Err(ProposeError::OutcomeUnknown(reason.into()))
                 }
@@ -199,11 +187,6 @@ impl Node {
                 )))
             }
         }
-    }
-
-    /// Returns an error for a command that cannot be proposed, as if the namespace had returned it.
-    fn reject(&self, message: String) -> Applied {
-        Applied { index: self.applied_index(), reply: Err(FsError::new(ErrorKind::Io, message)) }
     }
 
     /// After this time an election has usually decided whether the entry is committed.

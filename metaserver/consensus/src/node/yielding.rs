@@ -6,34 +6,33 @@
 
 use std::sync::Arc;
 
-use metafs_namespace::settings::DeclaredRole;
 use parking_lot::RwLock;
 
 use super::RaftRole;
 use crate::log::LogStore;
-use crate::state::StateStore;
+use crate::machine::tracked::TrackedMachine;
 
 /// A standby with so many committed entries to apply does not yield. At twice as many, its server
 /// would no longer be ready.
 const MAX_BACKLOG: u64 = 2048;
 
 /// Whether the apply thread yields. `backlog`: committed entries that are not applied yet. Pure.
-fn yields(role: RaftRole, declared: Option<DeclaredRole>, backlog: u64) -> bool {
-    role == RaftRole::Follower && declared == Some(DeclaredRole::Standby) && backlog < MAX_BACKLOG
+fn yields(role: RaftRole, is_observer: Option<bool>, backlog: u64) -> bool {
+    role == RaftRole::Follower && is_observer == Some(false) && backlog < MAX_BACKLOG
 }
 
 /// Returns what the apply thread of the member `name` calls between its steps.
 pub(super) fn pause(
     name: String,
     role: Arc<RwLock<RaftRole>>,
-    store: Arc<StateStore>,
+    machine: Arc<TrackedMachine>,
     log: LogStore,
 ) -> impl Fn() + Send {
     move || {
         let role = *role.read();
-        let declared = store.settings().map(|settings| settings.role_of(&name));
+        let is_observer = machine.state().observers().map(|observers| observers.contains(&name));
         let committed = log.committed().map_or(0, |id| id.index);
-        if yields(role, declared, committed.saturating_sub(store.applied_index())) {
+        if yields(role, is_observer, committed.saturating_sub(machine.applied_index())) {
             // This returns at once if no other thread is ready to run.
             std::thread::yield_now();
         }
@@ -46,11 +45,11 @@ mod tests {
 
     #[test]
     fn only_a_standby_that_keeps_up_yields() {
-        let standby = Some(DeclaredRole::Standby);
+        let standby = Some(false);
         assert!(yields(RaftRole::Follower, standby, MAX_BACKLOG - 1));
         assert!(!yields(RaftRole::Follower, standby, MAX_BACKLOG));
-        for declared in [None, Some(DeclaredRole::Observer)] {
-            assert!(!yields(RaftRole::Follower, declared, 1));
+        for is_observer in [None, Some(true)] {
+            assert!(!yields(RaftRole::Follower, is_observer, 1));
         }
         let leader = |confirmed| RaftRole::Leader { confirmed };
         for role in [RaftRole::Learner, RaftRole::Candidate, leader(false), leader(true)] {

@@ -1,6 +1,6 @@
 //! Transfers snapshots of the state machine to members that are too far behind the log.
 //!
-//! The leader creates a RocksDB checkpoint and sends its files ([`send`]). The receiver verifies
+//! The leader creates a checkpoint and sends its files ([`send`]). The receiver verifies
 //! them ([`receive`]), and the state machine installs the result.
 //!
 //! Each side needs memory for one chunk of a file. The checkpoint consists of hard links. The

@@ -1,6 +1,6 @@
 //! Receives a snapshot into a separate directory.
 //!
-//! The length and the checksum of each file are verified. Then the database is opened to check that
+//! The length and the checksum of each file are verified. Then the state machine checks that
 //! it contains the state that the manifest describes. The current state does not change here.
 
 use std::collections::BTreeSet;
@@ -14,10 +14,10 @@ use xxhash_rust::xxh3::Xxh3;
 
 use crate::codec::VoteCode;
 use crate::identity::{Identity, sync_dir};
+use crate::machine::StateMachine;
 use crate::net::message::{self, FileEntry, Manifest};
 use crate::net::{Context, SnapshotTransfer};
 use crate::space::Space;
-use crate::state::{database, options};
 use crate::types::SnapshotMeta;
 
 /// Maximum number of files in a snapshot.
@@ -146,7 +146,7 @@ impl Incoming {
     }
 
     /// Checks that the snapshot is complete and contains the expected state.
-    pub async fn finish(mut self) -> io::Result<Received> {
+    pub async fn finish(mut self, machine: Arc<dyn StateMachine>) -> io::Result<Received> {
         if let Some(missing) = self.manifest.files.get(self.current) {
             return Err(invalid(format!("{} was not sent", missing.name)));
         }
@@ -154,7 +154,7 @@ impl Incoming {
         let checked = path.clone();
         let found = tokio::task::spawn_blocking(move || {
             sync_dir(&checked)?;
-            database::inspect(&checked, &options::database(Default::default()))
+            machine.inspect(&checked)
         })
         .await
         .map_err(io::Error::other)??;
@@ -238,12 +238,9 @@ mod tests {
     use super::*;
 
     use crate::codec::LogIdCode;
-    use crate::fatal::Fatal;
-    use crate::metrics::ConsensusMetrics;
     use crate::net::testing::{KEY, Member, member};
-    use crate::state::StateStore;
-    use crate::types::{Entry, LogId, Vote};
-    use openraft::EntryPayload;
+    use crate::testing::words::Words;
+    use crate::types::{LogId, Vote};
     use openraft::vote::RaftLeaderId;
 
     fn id(index: u64) -> LogId {
@@ -252,12 +249,10 @@ mod tests {
 
     /// Creates a checkpoint of a state at log index 7, and its manifest.
     fn checkpoint(from: &Member) -> (PathBuf, Manifest) {
-        let volume = from.context.identity.clone();
-        let store =
-            StateStore::open(volume, Fatal::default(), ConsensusMetrics::default()).unwrap();
-        store.apply(&[Entry { log_id: id(7), payload: EntryPayload::Blank }]).unwrap();
+        let machine = Words::at(id(7));
         let path = from.dir.path().join("checkpoint");
-        let meta = store.checkpoint(&path).unwrap();
+        machine.checkpoint(&path).unwrap();
+        let meta = machine.inspect(&path).unwrap();
         assert_eq!(meta.last_log_id, Some(id(7)));
         let mut files: Vec<FileEntry> = std::fs::read_dir(&path)
             .unwrap()
@@ -290,7 +285,7 @@ mod tests {
             }
             incoming.finish_file(&hash.digest().to_be_bytes()).await?;
         }
-        incoming.finish().await
+        incoming.finish(Words::at(id(0))).await
     }
 
     fn assert_nothing_left(to: &Member) {
@@ -309,7 +304,7 @@ mod tests {
         assert_nothing_left(&to);
 
         let flipped = |name: &str, bytes: &mut Vec<u8>| {
-            if name.ends_with(".sst") {
+            if name == "words" {
                 bytes[100] ^= 1;
             }
         };
@@ -331,11 +326,11 @@ mod tests {
         assert!(error.contains("not"), "{error}");
         assert_nothing_left(&to);
 
-        // Without files, and with files that are not a database.
+        // Without files, and with files that are not a checkpoint.
         let incoming = Incoming::begin(to.context.clone(), manifest.clone()).await.unwrap();
-        let error = incoming.finish().await.unwrap_err().to_string();
+        let error = incoming.finish(Words::at(id(0))).await.unwrap_err().to_string();
         assert!(error.contains("was not sent"), "{error}");
-        other.files.retain(|f| f.name != "CURRENT");
+        other.files.retain(|f| f.name != "meta");
         assert!(transfer(&to, &other, &path, |_, _| {}).await.is_err());
         assert_nothing_left(&to);
     }

@@ -16,10 +16,10 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::CHUNK;
 use crate::identity::Identity;
+use crate::machine::StateMachine;
+use crate::machine::adapter::{NodeSnapshot, SnapshotData};
 use crate::net::message::{self, FileEntry, Manifest, SnapshotAnswer, answer, request};
 use crate::net::{Context, SnapshotTransfer, connection, frame};
-use crate::state::StateStore;
-use crate::state::machine::{NodeSnapshot, SnapshotData};
 use crate::types::{TypeConfig, Vote};
 
 /// Time after which a receiver that accepts no data is given up.
@@ -45,7 +45,7 @@ pub async fn send(
     vote: Vote,
     snapshot: NodeSnapshot,
 ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-    let SnapshotData::Local(store) = snapshot.snapshot else {
+    let SnapshotData::Local(machine) = snapshot.snapshot else {
         let error = io::Error::other("a received snapshot cannot be sent");
         return Err(NetworkError::new(&error).into());
     };
@@ -62,7 +62,7 @@ pub async fn send(
     let stream = connection::dial(context, to, addr)
         .await
         .map_err(|e| StreamingError::Unreachable(Unreachable::new(&e)))?;
-    let result = transmit(&mut progress, stream, vote, store).await;
+    let result = transmit(&mut progress, stream, vote, machine).await;
     if let Err(error) = &result {
         tracing::warn!(node = to, %error, "could not send a snapshot");
         // Openraft retries soon after this function returns.
@@ -113,14 +113,14 @@ async fn transmit(
     progress: &mut Progress<'_>,
     stream: TcpStream,
     vote: Vote,
-    store: Arc<StateStore>,
+    machine: Arc<dyn StateMachine>,
 ) -> io::Result<SnapshotResponse<TypeConfig>> {
     let mut stream = BufWriter::with_capacity(CHUNK, stream);
     let context = progress.context;
     let rejection = tokio::select! {
         biased;
         full = wait_until_full(context) => return Err(full),
-        sent = send_checkpoint(progress, &mut stream, vote, store) => sent?,
+        sent = send_checkpoint(progress, &mut stream, vote, machine) => sent?,
     };
     if let Some(answer) = rejection {
         return Ok(answer);
@@ -152,14 +152,15 @@ async fn send_checkpoint(
     progress: &mut Progress<'_>,
     stream: &mut BufWriter<TcpStream>,
     vote: Vote,
-    store: Arc<StateStore>,
+    machine: Arc<dyn StateMachine>,
 ) -> io::Result<Option<SnapshotResponse<TypeConfig>>> {
     let dir = Identity::snapshots_dir(progress.context.identity.dir());
     let checkpoint = Checkpoint { path: dir.join(format!("{:016x}", rand::random::<u64>())) };
     // The closure owns the checkpoint, which is therefore deleted even if the transfer is cancelled
     // while it is being created.
     let (checkpoint, meta, files) = tokio::task::spawn_blocking(move || {
-        let meta = store.checkpoint(&checkpoint.path)?;
+        machine.checkpoint(&checkpoint.path)?;
+        let meta = machine.inspect(&checkpoint.path)?;
         let files = list_files(&checkpoint.path)?;
         Ok::<_, io::Error>((checkpoint, meta, files))
     })
@@ -263,16 +264,14 @@ fn list_files(dir: &Path) -> io::Result<Vec<FileEntry>> {
 mod tests {
     use std::sync::atomic::{AtomicU64, Ordering};
 
-    use openraft::EntryPayload;
     use openraft::vote::RaftLeaderId;
     use tokio::net::TcpListener;
 
     use super::*;
-    use crate::fatal::Fatal;
-    use crate::metrics::ConsensusMetrics;
     use crate::net::testing::{KEY, member};
     use crate::space::Space;
-    use crate::types::{Entry, LogId};
+    use crate::testing::words::Words;
+    use crate::types::LogId;
 
     #[tokio::test]
     async fn slow_transfer_is_aborted_when_the_senders_volume_fills_up() {
@@ -282,18 +281,14 @@ mod tests {
         Arc::get_mut(&mut from.context).unwrap().space =
             Box::new(move || Ok(Space { free: measured.load(Ordering::Relaxed), total: 10 << 30 }));
         let context = &from.context;
-        let volume = context.identity.clone();
-        let store =
-            StateStore::open(volume, Fatal::default(), ConsensusMetrics::default()).unwrap();
-        let log_id = LogId::new(RaftLeaderId::new(1, 1), 7);
-        store.apply(&[Entry { log_id, payload: EntryPayload::Blank }]).unwrap();
+        let machine = Words::at(LogId::new(RaftLeaderId::new(1, 1), 7));
         let snapshots = Identity::snapshots_dir(context.identity.dir());
         let checkpoints = || fs::read_dir(&snapshots).unwrap().count();
 
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let mut progress = Progress { context, to: 2, transfer: SnapshotTransfer::default() };
-        let sending = transmit(&mut progress, stream, Vote::new_committed(1, 1), Arc::new(store));
+        let sending = transmit(&mut progress, stream, Vote::new_committed(1, 1), machine);
         // The receiver reads the first message and then stops reading.
         let receiving = async {
             let (mut stream, _) = listener.accept().await.unwrap();

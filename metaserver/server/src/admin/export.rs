@@ -7,13 +7,13 @@ use axum::response::Response;
 use bytes::Bytes;
 use futures::{Stream, StreamExt as _, stream};
 use metafs_admin_api::{Done, ErrorCode};
-use metafs_consensus::Node;
 use metafs_namespace::command::ImportChunk;
 use metafs_namespace::export::{self, Importer};
 use metafs_namespace::{Op, RowsError, View};
 use tokio::sync::mpsc;
 
 use super::{AdminError, AdminState, done};
+use crate::replica::Replica;
 
 /// Size of a part of the stream, and of a replicated chunk of an import, in bytes.
 const PART_SIZE: usize = 256 << 10;
@@ -41,7 +41,7 @@ pub async fn export(State(admin): State<AdminState>) -> Result<Response, AdminEr
 }
 
 fn write_export(
-    node: &Node,
+    node: &Replica,
     parts: &mpsc::Sender<Result<Vec<u8>, RowsError>>,
 ) -> Result<(), RowsError> {
     node.with_snapshot(|rows| {

@@ -1,6 +1,6 @@
 //! Serves the admin API (port 8031) to callers with the cluster key.
 //!
-//! `metafs-admin-api` has the messages. Most handlers only call [`metafs_consensus::Node`].
+//! `metafs-admin-api` has the messages. Most handlers only call [`Replica`].
 
 mod audit;
 mod datanodes;
@@ -23,13 +23,14 @@ use metafs_admin_api::{
     ApiError, Done, ErrorCode, Guard, Leader, LogLevel, NodeId, VERSION, VERSION_HEADER,
     authenticate,
 };
-use metafs_consensus::{ClusterError, KeyFile, Node, Peer, ProposeError};
+use metafs_consensus::{ClusterError, KeyFile, Peer, ProposeError};
 use metafs_namespace::Op;
 use serde::de::DeserializeOwned;
 
 pub use status::readiness;
 
 use crate::logging::LogFilter;
+use crate::replica::Replica;
 use crate::state::ServerState;
 
 /// Maximum size of a request body in bytes. An import is streamed and has no limit.
@@ -51,7 +52,7 @@ impl AdminState {
         }
     }
 
-    fn node(&self) -> Result<&Arc<Node>, AdminError> {
+    fn node(&self) -> Result<&Arc<Replica>, AdminError> {
         self.server.node().ok_or_else(|| {
             let reason =
                 self.server.stopped_reason().unwrap_or_else(|| "the server is starting".into());

@@ -13,7 +13,7 @@ use metafs_namespace::admission::Admission;
 use metafs_namespace::settings::{ExistingBackup, Tablestore};
 use tokio::sync::watch;
 
-use super::replica::Replica;
+use super::replica::LeaderReplica;
 use crate::state::now_ms;
 
 /// Interval between two searches, while the user has to decide.
@@ -35,7 +35,7 @@ fn decide(found: Option<&Backup>, tablestore: &Tablestore) -> Admission {
 
 /// Searches until the caller cancels it, which happens when the decision is replicated.
 pub(super) async fn run<S: Store>(
-    replica: &Replica,
+    replica: &LeaderReplica,
     store: &S,
     tablestore: &Tablestore,
     status: &watch::Sender<UploadStatus>,
@@ -94,7 +94,7 @@ fn no_backup_of(lost: &str) -> String {
     )
 }
 
-async fn replicate(replica: &Replica, decision: Admission, backup: Option<&Backup>) {
+async fn replicate(replica: &LeaderReplica, decision: Admission, backup: Option<&Backup>) {
     if replica.node.view(|view| view.admission()).is_ok_and(|current| current == decision) {
         return;
     }

@@ -3,17 +3,18 @@
 use std::sync::Arc;
 
 use metafs_admin_api::{RecoveryState, UploadPhase};
-use metafs_consensus::Node;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 
-use super::{LiveStatus, backup_status};
+use super::status::backup_status;
+use crate::live_backup::LiveStatus;
+use crate::replica::Replica;
 
 pub struct BackupMetrics {
-    node: Arc<Node>,
+    node: Arc<Replica>,
     live: Arc<LiveStatus>,
 }
 
@@ -24,7 +25,7 @@ impl std::fmt::Debug for BackupMetrics {
 }
 
 impl BackupMetrics {
-    pub fn new(node: Arc<Node>, live: Arc<LiveStatus>) -> Self {
+    pub fn new(node: Arc<Replica>, live: Arc<LiveStatus>) -> Self {
         Self { node, live }
     }
 }

@@ -23,18 +23,19 @@ use metafs_backup::{
     Cluster, RestoreConfig, TablestoreStore, UploadConfig, UploadOutcome, release, run_restore,
     run_upload,
 };
-use metafs_consensus::{Node, RaftRole};
+use metafs_consensus::RaftRole;
 use metafs_namespace::backup;
 use metafs_namespace::settings::Tablestore;
 use metafs_tablestore::{Client, Config, ConfigError, RetryPolicy, SignatureVersion};
-use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use crate::live_backup::{LiveStatus, Publisher};
+use crate::replica::Replica;
 use crate::state::ServerState;
 use credentials::MountedCredentials;
-use replica::Replica;
+use replica::LeaderReplica;
 use restore::ReplicaSink;
 use task::{Situation, Task, next_task};
 
@@ -47,43 +48,6 @@ const DECISION_INTERVAL: Duration = Duration::from_millis(250);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Timeout for releasing the backup when the upload is switched off.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The task that publishes its status.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Publisher {
-    None,
-    Upload,
-    Restore,
-}
-
-/// The status of the upload or restore that runs on this server.
-pub struct LiveStatus {
-    upload: watch::Sender<UploadStatus>,
-    restore: watch::Sender<RestoreStatus>,
-    publisher: watch::Sender<Publisher>,
-}
-
-impl Default for LiveStatus {
-    fn default() -> Self {
-        Self {
-            upload: watch::Sender::new(UploadStatus::default()),
-            restore: watch::Sender::new(RestoreStatus::default()),
-            publisher: watch::Sender::new(Publisher::None),
-        }
-    }
-}
-
-impl LiveStatus {
-    /// Returns the status of the upload; `None` if it does not run here.
-    pub fn upload(&self) -> Option<UploadStatus> {
-        (*self.publisher.borrow() == Publisher::Upload).then(|| self.upload.borrow().clone())
-    }
-
-    /// Returns the status of the restore; `None` if it does not run here.
-    pub fn restore(&self) -> Option<RestoreStatus> {
-        (*self.publisher.borrow() == Publisher::Restore).then(|| self.restore.borrow().clone())
-    }
-}
 
 /// A task that was started.
 struct RunningTask {
@@ -114,11 +78,11 @@ fn propagate_panic(error: JoinError) {
 /// Runs until the server stops. `credentials` is the directory with the credentials.
 pub async fn run(
     server: Arc<ServerState>,
-    node: Arc<Node>,
+    node: Arc<Replica>,
     live: Arc<LiveStatus>,
     credentials: Option<PathBuf>,
 ) {
-    let replica = Arc::new(Replica { server, node: node.clone() });
+    let replica = Arc::new(LeaderReplica { server, node: node.clone() });
     let mut role = node.role();
     let mut tick = tokio::time::interval(DECISION_INTERVAL);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -155,7 +119,7 @@ pub async fn run(
     }
 }
 
-fn current_task(node: &Node) -> Task {
+fn current_task(node: &Replica) -> Task {
     let is_leader = node.raft_role() == RaftRole::Leader { confirmed: true };
     if !is_leader {
         return Task::None;
@@ -180,7 +144,7 @@ fn current_task(node: &Node) -> Task {
 }
 
 /// Returns the id and the name with which other clusters see this one.
-fn own_cluster(node: &Node) -> Cluster {
+fn own_cluster(node: &Replica) -> Cluster {
     let settings = node.settings();
     let name = settings
         .map(|settings| {
@@ -231,7 +195,7 @@ pub(crate) fn client(
 
 async fn run_task(
     task: Task,
-    replica: Arc<Replica>,
+    replica: Arc<LeaderReplica>,
     live: Arc<LiveStatus>,
     credentials: Option<PathBuf>,
     cancel: CancellationToken,

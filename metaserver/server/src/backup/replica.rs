@@ -5,24 +5,25 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use metafs_backup::{ChangeLogCoverage, ReplicaError, Snapshot, Source, Totals};
-use metafs_consensus::{Node, SnapshotRows};
 use metafs_namespace::backup::{self, UploadProgress};
 use metafs_namespace::{Op, Rows, RowsError, View, keys};
+use metafs_store::SnapshotRows;
 use tokio::sync::watch;
 
 use super::totals;
+use crate::replica::Replica;
 use crate::state::ServerState;
 
-pub(super) struct Replica {
+pub(super) struct LeaderReplica {
     pub(super) server: Arc<ServerState>,
-    pub(super) node: Arc<Node>,
+    pub(super) node: Arc<Replica>,
 }
 
 pub(super) fn unreadable(error: RowsError) -> ReplicaError {
     ReplicaError(error.to_string())
 }
 
-impl Replica {
+impl LeaderReplica {
     /// Proposes an operation, and waits until it is applied.
     pub(super) async fn propose(&self, op: Op) -> Result<(), ReplicaError> {
         let applied = self.server.propose(op).await.map_err(|e| ReplicaError(e.to_string()))?;
@@ -30,7 +31,7 @@ impl Replica {
     }
 }
 
-impl Source for Replica {
+impl Source for LeaderReplica {
     fn applied(&self) -> watch::Receiver<u64> {
         self.node.applied()
     }

@@ -13,15 +13,15 @@ use futures::{StreamExt as _, poll};
 use metafs_backup::{
     Change, Chunk, Cursor, Plan, ReplicaError, RestoreProgress, RestoredBackup, Sink, Totals,
 };
-use metafs_consensus::Node;
 use metafs_namespace::Op;
 use metafs_namespace::backup::{RestorePhase, RestoreState};
 use metafs_namespace::command::{RestoreAction, RestoreStep};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
 
-use super::replica::{Replica, unreadable};
+use super::replica::{LeaderReplica, unreadable};
 use super::totals;
+use crate::replica::Replica;
 
 /// Maximum number of steps that are proposed and not applied yet. Each has about 2 MiB.
 const MAX_IN_FLIGHT: usize = 8;
@@ -54,7 +54,7 @@ impl Checkpoint {
 }
 
 /// Returns the backup that this cluster was restored from.
-pub(super) fn restored_backup(node: &Node) -> Option<RestoredBackup> {
+pub(super) fn restored_backup(node: &Replica) -> Option<RestoredBackup> {
     let read = node.view(|view| view.restore_state()).and_then(|read| read).map_err(unreadable);
     match read.and_then(|restore| restore.as_ref().map_or(Ok(None), Checkpoint::decode)) {
         Ok(checkpoint) => checkpoint.map(|Checkpoint { plan, .. }| RestoredBackup {
@@ -81,12 +81,12 @@ struct Pipeline {
 }
 
 pub(super) struct ReplicaSink {
-    replica: Arc<Replica>,
+    replica: Arc<LeaderReplica>,
     pipeline: Mutex<Pipeline>,
 }
 
 impl ReplicaSink {
-    pub(super) fn new(replica: Arc<Replica>) -> Self {
+    pub(super) fn new(replica: Arc<LeaderReplica>) -> Self {
         Self { replica, pipeline: Mutex::default() }
     }
 

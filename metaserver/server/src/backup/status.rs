@@ -6,14 +6,14 @@ use metafs_admin_api::{
 };
 use metafs_backup::status;
 use metafs_backup::{FailureKind, Outage, StoreErrorKind};
-use metafs_consensus::Node;
 use metafs_namespace::RowsError;
 use metafs_namespace::admission::Admission;
 use metafs_namespace::backup::{self, RestorePhase, RestoreState};
 use metafs_namespace::settings::TablestoreMode;
 
-use super::LiveStatus;
 use super::restore::Checkpoint;
+use crate::live_backup::LiveStatus;
+use crate::replica::Replica;
 use crate::state::now_ms;
 
 fn problem(kind: StoreErrorKind) -> Problem {
@@ -124,7 +124,7 @@ fn failure(reason: &str) -> Problem {
 }
 
 /// Returns the status of the backup; `None` if the settings have none.
-pub fn backup_status(node: &Node, live: &LiveStatus) -> Option<BackupStatus> {
+pub fn backup_status(node: &Replica, live: &LiveStatus) -> Option<BackupStatus> {
     let settings = node.settings()?;
     settings.tablestore.as_ref()?;
     let read = node.view(|view| Ok::<_, RowsError>((view.restore_state()?, view.admission())));

@@ -22,12 +22,13 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use super::lease::{Confirmation, ReadLease, boot_time};
 use super::quorum::{is_quorum, order_voters, prefer_responders, smallest_quorum};
 use crate::log::LogStore;
+use crate::machine::adapter::Raft;
+use crate::machine::tracked::TrackedMachine;
 use crate::net::Context;
 use crate::net::client::Peers;
 use crate::node::config::Timings;
 use crate::node::write::ProposeError;
-use crate::state::StateStore;
-use crate::types::{Raft, Vote};
+use crate::types::Vote;
 
 /// Once in this many rounds the leader asks all members, to find out which ones answer fastest.
 ///
@@ -38,7 +39,7 @@ const ASK_ALL_INTERVAL: u64 = 64;
 pub(in crate::node) struct LeadershipChecker {
     raft: Raft,
     log: LogStore,
-    store: Arc<StateStore>,
+    machine: Arc<TrackedMachine>,
     context: Arc<Context>,
     peers: Arc<Peers>,
     timings: Timings,
@@ -58,13 +59,13 @@ impl LeadershipChecker {
     pub(in crate::node) fn new(
         raft: Raft,
         log: LogStore,
-        store: Arc<StateStore>,
+        machine: Arc<TrackedMachine>,
         context: Arc<Context>,
         peers: Arc<Peers>,
         timings: Timings,
         lease: Arc<ReadLease>,
     ) -> Self {
-        Self { raft, log, store, context, peers, timings, lease, order: Vec::new(), rounds: 0 }
+        Self { raft, log, machine, context, peers, timings, lease, order: Vec::new(), rounds: 0 }
     }
 
     /// Confirms that this node was the leader at some time after the call.
@@ -180,11 +181,11 @@ impl LeadershipChecker {
     /// Waits until this node has applied everything that clients may have seen.
     async fn wait_applied(&self, vote: &Vote, deadline: Instant) -> Result<u64, ProposeError> {
         let advertised = self.context.advertised_commit.index();
-        let reached = || readable_index(&self.store, vote, advertised);
+        let reached = || readable_index(&self.machine, vote, advertised);
         if let Some(index) = reached() {
             return Ok(index);
         }
-        let mut applied = self.store.applied();
+        let mut applied = self.machine.applied();
         let wait = async {
             loop {
                 match reached() {
@@ -208,7 +209,11 @@ impl LeadershipChecker {
 ///
 /// That is everything up to the `advertised` commit index, and an entry of its own term. The latter
 /// comes after all entries that earlier leaders have acknowledged.
-pub(super) fn readable_index(store: &StateStore, vote: &Vote, advertised: u64) -> Option<u64> {
-    let applied = store.last_applied()?;
+pub(super) fn readable_index(
+    machine: &TrackedMachine,
+    vote: &Vote,
+    advertised: u64,
+) -> Option<u64> {
+    let applied = machine.last_applied()?;
     (applied.leader_id == vote.leader_id && applied.index >= advertised).then_some(applied.index)
 }

@@ -66,7 +66,7 @@ impl Node {
         let renew =
             || _ = self.reads.send(Read { accepts_lease: false, sender: oneshot::channel().0 });
         let vote = self.lease.check_and_renew(renew).filter(|_| self.fatal.reason().is_none())?;
-        leadership::readable_index(&self.store, &vote, advertised)
+        leadership::readable_index(&self.machine, &vote, advertised)
     }
 
     async fn queue_read(&self, accepts_lease: bool) -> ReadIndex {

@@ -1,0 +1,11 @@
+//! Connects the log with the state that its commands change.
+//!
+//! [`StateMachine`] is all that this crate knows about that state. `tracked` records how much of
+//! the log it has, `applier` runs it on a thread, and `adapter` presents it to openraft.
+
+pub(crate) mod adapter;
+pub(crate) mod applier;
+mod interface;
+pub(crate) mod tracked;
+
+pub use interface::{Observers, Pace, StateMachine};

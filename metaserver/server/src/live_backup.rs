@@ -1,0 +1,41 @@
+//! The status that a running upload or restore publishes to the rest of its server.
+
+use metafs_backup::status::{RestoreStatus, UploadStatus};
+use tokio::sync::watch;
+
+/// The task that publishes its status.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Publisher {
+    None,
+    Upload,
+    Restore,
+}
+
+/// The status of the upload or restore that runs on this server.
+pub struct LiveStatus {
+    pub(crate) upload: watch::Sender<UploadStatus>,
+    pub(crate) restore: watch::Sender<RestoreStatus>,
+    pub(crate) publisher: watch::Sender<Publisher>,
+}
+
+impl Default for LiveStatus {
+    fn default() -> Self {
+        Self {
+            upload: watch::Sender::new(UploadStatus::default()),
+            restore: watch::Sender::new(RestoreStatus::default()),
+            publisher: watch::Sender::new(Publisher::None),
+        }
+    }
+}
+
+impl LiveStatus {
+    /// Returns the status of the upload; `None` if it does not run here.
+    pub fn upload(&self) -> Option<UploadStatus> {
+        (*self.publisher.borrow() == Publisher::Upload).then(|| self.upload.borrow().clone())
+    }
+
+    /// Returns the status of the restore; `None` if it does not run here.
+    pub fn restore(&self) -> Option<RestoreStatus> {
+        (*self.publisher.borrow() == Publisher::Restore).then(|| self.restore.borrow().clone())
+    }
+}

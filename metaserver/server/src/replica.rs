@@ -1,0 +1,143 @@
+//! This server's copy of the namespace: joins the replicated log and the store.
+
+use std::ops::Deref;
+use std::path::Path;
+use std::sync::Arc;
+
+use metafs_consensus::fatal::Fatal;
+use metafs_consensus::identity::Identity;
+use metafs_consensus::{
+    FatalReason, MAX_COMMAND, Node, NodeConfig, ProposeError, StartError, Volume,
+};
+use metafs_namespace::blocks::BlockChanges;
+use metafs_namespace::{Command, ErrorKind, FsError, Rows, RowsError, Settings, View};
+use metafs_store::command::{self, CommandResult};
+use metafs_store::{CacheSizes, SnapshotRows, Store, StoreMetrics, convert_old_log};
+use prometheus_client::registry::Registry;
+
+/// The log index of an applied command, and the reply of the namespace.
+pub type Applied = metafs_consensus::Applied<CommandResult>;
+
+/// A Raft node whose state machine is the namespace. It also has all methods of [`Node`].
+pub struct Replica {
+    node: Arc<Node>,
+    store: Arc<Store>,
+    fatal: Fatal,
+}
+
+impl Deref for Replica {
+    type Target = Node;
+
+    fn deref(&self) -> &Node {
+        &self.node
+    }
+}
+
+impl Replica {
+    /// Opens or creates the volume at `dir`, and starts its node.
+    pub async fn start(
+        dir: &Path,
+        caches: CacheSizes,
+        config: NodeConfig,
+    ) -> Result<Arc<Self>, StartError> {
+        let (volume, store) = open(dir, caches).await?;
+        let fatal = volume.fatal.clone();
+        let node = Node::start(config, volume, store.clone()).await?;
+        Ok(Arc::new(Self { node, store, fatal }))
+    }
+
+    /// Replicates a command and waits until it is applied.
+    pub async fn propose(&self, command: Command) -> Result<Applied, ProposeError> {
+        let bytes = match encode(command) {
+            Ok(bytes) => bytes,
+            Err(error) => return Ok(Applied { index: self.applied_index(), reply: Err(error) }),
+        };
+        let applied = self.node.propose(bytes).await?;
+        let reply = applied.reply.downcast().map_err(|_| {
+            ProposeError::OutcomeUnknown("the operation has a result of an unknown type".into())
+        })?;
+        Ok(Applied { index: applied.index, reply: *reply })
+    }
+
+    /// Runs `query` on the applied state.
+    ///
+    /// It must be short and must not wait, because it blocks the state machine. It must not call
+    /// `view` again.
+    pub fn view<T>(
+        &self,
+        query: impl for<'v> FnOnce(&View<'v, dyn Rows + 'v>) -> T,
+    ) -> Result<T, RowsError> {
+        let result = self.store.read(|rows| View::new(rows as &dyn Rows).map(|view| query(&view)));
+        result.inspect_err(|e| self.fatal.set(FatalReason::Read(e.to_string())))
+    }
+
+    /// Runs a long `scan` on a snapshot of the current rows. Blocks, but not the state machine.
+    pub fn with_snapshot<T, E: From<RowsError>>(
+        &self,
+        scan: impl FnOnce(&SnapshotRows<'_>) -> Result<T, E>,
+    ) -> Result<T, E> {
+        self.store.with_snapshot(scan)
+    }
+
+    /// Returns the blocks that log entries have changed since the last call. Later views and
+    /// snapshots contain these changes.
+    pub fn take_block_changes(&self) -> BlockChanges {
+        self.store.take_block_changes()
+    }
+
+    /// The state id of this replica, for clients.
+    pub fn state_id(&self) -> u64 {
+        self.store.state_id()
+    }
+
+    /// The state id of log index 0.
+    pub fn state_id_base(&self) -> u64 {
+        self.store.state_id_base()
+    }
+
+    /// The replicated settings; `None` before the cluster is formed.
+    pub fn settings(&self) -> Option<Arc<Settings>> {
+        self.store.settings()
+    }
+
+    pub fn register_metrics(&self, registry: &mut Registry) {
+        self.node.register_metrics(registry);
+        registry.register_collector(Box::new(StoreMetrics(self.store.clone())));
+    }
+}
+
+/// Frees space on the volume of a stopped server: applies its committed log and purges it.
+///
+/// Also deletes the remains of interrupted snapshots. It fails if the volume has not even enough
+/// space to open the database.
+pub async fn purge_stopped(dir: &Path) -> Result<(), StartError> {
+    if !Identity::log_dir(dir).exists() {
+        return Ok(());
+    }
+    let (volume, store) = open(dir, CacheSizes::default()).await?;
+    metafs_consensus::purge_stopped(volume, store).await
+}
+
+async fn open(dir: &Path, caches: CacheSizes) -> Result<(Volume, Arc<Store>), StartError> {
+    let dir = dir.to_owned();
+    let opening = tokio::task::spawn_blocking(move || {
+        let volume = Volume::open(&dir)?;
+        convert_old_log(&volume.identity).map_err(StartError::Log)?;
+        let store = Store::open(volume.clone(), caches).map_err(StartError::State)?;
+        Ok((volume, Arc::new(store)))
+    });
+    opening.await.map_err(|error| StartError::Raft(error.to_string()))?
+}
+
+/// Encodes a command for the log. The error is for the client.
+fn encode(command: Command) -> Result<Vec<u8>, FsError> {
+    let message = match command::encode(&command) {
+        Ok(bytes) if bytes.len() <= MAX_COMMAND => return Ok(bytes),
+        Ok(bytes) => {
+            let length = bytes.len();
+            format!("An operation of {length} bytes is too large; the limit is {MAX_COMMAND} bytes")
+        }
+        Err(error) => format!("The operation cannot be encoded: {error}"),
+    };
+    Err(FsError::new(ErrorKind::Io, message))
+}

@@ -1,0 +1,9 @@
+//! Tests of the log and the store together. They are one binary, because each links RocksDB.
+
+mod cluster;
+#[path = "../../../consensus/src/testing/cluster.rs"]
+mod common;
+mod crash;
+mod log_size;
+mod snapshot;
+mod subject;

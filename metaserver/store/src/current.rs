@@ -1,0 +1,152 @@
+//! The current state: the open database, and the changes that it does not have yet.
+
+use std::io;
+use std::ops::{Bound, ControlFlow};
+use std::sync::Arc;
+
+use metafs_consensus::types::{LogId, SnapshotMeta, StoredMembership};
+use metafs_namespace::state::State;
+use metafs_namespace::{Changes, Rows, RowsError, Settings, keys, read_settings, read_state};
+use rocksdb::WriteBatch;
+
+use crate::change_log::{self, Extent, PendingKeys};
+use crate::database::{self, Database};
+use crate::name_filter::NameFilter;
+use crate::options;
+use crate::pending::PendingRows;
+use crate::reply_packs::ReplyPacks;
+use crate::rows::{Caches, SnapshotRows, StateRows, successor};
+
+/// Number of rows between two pauses.
+const ROWS_PER_STEP: usize = 512;
+
+pub(crate) struct Current {
+    pub database: Arc<Database>,
+    pub settings: Option<Arc<Settings>>,
+    pub counters: State,
+    /// The last applied entry and membership.
+    pub meta: SnapshotMeta,
+    pub pending: PendingRows,
+    names: NameFilter,
+    replies: ReplyPacks,
+    changed_keys: PendingKeys,
+    written: Written,
+}
+
+/// What the database has.
+pub(crate) struct Written {
+    meta: SnapshotMeta,
+    change_log: Option<Extent>,
+}
+
+pub(crate) fn index(meta: &SnapshotMeta) -> u64 {
+    meta.last_log_id.map_or(0, |id: LogId| id.index)
+}
+
+impl Current {
+    pub fn load(database: Database) -> io::Result<Self> {
+        let meta = database.meta()?;
+        Self::read(&Arc::new(database), meta).map_err(io::Error::other)
+    }
+
+    fn read(database: &Arc<Database>, meta: SnapshotMeta) -> Result<Self, RowsError> {
+        let rows = SnapshotRows { snapshot: database.db().snapshot(), applied: index(&meta) };
+        let counters = read_state(&rows)?;
+        // During an import or a restore, there may be ids beyond the counter.
+        let mut empty_from = counters.next_inode;
+        let start = keys::dentry_prefix(empty_from);
+        rows.scan(&[keys::table::DENTRY], Bound::Included(&start), &mut |_, _| {
+            empty_from = u64::MAX;
+            ControlFlow::Break(())
+        })?;
+        let change_log = change_log::read_extent(database.db())?;
+        let (replies, upgrade) = ReplyPacks::load(&rows)?;
+        let mut pending = PendingRows::default();
+        pending.add(upgrade.cleared, &upgrade.rows);
+        Ok(Self {
+            database: database.clone(),
+            settings: read_settings(&rows)?,
+            counters,
+            pending,
+            replies,
+            names: NameFilter::new(empty_from),
+            changed_keys: PendingKeys::after(index(&meta)),
+            written: Written { meta: meta.clone(), change_log },
+            meta,
+        })
+    }
+
+    pub fn rows<'a>(&'a self, caches: &'a Caches) -> StateRows<'a> {
+        let Self { database, pending, names, replies, settings, counters, .. } = self;
+        StateRows { db: database.db(), pending, names, replies, caches, settings, counters }
+    }
+
+    /// Adds the changes of a batch that ends with the entry `last`.
+    pub fn add(
+        &mut self,
+        mut changes: Changes,
+        last: LogId,
+        membership: Option<StoredMembership>,
+    ) -> Result<(), RowsError> {
+        self.changed_keys.add(&changes, last.index)?;
+        self.replies.pack(&mut changes)?;
+        for row in changes.rows.iter().filter(|row| row.value.is_some()) {
+            self.names.insert(row.key);
+        }
+        self.pending.add(changes.cleared, &changes.rows);
+        if let Some(settings) = changes.settings {
+            self.settings = Some(settings);
+        }
+        if let Some(counters) = changes.state {
+            self.counters = counters;
+        }
+        self.meta.last_log_id = Some(last);
+        if let Some(membership) = membership {
+            self.meta.last_membership = membership;
+        }
+        Ok(())
+    }
+
+    /// Whether the pending changes must be written before more are added.
+    pub fn is_full(&self) -> bool {
+        self.pending.is_full() || self.changed_keys.is_full()
+    }
+
+    /// Writes the pending changes to the database, atomically. `None`: there are none. Blocks.
+    ///
+    /// Readers see the same rows before and after. Calls `pause` between short steps.
+    pub fn write(&self, pause: &dyn Fn()) -> io::Result<Option<Written>> {
+        let Written { meta: before, change_log } = &self.written;
+        let Some(last) = self.meta.last_log_id.filter(|id| Some(*id) != before.last_log_id) else {
+            return Ok(None);
+        };
+        let (db, mut write) = (self.database.db(), WriteBatch::default());
+        for prefix in self.pending.cleared() {
+            if let Some(end) = successor(prefix) {
+                write.delete_range(prefix.as_slice(), end.as_slice());
+            }
+        }
+        for (number, (key, value)) in self.pending.changes().enumerate() {
+            if number % ROWS_PER_STEP == 0 {
+                pause();
+            }
+            match value {
+                Some(value) => write.put(key, value),
+                None => write.delete(key),
+            }
+        }
+        let change_log = change_log::update(db, &mut write, *change_log, &self.changed_keys)
+            .map_err(io::Error::other)?;
+        let membership = Some(&self.meta.last_membership);
+        database::put_meta(&mut write, last, membership.filter(|m| **m != before.last_membership))?;
+        db.write_opt(write, &options::write()).map_err(io::Error::other)?;
+        Ok(Some(Written { meta: self.meta.clone(), change_log }))
+    }
+
+    /// Drops the pending rows, which [`Current::write`] has written.
+    pub fn set_written(&mut self, written: Written) {
+        self.changed_keys = PendingKeys::after(index(&written.meta));
+        self.written = written;
+        self.pending.clear();
+    }
+}

@@ -1,0 +1,174 @@
+//! The state machine's database on disk, and Raft's own rows in it.
+//!
+//! Each generation of the database has a directory `DIR/state/<number>`. The file
+//! `DIR/state/CURRENT` contains the number of the generation in use. A received snapshot becomes a
+//! new generation, and CURRENT is replaced atomically: after a crash, either the old state or the
+//! new one is in use.
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use metafs_consensus::codec::{self, LogIdCode, MembershipCode};
+use metafs_consensus::identity::{sync_dir, write_atomically};
+use metafs_consensus::types::{LogId, SnapshotMeta, StoredMembership};
+use metafs_namespace::keys::table;
+use rocksdb::{DB, Options, WriteBatch};
+
+/// Key of the last applied log id.
+const APPLIED_KEY: [u8; 2] = [table::STORAGE, b'a'];
+/// Key of the last applied membership.
+const MEMBERSHIP_KEY: [u8; 2] = [table::STORAGE, b'm'];
+
+const CURRENT: &str = "CURRENT";
+
+/// An open generation. A replaced generation deletes its files when it is dropped.
+pub struct Database {
+    // Fields drop in this order: the database is closed before its directory is deleted.
+    db: DB,
+    dir: Directory,
+}
+
+struct Directory {
+    path: PathBuf,
+    obsolete: AtomicBool,
+}
+
+impl Drop for Directory {
+    fn drop(&mut self) {
+        if self.obsolete.load(Ordering::Acquire)
+            && let Err(error) = fs::remove_dir_all(&self.path)
+        {
+            let path = self.path.display();
+            tracing::warn!(%error, %path, "could not delete an obsolete state machine database");
+        }
+    }
+}
+
+impl Database {
+    /// Opens the generation in use below `root`, or creates the first one.
+    ///
+    /// Deletes all other generations: they are left over from interrupted installations.
+    pub fn open(root: &Path, options: &Options) -> io::Result<Self> {
+        let name = match fs::read_to_string(root.join(CURRENT)) {
+            Ok(name) => check_name(root, name.trim())?.to_owned(),
+            Err(e) if e.kind() == io::ErrorKind::NotFound => {
+                let name = directory_name(0);
+                write_atomically(&root.join(CURRENT), name.as_bytes())?;
+                name
+            }
+            Err(e) => return Err(context(&root.join(CURRENT), e)),
+        };
+        for entry in fs::read_dir(root)? {
+            let entry = entry?;
+            if entry.file_type()?.is_dir() && entry.file_name() != name.as_str() {
+                fs::remove_dir_all(entry.path()).map_err(|e| context(&entry.path(), e))?;
+            }
+        }
+        Self::open_generation(root.join(name), options)
+    }
+
+    /// Durably makes the received database at `dir` the generation in use.
+    ///
+    /// Checks first that it contains the state that `meta` describes.
+    pub fn install(
+        root: &Path,
+        dir: &Path,
+        meta: &SnapshotMeta,
+        options: &Options,
+    ) -> io::Result<Self> {
+        let current = fs::read_to_string(root.join(CURRENT))?;
+        let number: u64 = check_name(root, current.trim())?.parse().map_err(io::Error::other)?;
+        let name = directory_name(number + 1);
+        let path = root.join(&name);
+        fs::rename(dir, &path).map_err(|e| context(&path, e))?;
+        sync_dir(root)?;
+        let database = Self::open_generation(path, options)?;
+        database.dir.obsolete.store(true, Ordering::Release);
+        let found = database.meta()?;
+        if found != *meta {
+            return Err(invalid(format!("the snapshot contains {found}, not {meta}")));
+        }
+        write_atomically(&root.join(CURRENT), name.as_bytes())?;
+        database.dir.obsolete.store(false, Ordering::Release);
+        Ok(database)
+    }
+
+    fn open_generation(path: PathBuf, options: &Options) -> io::Result<Self> {
+        let db = DB::open(options, &path).map_err(|e| context(&path, io::Error::other(e)))?;
+        let dir = Directory { path, obsolete: AtomicBool::new(false) };
+        Ok(Self { db, dir })
+    }
+
+    pub fn db(&self) -> &DB {
+        &self.db
+    }
+
+    /// Deletes the files when this generation is dropped.
+    pub fn retire(&self) {
+        self.dir.obsolete.store(true, Ordering::Release);
+    }
+
+    /// Reads the last applied entry and membership.
+    pub fn meta(&self) -> io::Result<SnapshotMeta> {
+        read_meta(&self.db)
+    }
+}
+
+/// Reads the last applied entry and membership of the checkpoint at `dir`, without writing to it.
+pub fn inspect(dir: &Path, options: &Options) -> io::Result<SnapshotMeta> {
+    let db = DB::open_for_read_only(options, dir, false)
+        .map_err(|e| context(dir, io::Error::other(e)))?;
+    read_meta(&db)
+}
+
+/// Adds the applied log id, and the membership if it changed, to a batch.
+pub fn put_meta(
+    batch: &mut WriteBatch,
+    applied: LogId,
+    membership: Option<&StoredMembership>,
+) -> io::Result<()> {
+    batch.put(APPLIED_KEY, codec::encode("applied log id", &LogIdCode::from(applied))?);
+    if let Some(membership) = membership {
+        batch.put(MEMBERSHIP_KEY, codec::encode("membership", &MembershipCode::from(membership))?);
+    }
+    Ok(())
+}
+
+fn read_meta(db: &DB) -> io::Result<SnapshotMeta> {
+    let row = |key: &[u8]| db.get(key).map_err(io::Error::other);
+    let applied: Option<LogIdCode> = match row(&APPLIED_KEY)? {
+        Some(bytes) => Some(codec::decode("applied log id", &bytes)?),
+        None => None,
+    };
+    let membership = match row(&MEMBERSHIP_KEY)? {
+        Some(bytes) => {
+            let code: MembershipCode = codec::decode("membership", &bytes)?;
+            StoredMembership::try_from(code)?
+        }
+        None => StoredMembership::default(),
+    };
+    Ok(SnapshotMeta { last_log_id: applied.map(LogId::from), last_membership: membership })
+}
+
+fn directory_name(number: u64) -> String {
+    format!("{number:08}")
+}
+
+/// Checks that the content of CURRENT is a number, so that it cannot lead out of `root`.
+fn check_name<'a>(root: &Path, name: &'a str) -> io::Result<&'a str> {
+    if name.is_empty() || !name.bytes().all(|b| b.is_ascii_digit()) {
+        let path = root.join(CURRENT);
+        return Err(context(&path, invalid(format!("{name:?} is not a generation number"))));
+    }
+    Ok(name)
+}
+
+fn invalid(message: String) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, message)
+}
+
+fn context(path: &Path, error: io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+}

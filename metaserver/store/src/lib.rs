@@ -1,0 +1,38 @@
+//! Stores the rows of the namespace in RocksDB. It is the state machine of `metafs-consensus`.
+//!
+//! The rules of the file system are in `metafs-namespace`: this crate passes it the committed
+//! commands, and stores the changed rows that it returns.
+//!
+//! - `store`: applies batches, and admits readers. Start reading here.
+//! - [`command`]: the bytes of a command in the log.
+//! - `rows`: reads rows.
+//! - `current`, `pending`: the changes that RocksDB does not have yet.
+//! - `database`, `options`, `metrics`: RocksDB.
+//! - `change_log`, `reply_packs`: the changed keys for the backup; the rows of the retry cache.
+//! - `old_log`: converts the Raft log of formats 1 and 2, which is in RocksDB too.
+
+mod change_log;
+pub mod command;
+mod current;
+mod database;
+mod entry_cache;
+mod metrics;
+mod name_filter;
+mod old_log;
+mod options;
+mod path_cache;
+mod pending;
+mod reply_packs;
+mod rows;
+mod slots;
+mod store;
+
+pub use metrics::StoreMetrics;
+pub use old_log::convert_old_log;
+pub use options::CacheSizes;
+pub use rows::{SnapshotRows, StateRows};
+pub use store::Store;
+
+/// Maximum number of files that the log and the store of a server keep open.
+pub const OPEN_FILES: usize =
+    (metafs_consensus::log::MAX_OPEN_FILES + options::MAX_OPEN_FILES).unsigned_abs() as usize;

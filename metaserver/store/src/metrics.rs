@@ -1,0 +1,50 @@
+//! Gauges of RocksDB, which are read when Prometheus scrapes them.
+
+use std::fmt;
+use std::sync::Arc;
+
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
+use prometheus_client::metrics::gauge::ConstGauge;
+
+use crate::store::Store;
+
+/// The exported RocksDB properties of the state machine, with their metric names and descriptions.
+const PROPERTIES: [(&str, &str, &str); 8] = [
+    ("estimate-num-keys", "rows", "Estimated number of rows in the state machine"),
+    ("total-sst-files-size", "sst_bytes", "Bytes of the state machine's SST files"),
+    ("total-blob-file-size", "blob_bytes", "Bytes of the state machine's blob files"),
+    ("cur-size-all-mem-tables", "memtable_bytes", "Bytes of the state machine's write buffers"),
+    ("block-cache-usage", "block_cache_bytes", "Bytes of the state machine's block cache in use"),
+    (
+        "estimate-table-readers-mem",
+        "table_reader_bytes",
+        "Bytes of the state machine's open tables",
+    ),
+    ("num-running-compactions", "compactions", "Running compactions of the state machine"),
+    (
+        "is-write-stopped",
+        "write_stopped",
+        "Whether RocksDB has stopped writes to the state machine",
+    ),
+];
+
+pub struct StoreMetrics(pub Arc<Store>);
+
+impl fmt::Debug for StoreMetrics {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("StoreMetrics")
+    }
+}
+
+impl Collector for StoreMetrics {
+    fn encode(&self, mut encoder: DescriptorEncoder) -> fmt::Result {
+        for (property, name, help) in PROPERTIES {
+            let Some(value) = self.0.property(&format!("rocksdb.{property}")) else { continue };
+            let gauge = ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));
+            let name = format!("metafs_rocksdb_{name}");
+            gauge.encode(encoder.encode_descriptor(&name, help, None, gauge.metric_type())?)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,330 @@
+//! Stores the rows of the retry cache in packs. Pure.
+//!
+//! Most writes add a reply to the retry cache, and hardly any reply is ever read. As rows of their
+//! own, the replies would be a third of all rows that RocksDB sorts, flushes and compacts. So those
+//! of a batch share a few rows, the packs. An index in memory finds the pack of a call. See
+//! `docs/adr/0009-retry-cache-generations.md`.
+//!
+//! The key of a pack has its generation and a number. Its value is a sequence of encoded pairs: the
+//! key of a reply without the prefix of its generation, and the reply.
+
+use std::collections::BTreeMap;
+use std::hash::BuildHasher as _;
+use std::ops::{Bound, ControlFlow};
+
+use bytes::Bytes;
+use foldhash::HashMap;
+use foldhash::quality::RandomState;
+use metafs_namespace::keys::{self, table};
+use metafs_namespace::{Changes, RowChange, Rows, RowsError, encoding};
+
+use crate::options::MIN_BLOB_SIZE;
+
+/// Prefix of the keys of all packs.
+const PREFIX: [u8; 2] = [table::STORAGE, b'r'];
+
+/// A pack of this size takes no more replies. So it stays out of the blob files.
+const FULL_PACK: usize = MIN_BLOB_SIZE as usize * 3 / 4;
+
+/// Identifies a call within its generation. It ends with the number of the call.
+type Call<'a> = &'a [u8];
+
+fn generation_prefix(generation: u64) -> Vec<u8> {
+    [&PREFIX[..], &generation.to_be_bytes()].concat()
+}
+
+fn pack_key(generation: u64, number: u32) -> Vec<u8> {
+    [&PREFIX[..], &generation.to_be_bytes(), &number.to_be_bytes()].concat()
+}
+
+/// The generation and the number in a key of [`pack_key`].
+fn split_pack_key(key: &[u8]) -> Result<(u64, u32), RowsError> {
+    let split = || {
+        let (generation, number) = key.strip_prefix(&PREFIX)?.split_first_chunk()?;
+        Some((u64::from_be_bytes(*generation), u32::from_be_bytes(number.try_into().ok()?)))
+    };
+    split().ok_or_else(|| error("a key is malformed"))
+}
+
+fn error(reason: impl std::fmt::Display) -> RowsError {
+    RowsError::Storage(format!("retry cache: {reason}"))
+}
+
+/// Calls `visit` for each reply in a pack.
+fn unpack<'a>(
+    mut pack: &'a [u8],
+    mut visit: impl FnMut(Call<'a>, &'a [u8]),
+) -> Result<(), RowsError> {
+    while !pack.is_empty() {
+        let ((call, reply), rest) = postcard::take_from_bytes(pack).map_err(error)?;
+        visit(call, reply);
+        pack = rest;
+    }
+    Ok(())
+}
+
+/// Calls `visit` for each row with `prefix`, until it fails.
+fn try_scan(
+    rows: &impl Rows,
+    prefix: &[u8],
+    mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), RowsError>,
+) -> Result<(), RowsError> {
+    let mut result = Ok(());
+    rows.scan(prefix, Bound::Unbounded, &mut |key, value| {
+        result = visit(key, value);
+        if result.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    result
+}
+
+/// Calls `visit` with the key and the value of each packed reply, as the namespace wrote them.
+#[cfg(test)]
+pub(crate) fn visit_replies(rows: &impl Rows, mut visit: impl FnMut(Vec<u8>, &[u8])) {
+    let visited = try_scan(rows, &PREFIX, |key, pack| {
+        let prefix = keys::retry_prefix(split_pack_key(key)?.0);
+        unpack(pack, |call, reply| visit([&prefix, call].concat(), reply))
+    });
+    visited.unwrap();
+}
+
+/// The calls of a generation that have a reply.
+#[derive(Default)]
+struct Generation {
+    /// A bit for each call; see [`Generation::bit`]. It rules out nearly all new calls.
+    words: HashMap<u64, u64>,
+    /// The hash of each call, and the number of its pack. Oldest first.
+    calls: Vec<(u32, u32)>,
+    /// Random, because clients choose the ids of their calls.
+    hasher: RandomState,
+}
+
+impl Generation {
+    /// Returns the word of a call, and its bit in that word.
+    ///
+    /// 64 consecutive calls of a client share a word, which stays in the CPU's cache.
+    fn bit(&self, call: Call<'_>) -> (u64, u64) {
+        let (last, rest) = call.split_last().unwrap_or((&0, call));
+        (self.hasher.hash_one((rest, last / 64)), 1 << (last % 64))
+    }
+
+    fn hash(&self, call: Call<'_>) -> u32 {
+        self.hasher.hash_one(call) as u32
+    }
+
+    fn insert(&mut self, call: Call<'_>, pack: u32) {
+        let (word, bit) = self.bit(call);
+        *self.words.entry(word).or_default() |= bit;
+        self.calls.push((self.hash(call), pack));
+    }
+
+    /// Returns the packs that may have the reply of a call, newest first.
+    fn packs(&self, call: Call<'_>) -> impl Iterator<Item = u32> {
+        let (word, bit) = self.bit(call);
+        let is_known = self.words.get(&word).is_some_and(|word| word & bit != 0);
+        let (calls, hash) =
+            if is_known { (&self.calls[..], self.hash(call)) } else { (&[][..], 0) };
+        calls.iter().rev().filter(move |(other, _)| *other == hash).map(|(_, pack)| *pack)
+    }
+
+    fn next_pack(&self) -> Result<u32, RowsError> {
+        let next = self.calls.last().map_or(Some(0), |(_, pack)| pack.checked_add(1));
+        next.ok_or_else(|| error("a generation has too many packs"))
+    }
+}
+
+/// The index of all packs.
+#[derive(Default)]
+pub(crate) struct ReplyPacks {
+    generations: BTreeMap<u64, Generation>,
+}
+
+impl ReplyPacks {
+    /// Reads all packs.
+    ///
+    /// Volumes of format 1 have a row for each reply. The returned changes move them into packs.
+    pub fn load(rows: &impl Rows) -> Result<(Self, Changes), RowsError> {
+        let mut packs = Self::default();
+        try_scan(rows, &PREFIX, |key, pack| {
+            let (generation, number) = split_pack_key(key)?;
+            let generation = packs.generations.entry(generation).or_default();
+            unpack(pack, |call, _| generation.insert(call, number))
+        })?;
+        let mut changes = Changes::default();
+        try_scan(rows, keys::RETRY_PREFIX, |key, reply| {
+            changes.rows.push(RowChange { key, value: Some(reply), is_new: false });
+            Ok(())
+        })?;
+        if !changes.rows.is_empty() {
+            packs.pack(&mut changes)?;
+            changes.cleared.push(keys::RETRY_PREFIX.to_vec());
+        }
+        Ok((packs, changes))
+    }
+
+    /// Replaces the changes of replies by changes of packs.
+    ///
+    /// The namespace never changes a reply, and deletes only whole generations.
+    pub fn pack(&mut self, changes: &mut Changes) -> Result<(), RowsError> {
+        for prefix in &mut changes.cleared {
+            if let Some((generation, _)) = keys::split_retry(prefix) {
+                self.generations.remove(&generation);
+                *prefix = generation_prefix(generation);
+            }
+        }
+        // The generation, the number and the value of each new pack.
+        let mut packs: Vec<(u64, u32, Vec<u8>)> = Vec::new();
+        for RowChange { key, value, .. } in changes.rows.iter() {
+            let (Some((generation, call)), Some(reply)) = (keys::split_retry(key), value) else {
+                continue;
+            };
+            let index = self.generations.entry(generation).or_default();
+            let open = packs.pop_if(|(of, _, pack)| *of == generation && pack.len() < FULL_PACK);
+            let (number, mut pack) = match open {
+                Some((_, number, pack)) => (number, pack),
+                None => (index.next_pack()?, Vec::with_capacity(MIN_BLOB_SIZE as usize)),
+            };
+            index.insert(call, number);
+            encoding::append(&(Slice(call), Slice(reply)), &mut pack).map_err(error)?;
+            packs.push((generation, number, pack));
+        }
+        changes.rows.retain(|key| keys::split_retry(key).is_none());
+        for (generation, number, pack) in packs {
+            let key = &pack_key(generation, number);
+            changes.rows.push(RowChange { key, value: Some(&pack), is_new: true });
+        }
+        Ok(())
+    }
+
+    /// Returns the reply of a call. `get` reads a row.
+    pub fn reply(
+        &self,
+        (generation, call): (u64, Call<'_>),
+        get: impl Fn(&[u8]) -> Result<Option<Bytes>, RowsError>,
+    ) -> Result<Option<Bytes>, RowsError> {
+        let Some(index) = self.generations.get(&generation) else { return Ok(None) };
+        for number in index.packs(call) {
+            let pack = get(&pack_key(generation, number))?;
+            let pack = pack.ok_or_else(|| error("a pack is missing"))?;
+            let mut found = None;
+            unpack(&pack, |other, reply| found = found.or((other == call).then_some(reply)))?;
+            if let Some(reply) = found {
+                return Ok(Some(pack.slice_ref(reply)));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Bytes that are encoded at once. A plain slice is encoded one byte at a time.
+struct Slice<'a>(&'a [u8]);
+
+impl serde::Serialize for Slice<'_> {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(self.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use metafs_namespace::{CallId, MemoryRows};
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn key(generation: u64, call: i32) -> Vec<u8> {
+        keys::retry(generation, CallId { client: [3; 16], call }).to_vec()
+    }
+
+    /// Returns the changes of a batch with replies of these calls. Their sizes differ.
+    fn replies(calls: impl IntoIterator<Item = (u64, i32)>) -> Changes {
+        let mut changes = Changes::default();
+        for (generation, call) in calls {
+            let (key, value) = (&key(generation, call), vec![call as u8; call as usize]);
+            changes.rows.push(RowChange { key, value: Some(&value), is_new: true });
+        }
+        changes
+    }
+
+    fn load(rows: &mut MemoryRows) -> ReplyPacks {
+        let (packs, changes) = ReplyPacks::load(rows).unwrap();
+        rows.apply(changes);
+        packs
+    }
+
+    fn reply(packs: &ReplyPacks, rows: &MemoryRows, key: &[u8]) -> Option<Bytes> {
+        packs.reply(keys::split_retry(key).unwrap(), |key| rows.get(key)).unwrap()
+    }
+
+    proptest! {
+        #[test]
+        fn packs_return_what_single_rows_would(
+            before in prop::collection::vec(0..300, 0..30),
+            batches in prop::collection::vec(
+                (prop::collection::btree_set((any::<bool>(), 0..300), 0..60), 0..4),
+                1..12,
+            ),
+        ) {
+            // The volume starts in format 1.
+            let mut model = MemoryRows::default();
+            model.apply(replies(before.into_iter().map(|call| (1, call))));
+            let mut rows = MemoryRows { rows: model.rows.clone() };
+            let (mut packs, mut current) = (load(&mut rows), 1);
+            for (calls, step) in batches {
+                let mut cleared = Vec::new();
+                if step == 0 {
+                    current += 1;
+                    cleared.push(keys::retry_prefix(current - 2));
+                }
+                let calls = calls.iter().map(|(older, call)| (current - u64::from(*older), *call));
+                let mut changes = Changes { cleared: cleared.clone(), ..replies(calls.clone()) };
+                model.apply(Changes { cleared, ..replies(calls) });
+                packs.pack(&mut changes).unwrap();
+                rows.apply(changes);
+                if step == 1 {
+                    packs = load(&mut rows);
+                }
+                for generation in current.saturating_sub(2)..=current {
+                    for key in (0..300).map(|call| key(generation, call)) {
+                        prop_assert_eq!(reply(&packs, &rows, &key), model.get(&key).unwrap());
+                    }
+                }
+                let mut stored = BTreeMap::new();
+                visit_replies(&rows, |key, reply| _ = stored.insert(key, reply.to_vec().into()));
+                prop_assert_eq!(&stored, &model.rows);
+                prop_assert!(rows.rows.keys().all(|key| key.starts_with(&PREFIX)));
+                prop_assert!(rows.rows.values().all(|pack| pack.len() < MIN_BLOB_SIZE as usize));
+            }
+        }
+    }
+
+    #[test]
+    fn new_call_reads_no_pack() {
+        let mut packs = ReplyPacks::default();
+        packs.pack(&mut replies((0..1000).step_by(2).map(|call| (4, call)))).unwrap();
+        for key in (1..1000).step_by(2).map(|call| key(4, call)) {
+            let found = packs.reply(keys::split_retry(&key).unwrap(), |_| panic!("read a pack"));
+            assert_eq!(found.unwrap(), None);
+        }
+    }
+
+    /// A change here is a change of the on-disk format.
+    #[test]
+    fn pack_has_the_bytes_of_format_2() {
+        let mut changes = replies([(4, 1), (4, 2)]);
+        ReplyPacks::default().pack(&mut changes).unwrap();
+        let rows: Vec<_> = changes.rows.iter().collect();
+        let [RowChange { key, value: Some(pack), .. }] = rows[..] else { panic!() };
+        assert_eq!(key, b"\xF0r\0\0\0\0\0\0\0\x04\0\0\0\0");
+        let call = [&[20][..], &[3; 16], &[0; 3]].concat();
+        assert_eq!(pack, [&call[..], &[1, 1, 1], &call, &[2, 2, 2, 2]].concat());
+    }
+
+    #[test]
+    fn damaged_pack_is_an_error() {
+        for (key, pack) in [(pack_key(1, 0), &b"\x05ab"[..]), (generation_prefix(1), b"")] {
+            let rows = MemoryRows { rows: [(key, Bytes::from_static(pack))].into() };
+            let error = ReplyPacks::load(&rows).err().expect("an error");
+            assert!(error.to_string().contains("retry cache: "), "{error}");
+        }
+    }
+}

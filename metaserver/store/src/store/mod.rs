@@ -1,0 +1,319 @@
+//! The state machine: owns the database and the caches.
+//!
+//! One thread at a time applies log entries. It computes the changes of a batch under the read
+//! lock. Then it takes the write lock for a short time, to add them to the pending rows and to
+//! update the caches. Readers hold the read lock for one query, and never wait for a write to
+//! RocksDB. Raft, health probes and the network read the [`Summary`], which needs neither lock.
+//!
+//! The database has no write-ahead log, because the Raft log serves as one: rows are durable only
+//! after a flush, and log entries are kept until then.
+
+#[cfg(test)]
+mod tests;
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use metafs_consensus::identity::Identity;
+use metafs_consensus::types::{Entry, LogId, Outcome, SnapshotMeta, StoredMembership};
+use metafs_consensus::{FatalReason, Observers, Pace, StateMachine, Volume};
+use metafs_namespace::blocks::BlockChanges;
+use metafs_namespace::settings::DeclaredRole;
+use metafs_namespace::{Batch, RowsError, Settings, keys};
+use openraft::EntryPayload;
+use parking_lot::{Mutex, MutexGuard, RwLock};
+use rocksdb::checkpoint::Checkpoint;
+use rocksdb::{FlushOptions, Options};
+
+use crate::command::{self, CommandResult};
+use crate::current::{Current, index};
+use crate::database::{self, Database};
+use crate::options::{self, CacheSizes};
+use crate::rows::{Caches, SnapshotRows, StateRows};
+
+/// Number of entries between two pauses. They take some tens of microseconds.
+const ENTRIES_PER_STEP: usize = 16;
+
+/// The storage of the state machine, shared by the apply thread, readers and snapshots.
+pub struct Store {
+    root: PathBuf,
+    options: Options,
+    /// Held to change `current` or the database. So while its owner holds the read lock of
+    /// `current`, no writer waits for that lock and keeps other readers out.
+    writer: Mutex<()>,
+    current: RwLock<Current>,
+    /// Updated under the write lock of `current`, so it is never behind the rows that a reader has
+    /// seen.
+    summary: RwLock<Summary>,
+    caches: Caches,
+    block_changes: Mutex<BlockChanges>,
+    /// Stays locked for as long as the database is open.
+    volume: Volume,
+}
+
+/// State that can be read while a batch is being written.
+#[derive(Default)]
+struct Summary {
+    applied: Option<LogId>,
+    settings: Option<Arc<Settings>>,
+    observers: Option<Observers>,
+    /// See [`metafs_namespace::state::State::state_id_base`].
+    state_id_base: u64,
+}
+
+impl Summary {
+    fn update(&mut self, current: &Current) {
+        self.applied = current.meta.last_log_id;
+        self.state_id_base = current.counters.state_id_base;
+        if self.settings.as_ref().map(Arc::as_ptr) != current.settings.as_ref().map(Arc::as_ptr) {
+            self.settings.clone_from(&current.settings);
+            self.observers = self.settings.as_deref().map(observers);
+        }
+    }
+}
+
+fn observers(settings: &Settings) -> Observers {
+    let names = settings.observers.iter().chain(settings.forced_roles.keys());
+    Arc::new(
+        names.filter(|name| settings.role_of(name) == DeclaredRole::Observer).cloned().collect(),
+    )
+}
+
+/// Proves that the caller holds [`Store::writer`].
+type Writer<'a> = MutexGuard<'a, ()>;
+
+impl Store {
+    /// Opens the state machine of the volume. Blocks.
+    pub fn open(volume: Volume, sizes: CacheSizes) -> io::Result<Self> {
+        let root = Identity::state_dir(volume.identity.dir());
+        let options = options::database(sizes);
+        let current = Current::load(Database::open(&root, &options)?)?;
+        let caches = Caches::new(sizes.rows);
+        let summary = RwLock::<Summary>::default();
+        summary.write().update(&current);
+        Ok(Self {
+            root,
+            options,
+            summary,
+            writer: Mutex::default(),
+            current: RwLock::new(current),
+            caches,
+            block_changes: Mutex::default(),
+            volume,
+        })
+    }
+
+    /// Runs `query` on the current rows.
+    ///
+    /// It must be short, because it blocks the apply thread. It must not call `read` again: the
+    /// second read lock could wait for a writer that waits for the first.
+    pub fn read<T>(&self, query: impl FnOnce(&StateRows<'_>) -> T) -> T {
+        query(&self.current.read().rows(&self.caches))
+    }
+
+    /// The replicated settings; `None` before the cluster is formed.
+    pub fn settings(&self) -> Option<Arc<Settings>> {
+        self.summary.read().settings.clone()
+    }
+
+    /// Runs a long `scan` on a snapshot of the current rows. The scan does not block the apply
+    /// thread.
+    pub fn with_snapshot<T, E: From<RowsError>>(
+        &self,
+        scan: impl FnOnce(&SnapshotRows<'_>) -> Result<T, E>,
+    ) -> Result<T, E> {
+        let writer = self.writer.lock();
+        let (database, meta) =
+            self.write_pending(&writer, &|| {}).map_err(|e| RowsError::Storage(e.to_string()))?;
+        let rows = SnapshotRows { snapshot: database.db().snapshot(), applied: index(&meta) };
+        drop(writer);
+        scan(&rows)
+    }
+
+    /// Returns the blocks that log entries have changed since the last call.
+    pub fn take_block_changes(&self) -> BlockChanges {
+        std::mem::take(&mut self.block_changes.lock())
+    }
+
+    /// The state id of this replica. It covers at least everything that a reader has seen.
+    pub fn state_id(&self) -> u64 {
+        let Summary { applied, state_id_base, .. } = &*self.summary.read();
+        state_id_base.saturating_add(applied.map_or(0, |id| id.index))
+    }
+
+    /// The state id of log index 0.
+    pub fn state_id_base(&self) -> u64 {
+        self.summary.read().state_id_base
+    }
+
+    /// Reads a RocksDB property, for example `rocksdb.estimate-num-keys`.
+    pub fn property(&self, name: &str) -> Option<u64> {
+        let database = self.current.read().database.clone();
+        database.db().property_int_value(name).ok().flatten()
+    }
+
+    fn fail(&self, error: &io::Error) {
+        self.volume.fatal.set(FatalReason::Apply(error.to_string()));
+    }
+
+    /// Applies as many entries as fit into one batch of the namespace.
+    fn apply_batch(
+        &self,
+        _writer: &Writer<'_>,
+        entries: &[Entry],
+        time_limit: Option<Duration>,
+        pause: &dyn Fn(),
+    ) -> io::Result<Vec<Outcome>> {
+        let started = Instant::now();
+        let current = self.current.read();
+        let rows = current.rows(&self.caches);
+        let mut batch = Batch::new(&rows).map_err(io::Error::other)?;
+        batch.reserve(entries.len());
+        let mut outcomes: Vec<Outcome> = Vec::with_capacity(entries.len());
+        let (mut last, mut membership) = (None, None);
+        for entry in entries {
+            if batch.is_full() || time_limit.is_some_and(|limit| started.elapsed() > limit) {
+                break;
+            }
+            outcomes.push(match &entry.payload {
+                EntryPayload::Blank => None,
+                EntryPayload::Membership(m) => {
+                    membership = Some(StoredMembership::new(Some(entry.log_id), m.clone()));
+                    None
+                }
+                EntryPayload::Normal(command) => {
+                    let at = |e: &dyn std::error::Error| {
+                        let message = format!("log entry {}: {e}", entry.log_id.index);
+                        io::Error::new(io::ErrorKind::InvalidData, message)
+                    };
+                    let command = command::decode(&command.0).map_err(|e| at(&e))?;
+                    let needs_new_batch = command.op.is_bulk_load() && !outcomes.is_empty();
+                    if needs_new_batch || time_limit.is_some() && !batch.is_short(&command) {
+                        break;
+                    }
+                    let reply: CommandResult = batch.apply(&command).map_err(|e| at(&e))?;
+                    Some(Box::new(reply))
+                }
+            });
+            last = Some(entry.log_id);
+            if outcomes.len() % ENTRIES_PER_STEP == 0 {
+                pause();
+            }
+        }
+        let Some(last) = last else { return Ok(outcomes) };
+        let mut changes = batch.finish().map_err(io::Error::other)?;
+        let blocks = std::mem::take(&mut changes.blocks);
+        drop(current);
+        pause();
+
+        let mut current = self.current.write();
+        if changes.cleared.iter().any(|prefix| keys::is_covered(prefix)) {
+            self.caches.clear();
+        }
+        self.caches.publish(&mut changes);
+        current.add(changes, last, membership).map_err(io::Error::other)?;
+        self.summary.write().update(&current);
+        drop(current);
+
+        self.block_changes.lock().extend(blocks);
+        self.volume.metrics.apply_seconds.observe(started.elapsed().as_secs_f64());
+        Ok(outcomes)
+    }
+
+    /// Writes the pending changes. Returns the database, and the state that it then has. Blocks.
+    fn write_pending(
+        &self,
+        _writer: &Writer<'_>,
+        pause: &dyn Fn(),
+    ) -> io::Result<(Arc<Database>, SnapshotMeta)> {
+        let written = self.current.read().write(pause).inspect_err(|e| self.fail(e))?;
+        if let Some(written) = written {
+            self.current.write().set_written(written);
+        }
+        let current = self.current.read();
+        Ok((current.database.clone(), current.meta.clone()))
+    }
+}
+
+impl StateMachine for Store {
+    /// The reply to a command is a [`CommandResult`]. After an error the node stops serving.
+    fn apply(&self, entries: &[Entry], pace: Pace<'_>) -> io::Result<Vec<Outcome>> {
+        let is_full = || self.current.read().is_full();
+        let applied = match pace {
+            Pace::Blocking(pause) => {
+                let writer = self.writer.lock();
+                if is_full() {
+                    self.write_pending(&writer, pause)?;
+                }
+                self.apply_batch(&writer, entries, None, pause)
+            }
+            Pace::Short(limit) => match self.writer.try_lock().filter(|_| !is_full()) {
+                Some(writer) => self.apply_batch(&writer, entries, Some(limit), &|| {}),
+                None => Ok(Vec::new()),
+            },
+        };
+        applied.inspect_err(|e| self.fail(e))
+    }
+
+    fn meta(&self) -> SnapshotMeta {
+        self.current.read().meta.clone()
+    }
+
+    fn last_applied(&self) -> Option<LogId> {
+        self.summary.read().applied
+    }
+
+    fn observers(&self) -> Option<Observers> {
+        self.summary.read().observers.clone()
+    }
+
+    fn flush(&self) -> io::Result<SnapshotMeta> {
+        let (database, meta) = self.write_pending(&self.writer.lock(), &|| {})?;
+        let mut wait = FlushOptions::default();
+        wait.set_wait(true);
+        database.db().flush_opt(&wait).map_err(io::Error::other).inspect_err(|e| {
+            self.volume.fatal.set(FatalReason::Flush(e.to_string()));
+        })?;
+        Ok(meta)
+    }
+
+    /// A process that exits while RocksDB's background threads run may abort.
+    fn close(&self) {
+        let database = self.current.read().database.clone();
+        database.db().cancel_all_background_work(true);
+    }
+
+    /// The checkpoint consists of hard links.
+    fn checkpoint(&self, target: &Path) -> io::Result<()> {
+        let (database, _) = self.write_pending(&self.writer.lock(), &|| {})?;
+        Checkpoint::new(database.db())
+            // 0: always flush first, since there is no write-ahead log to copy.
+            .and_then(|c| c.create_checkpoint_with_log_size(target, 0))
+            .map_err(io::Error::other)
+    }
+
+    fn checkpoint_bytes(&self) -> u64 {
+        let size = |name| self.property(name).unwrap_or(0);
+        size("rocksdb.total-sst-files-size") + size("rocksdb.total-blob-file-size")
+    }
+
+    fn inspect(&self, dir: &Path) -> io::Result<SnapshotMeta> {
+        database::inspect(dir, &self.options)
+    }
+
+    fn install(&self, dir: &Path, meta: &SnapshotMeta) -> io::Result<()> {
+        let new = Current::load(Database::install(&self.root, dir, meta, &self.options)?)?;
+        let writer = self.writer.lock();
+        let mut current = self.current.write();
+        current.database.retire();
+        let old = std::mem::replace(&mut *current, new);
+        self.caches.clear();
+        self.summary.write().update(&current);
+        drop((current, writer));
+        // Closing the old database takes a while, so this happens after the lock is released.
+        drop(old);
+        Ok(())
+    }
+}
