@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::{Buf as _, Bytes};
+use metafs_format::positional;
 use openraft::EntryPayload;
 use openraft::vote::RaftLeaderId;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -26,7 +27,7 @@ pub enum CodecError {
 }
 
 impl CodecError {
-    fn malformed(what: &'static str, reason: impl ToString) -> Self {
+    pub fn malformed(what: &'static str, reason: impl ToString) -> Self {
         Self::Malformed { what, reason: reason.to_string() }
     }
 }
@@ -133,7 +134,7 @@ pub fn append<T: Serialize>(
     out: &mut Vec<u8>,
 ) -> Result<(), CodecError> {
     out.push(VERSION);
-    postcard::to_io(value, out).map(drop).map_err(|e| CodecError::malformed(what, e))
+    positional::append(value, out).map_err(|e| CodecError::malformed(what, e))
 }
 
 /// Decodes the output of [`encode`]. Fails if bytes follow the value.
@@ -153,7 +154,8 @@ pub fn decode_first<'a, T: DeserializeOwned>(
     postcard::take_from_bytes(body(what, bytes)?).map_err(|e| CodecError::malformed(what, e))
 }
 
-fn body<'a>(what: &'static str, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
+/// Checks the version byte, and returns what follows it.
+pub fn body<'a>(what: &'static str, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
     match bytes.split_first() {
         None => Err(CodecError::malformed(what, "empty")),
         Some((&VERSION, body)) => Ok(body),
@@ -188,7 +190,7 @@ pub fn encode_entry(entry: &Entry, out: &mut Vec<u8>) -> Result<(), CodecError> 
         EntryPayload::Blank => {}
         EntryPayload::Normal(command) => out.extend_from_slice(&command.0),
         EntryPayload::Membership(m) => {
-            postcard::to_io(&MembershipCode::new(None, m), out).map_err(error)?;
+            positional::append(&MembershipCode::new(None, m), out).map_err(error)?;
         }
     }
     Ok(())

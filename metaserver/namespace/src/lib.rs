@@ -51,7 +51,7 @@ pub use caller::{CallId, Caller};
 pub use command::{Command, Mutation, Op};
 pub use error::{ErrorKind, Failure, FsError, RowsError};
 pub use memory::MemoryRows;
-pub use metafs_format::{Feature, Format, positional as encoding};
+pub use metafs_format::{Feature, Format};
 pub use reply::Reply;
 pub use row_changes::{RowChange, RowChanges};
 pub use row_map::RowMap;

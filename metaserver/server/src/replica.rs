@@ -10,7 +10,7 @@ use metafs_consensus::{
     FatalReason, MAX_COMMAND, Node, NodeConfig, ProposeError, StartError, Volume,
 };
 use metafs_namespace::blocks::BlockChanges;
-use metafs_namespace::{Command, ErrorKind, FsError, Rows, RowsError, Settings, View};
+use metafs_namespace::{Command, ErrorKind, Format, FsError, Rows, RowsError, Settings, View};
 use metafs_store::command::{self, CommandResult};
 use metafs_store::{CacheSizes, SnapshotRows, Store, StoreMetrics, convert_old_log};
 use prometheus_client::registry::Registry;
@@ -67,7 +67,7 @@ impl Replica {
         &self,
         query: impl for<'v> FnOnce(&View<'v, dyn Rows + 'v>) -> T,
     ) -> Result<T, RowsError> {
-        let result = self.store.read(|rows| View::new(rows as &dyn Rows).map(|view| query(&view)));
+        let result = self.store.read(|rows| View::new(rows).map(|view| query(&view)));
         result.inspect_err(|e| self.fatal.set(FatalReason::Read(e.to_string())))
     }
 
@@ -93,6 +93,11 @@ impl Replica {
     /// The state id of log index 0.
     pub fn state_id_base(&self) -> u64 {
         self.store.state_id_base()
+    }
+
+    /// The cluster's format version, as this server has applied it.
+    pub fn format(&self) -> Format {
+        self.store.format()
     }
 
     /// The replicated settings; `None` before the cluster is formed.

@@ -1,7 +1,7 @@
 //! Encodes the commands of the namespace for the log.
 
 use metafs_consensus::codec::{self, CodecError};
-use metafs_namespace::{Command, FsError, Reply, encoding};
+use metafs_namespace::{Command, FsError, Reply};
 
 const WHAT: &str = "command";
 
@@ -12,13 +12,14 @@ pub fn encode(command: &Command) -> Result<Vec<u8>, CodecError> {
     // Nearly all commands fit into this. A growing vector would be reallocated several times.
     let mut bytes = Vec::with_capacity(256);
     bytes.push(codec::VERSION);
-    encoding::append(command, &mut bytes)
-        .map_err(|error| CodecError::Malformed { what: WHAT, reason: error.to_string() })?;
+    metafs_format::append(command, &mut bytes)
+        .map_err(|error| CodecError::malformed(WHAT, error))?;
     Ok(bytes)
 }
 
 pub fn decode(bytes: &[u8]) -> Result<Command, CodecError> {
-    codec::decode(WHAT, bytes)
+    metafs_format::decode(codec::body(WHAT, bytes)?)
+        .map_err(|error| CodecError::malformed(WHAT, error))
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use crate::name_filter::NameFilter;
 use crate::options;
 use crate::pending::PendingRows;
 use crate::reply_packs::ReplyPacks;
-use crate::rows::{Caches, SnapshotRows, StateRows, successor};
+use crate::rows::{CurrentRows, SnapshotRows, successor};
 
 /// Number of rows between two pauses.
 const ROWS_PER_STEP: usize = 512;
@@ -76,9 +76,9 @@ impl Current {
         })
     }
 
-    pub fn rows<'a>(&'a self, caches: &'a Caches) -> StateRows<'a> {
+    pub fn rows(&self) -> CurrentRows<'_> {
         let Self { database, pending, names, replies, settings, counters, .. } = self;
-        StateRows { db: database.db(), pending, names, replies, caches, settings, counters }
+        CurrentRows { db: database.db(), pending, names, replies, settings, counters }
     }
 
     /// Adds the changes of a batch that ends with the entry `last`.

@@ -5,32 +5,31 @@
 //!
 //! - `store`: applies batches, and admits readers. Start reading here.
 //! - [`command`]: the bytes of a command in the log.
-//! - `rows`: reads rows.
+//! - `rows`: reads rows. `cache` is in front of it, and `name_filter` saves lookups of new names.
 //! - `current`, `pending`: the changes that RocksDB does not have yet.
 //! - `database`, `options`, `metrics`: RocksDB.
 //! - `change_log`, `reply_packs`: the changed keys for the backup; the rows of the retry cache.
 //! - `old_log`: converts the Raft log of formats 1 and 2, which is in RocksDB too.
 
+mod cache;
 mod change_log;
 pub mod command;
 mod current;
 mod database;
-mod entry_cache;
 mod metrics;
 mod name_filter;
 mod old_log;
 mod options;
-mod path_cache;
 mod pending;
+mod place;
 mod reply_packs;
 mod rows;
-mod slots;
 mod store;
 
 pub use metrics::StoreMetrics;
 pub use old_log::convert_old_log;
 pub use options::CacheSizes;
-pub use rows::{SnapshotRows, StateRows};
+pub use rows::SnapshotRows;
 pub use store::Store;
 
 /// Maximum number of files that the log and the store of a server keep open.

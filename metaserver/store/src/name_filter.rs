@@ -7,7 +7,7 @@
 
 use metafs_namespace::keys;
 
-use crate::slots::hash_entry;
+use crate::place::Place;
 
 /// Size of a generation in words: 2 MiB.
 const WORDS: usize = 1 << 18;
@@ -38,7 +38,7 @@ impl Generation {
 
 /// Returns the word for an entry, and its bits in that word.
 fn position(parent: u64, name: &[u8]) -> (usize, u64) {
-    let hash = hash_entry(parent, name);
+    let hash = Place::new(parent, name).hash;
     let bits = (0..4).fold(0, |bits, number| bits | 1 << ((hash >> (6 * number)) % 64));
     ((hash >> 32) as usize % WORDS, bits)
 }

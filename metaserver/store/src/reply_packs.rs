@@ -15,8 +15,9 @@ use std::ops::{Bound, ControlFlow};
 use bytes::Bytes;
 use foldhash::HashMap;
 use foldhash::quality::RandomState;
+use metafs_format::positional;
 use metafs_namespace::keys::{self, table};
-use metafs_namespace::{Changes, RowChange, Rows, RowsError, encoding};
+use metafs_namespace::{Changes, RowChange, Rows, RowsError};
 
 use crate::options::MIN_BLOB_SIZE;
 
@@ -65,7 +66,7 @@ fn unpack<'a>(
 
 /// Calls `visit` for each row with `prefix`, until it fails.
 fn try_scan(
-    rows: &impl Rows,
+    rows: &dyn Rows,
     prefix: &[u8],
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), RowsError>,
 ) -> Result<(), RowsError> {
@@ -79,7 +80,7 @@ fn try_scan(
 
 /// Calls `visit` with the key and the value of each packed reply, as the namespace wrote them.
 #[cfg(test)]
-pub(crate) fn visit_replies(rows: &impl Rows, mut visit: impl FnMut(Vec<u8>, &[u8])) {
+pub(crate) fn visit_replies(rows: &dyn Rows, mut visit: impl FnMut(Vec<u8>, &[u8])) {
     let visited = try_scan(rows, &PREFIX, |key, pack| {
         let prefix = keys::retry_prefix(split_pack_key(key)?.0);
         unpack(pack, |call, reply| visit([&prefix, call].concat(), reply))
@@ -142,7 +143,7 @@ impl ReplyPacks {
     /// Reads all packs.
     ///
     /// Volumes of format 1 have a row for each reply. The returned changes move them into packs.
-    pub fn load(rows: &impl Rows) -> Result<(Self, Changes), RowsError> {
+    pub fn load(rows: &dyn Rows) -> Result<(Self, Changes), RowsError> {
         let mut packs = Self::default();
         try_scan(rows, &PREFIX, |key, pack| {
             let (generation, number) = split_pack_key(key)?;
@@ -184,7 +185,7 @@ impl ReplyPacks {
                 None => (index.next_pack()?, Vec::with_capacity(MIN_BLOB_SIZE as usize)),
             };
             index.insert(call, number);
-            encoding::append(&(Slice(call), Slice(reply)), &mut pack).map_err(error)?;
+            positional::append(&(Slice(call), Slice(reply)), &mut pack).map_err(error)?;
             packs.push((generation, number, pack));
         }
         changes.rows.retain(|key| keys::split_retry(key).is_none());

@@ -95,7 +95,8 @@ impl Node {
 mod tests {
     use super::*;
     use crate::ProposeError;
-    use crate::node::common::{Cluster, TIMEOUT, mkdirs};
+    use crate::testing::cluster::{Cluster, TIMEOUT};
+    use crate::testing::subject::add;
 
     #[test]
     fn voters_take_turns_after_the_maximum_election_timeout() {
@@ -124,7 +125,7 @@ mod tests {
             let node = cluster.members[member % 3].node();
             tokio::time::timeout(TIMEOUT, node.context.lost_leader.wait_lost()).await.unwrap();
             node.wait_for_failover().await;
-            node.propose(mkdirs("/a")).await
+            node.propose(add("/a")).await
         };
         match tokio::join!(write_at(leader + 1), write_at(leader + 2)) {
             (Ok(_), Err(ProposeError::NotLeader { leader: Some((id, _)) }))

@@ -173,12 +173,6 @@ impl Settings {
         }
     }
 
-    /// Whether any member is an observer while it does not lead.
-    pub fn has_observers(&self) -> bool {
-        let mut names = self.observers.iter().chain(self.forced_roles.keys());
-        names.any(|name| self.role_of(name) == DeclaredRole::Observer)
-    }
-
     /// Looks up the groups and the privilege of a user.
     pub fn caller(&self, user: &str) -> Caller {
         let groups = match self.groups.get(user) {

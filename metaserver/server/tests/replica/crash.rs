@@ -16,7 +16,7 @@ use bytes::Bytes;
 use metafs_consensus::log::LogStore;
 use metafs_consensus::{Peer, RaftRole, StateMachine, Volume};
 use metafs_namespace::command::RenameMode;
-use metafs_namespace::{Batch, Command, MemoryRows, Mutation, Rows};
+use metafs_namespace::{Batch, Command, MemoryRows, Mutation};
 use metafs_server::replica::Replica;
 use metafs_store::{CacheSizes, Store, command};
 use openraft::EntryPayload;

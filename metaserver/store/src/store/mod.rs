@@ -1,8 +1,8 @@
-//! The state machine: owns the database and the caches.
+//! The state machine: owns the database and the cache.
 //!
 //! One thread at a time applies log entries. It computes the changes of a batch under the read
 //! lock. Then it takes the write lock for a short time, to add them to the pending rows and to
-//! update the caches. Readers hold the read lock for one query, and never wait for a write to
+//! update the cache. Readers hold the read lock for one query, and never wait for a write to
 //! RocksDB. Raft, health probes and the network read the [`Summary`], which needs neither lock.
 //!
 //! The database has no write-ahead log, because the Raft log serves as one: rows are durable only
@@ -21,17 +21,18 @@ use metafs_consensus::types::{Entry, LogId, Outcome, SnapshotMeta, StoredMembers
 use metafs_consensus::{FatalReason, Observers, Pace, StateMachine, Volume};
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::settings::DeclaredRole;
-use metafs_namespace::{Batch, RowsError, Settings, keys};
+use metafs_namespace::{Batch, Format, Rows, RowsError, Settings};
 use openraft::EntryPayload;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{FlushOptions, Options};
 
+use crate::cache::{Cache, Cached};
 use crate::command::{self, CommandResult};
 use crate::current::{Current, index};
 use crate::database::{self, Database};
 use crate::options::{self, CacheSizes};
-use crate::rows::{Caches, SnapshotRows, StateRows};
+use crate::rows::{CurrentRows, SnapshotRows};
 
 /// Number of entries between two pauses. They take some tens of microseconds.
 const ENTRIES_PER_STEP: usize = 16;
@@ -40,17 +41,28 @@ const ENTRIES_PER_STEP: usize = 16;
 pub struct Store {
     root: PathBuf,
     options: Options,
-    /// Held to change `current` or the database. So while its owner holds the read lock of
-    /// `current`, no writer waits for that lock and keeps other readers out.
+    /// Held to change `applied` or the database. So while its owner holds the read lock of
+    /// `applied`, no writer waits for that lock and keeps other readers out.
     writer: Mutex<()>,
-    current: RwLock<Current>,
-    /// Updated under the write lock of `current`, so it is never behind the rows that a reader has
+    applied: RwLock<Applied>,
+    /// Updated under the write lock of `applied`, so it is never behind the rows that a reader has
     /// seen.
     summary: RwLock<Summary>,
-    caches: Caches,
     block_changes: Mutex<BlockChanges>,
     /// Stays locked for as long as the database is open.
     volume: Volume,
+}
+
+/// The rows and their cache, which change together.
+struct Applied {
+    current: Current,
+    cache: Cache,
+}
+
+impl Applied {
+    fn rows(&self) -> Cached<'_, CurrentRows<'_>> {
+        Cached { cache: &self.cache, rows: self.current.rows() }
+    }
 }
 
 /// State that can be read while a batch is being written.
@@ -61,11 +73,13 @@ struct Summary {
     observers: Option<Observers>,
     /// See [`metafs_namespace::state::State::state_id_base`].
     state_id_base: u64,
+    format: Format,
 }
 
 impl Summary {
     fn update(&mut self, current: &Current) {
         self.applied = current.meta.last_log_id;
+        self.format = current.counters.format;
         self.state_id_base = current.counters.state_id_base;
         if self.settings.as_ref().map(Arc::as_ptr) != current.settings.as_ref().map(Arc::as_ptr) {
             self.settings.clone_from(&current.settings);
@@ -90,7 +104,7 @@ impl Store {
         let root = Identity::state_dir(volume.identity.dir());
         let options = options::database(sizes);
         let current = Current::load(Database::open(&root, &options)?)?;
-        let caches = Caches::new(sizes.rows);
+        let cache = Cache::new(sizes.rows);
         let summary = RwLock::<Summary>::default();
         summary.write().update(&current);
         Ok(Self {
@@ -98,8 +112,7 @@ impl Store {
             options,
             summary,
             writer: Mutex::default(),
-            current: RwLock::new(current),
-            caches,
+            applied: RwLock::new(Applied { current, cache }),
             block_changes: Mutex::default(),
             volume,
         })
@@ -109,8 +122,13 @@ impl Store {
     ///
     /// It must be short, because it blocks the apply thread. It must not call `read` again: the
     /// second read lock could wait for a writer that waits for the first.
-    pub fn read<T>(&self, query: impl FnOnce(&StateRows<'_>) -> T) -> T {
-        query(&self.current.read().rows(&self.caches))
+    pub fn read<T>(&self, query: impl FnOnce(&dyn Rows) -> T) -> T {
+        query(&self.applied.read().rows())
+    }
+
+    /// The cluster's format version, as this server has applied it.
+    pub fn format(&self) -> Format {
+        self.summary.read().format
     }
 
     /// The replicated settings; `None` before the cluster is formed.
@@ -150,7 +168,7 @@ impl Store {
 
     /// Reads a RocksDB property, for example `rocksdb.estimate-num-keys`.
     pub fn property(&self, name: &str) -> Option<u64> {
-        let database = self.current.read().database.clone();
+        let database = self.applied.read().current.database.clone();
         database.db().property_int_value(name).ok().flatten()
     }
 
@@ -167,8 +185,8 @@ impl Store {
         pause: &dyn Fn(),
     ) -> io::Result<Vec<Outcome>> {
         let started = Instant::now();
-        let current = self.current.read();
-        let rows = current.rows(&self.caches);
+        let applied = self.applied.read();
+        let rows = applied.rows();
         let mut batch = Batch::new(&rows).map_err(io::Error::other)?;
         batch.reserve(entries.len());
         let mut outcomes: Vec<Outcome> = Vec::with_capacity(entries.len());
@@ -198,24 +216,22 @@ impl Store {
                 }
             });
             last = Some(entry.log_id);
-            if outcomes.len() % ENTRIES_PER_STEP == 0 {
+            if outcomes.len().is_multiple_of(ENTRIES_PER_STEP) {
                 pause();
             }
         }
         let Some(last) = last else { return Ok(outcomes) };
         let mut changes = batch.finish().map_err(io::Error::other)?;
         let blocks = std::mem::take(&mut changes.blocks);
-        drop(current);
+        drop(applied);
         pause();
 
-        let mut current = self.current.write();
-        if changes.cleared.iter().any(|prefix| keys::is_covered(prefix)) {
-            self.caches.clear();
-        }
-        self.caches.publish(&mut changes);
+        let mut applied = self.applied.write();
+        let Applied { current, cache } = &mut *applied;
+        cache.publish(&changes);
         current.add(changes, last, membership).map_err(io::Error::other)?;
-        self.summary.write().update(&current);
-        drop(current);
+        self.summary.write().update(current);
+        drop(applied);
 
         self.block_changes.lock().extend(blocks);
         self.volume.metrics.apply_seconds.observe(started.elapsed().as_secs_f64());
@@ -228,11 +244,11 @@ impl Store {
         _writer: &Writer<'_>,
         pause: &dyn Fn(),
     ) -> io::Result<(Arc<Database>, SnapshotMeta)> {
-        let written = self.current.read().write(pause).inspect_err(|e| self.fail(e))?;
+        let written = self.applied.read().current.write(pause).inspect_err(|e| self.fail(e))?;
         if let Some(written) = written {
-            self.current.write().set_written(written);
+            self.applied.write().current.set_written(written);
         }
-        let current = self.current.read();
+        let current = &self.applied.read().current;
         Ok((current.database.clone(), current.meta.clone()))
     }
 }
@@ -240,7 +256,7 @@ impl Store {
 impl StateMachine for Store {
     /// The reply to a command is a [`CommandResult`]. After an error the node stops serving.
     fn apply(&self, entries: &[Entry], pace: Pace<'_>) -> io::Result<Vec<Outcome>> {
-        let is_full = || self.current.read().is_full();
+        let is_full = || self.applied.read().current.is_full();
         let applied = match pace {
             Pace::Blocking(pause) => {
                 let writer = self.writer.lock();
@@ -258,7 +274,7 @@ impl StateMachine for Store {
     }
 
     fn meta(&self) -> SnapshotMeta {
-        self.current.read().meta.clone()
+        self.applied.read().current.meta.clone()
     }
 
     fn last_applied(&self) -> Option<LogId> {
@@ -281,7 +297,7 @@ impl StateMachine for Store {
 
     /// A process that exits while RocksDB's background threads run may abort.
     fn close(&self) {
-        let database = self.current.read().database.clone();
+        let database = self.applied.read().current.database.clone();
         database.db().cancel_all_background_work(true);
     }
 
@@ -306,12 +322,13 @@ impl StateMachine for Store {
     fn install(&self, dir: &Path, meta: &SnapshotMeta) -> io::Result<()> {
         let new = Current::load(Database::install(&self.root, dir, meta, &self.options)?)?;
         let writer = self.writer.lock();
-        let mut current = self.current.write();
+        let mut applied = self.applied.write();
+        let Applied { current, cache } = &mut *applied;
         current.database.retire();
-        let old = std::mem::replace(&mut *current, new);
-        self.caches.clear();
-        self.summary.write().update(&current);
-        drop((current, writer));
+        let old = std::mem::replace(current, new);
+        cache.clear();
+        self.summary.write().update(current);
+        drop((applied, writer));
         // Closing the old database takes a while, so this happens after the lock is released.
         drop(old);
         Ok(())

@@ -4,17 +4,19 @@
 //! files fit into the default size. See `docs/adr/0036-path-caches.md`.
 //!
 //! The hash of directory and name selects a bucket. A bucket is a sequence of records, oldest
-//! first. A record is a [`Head`] or a whole inode. The bucket lists the length of each record and
-//! one byte of its hash, so a lookup reads only the record that it needs.
+//! first. A record is a [`Head`], which the row of an inode may follow. The bucket lists the length
+//! of each record and one byte of its hash, so a lookup reads only the record that it needs.
 
 use std::cell::RefCell;
 
-use metafs_namespace::encoding;
-use metafs_namespace::inode::{Dentry, Inode, Kind};
+use metafs_format::positional;
+use metafs_namespace::inode::{Dentry, Inode};
+use metafs_namespace::keys;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-use crate::slots::{Slots, hash_entry};
+use super::slots::Slots;
+use crate::place::Place;
 
 /// Maximum size of a bucket in bytes. When it is full, its oldest records are dropped.
 const BUCKET_SIZE: usize = 1 << 10;
@@ -28,47 +30,16 @@ const REMOVED: u8 = 0;
 /// Maximum size of a record, because its length has one byte.
 const MAX_RECORD: usize = u8::MAX as usize;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-enum Form {
-    /// Only the head. Directories change too often to keep more.
-    Directory,
-    /// Only the head.
-    File,
-    /// The head is the start of the file's encoded inode.
-    FileWithInode,
-}
-
-/// The start of each record. After `form`, it has the first fields of [`Inode`].
+/// The start of each record.
 #[derive(Serialize, Deserialize)]
 struct Head<'a> {
-    form: Form,
-    id: u64,
+    entry: Dentry,
     parent: u64,
     name: &'a [u8],
 }
 
-impl Head<'_> {
-    fn dentry(&self) -> Dentry {
-        let kind = if self.form == Form::Directory { Kind::Directory } else { Kind::File };
-        Dentry { child: self.id, kind }
-    }
-}
-
-#[derive(Clone, Copy)]
-struct Key<'a> {
-    parent: u64,
-    name: &'a [u8],
-    hash: u64,
-}
-
-impl<'a> Key<'a> {
-    fn new(parent: u64, name: &'a [u8]) -> Self {
-        Self { parent, name, hash: hash_entry(parent, name) }
-    }
-
-    fn tag(&self) -> u8 {
-        (self.hash as u8).max(REMOVED + 1)
-    }
+fn tag(place: Place<'_>) -> u8 {
+    (place.hash as u8).max(REMOVED + 1)
 }
 
 #[derive(Clone, Copy, Default)]
@@ -85,17 +56,17 @@ struct Bucket {
 }
 
 impl Bucket {
-    /// Returns the number of an entry's record, its head, and its bytes.
-    fn find(&self, key: Key<'_>) -> Option<(usize, Head<'_>, &[u8])> {
-        let (mut start, tag) = (0, key.tag());
+    /// Returns the number of an entry's record, the entry, and the row of its inode or no bytes.
+    fn find(&self, place: Place<'_>) -> Option<(usize, Dentry, &[u8])> {
+        let (mut start, tag) = (0, tag(place));
         for (number, label) in self.labels.iter().enumerate() {
             let end = start + usize::from(label.length);
             if label.tag == tag
                 && let Some(record) = self.records.get(start..end)
-                && let Ok(head) = postcard::from_bytes::<Head>(record)
-                && (head.parent, head.name) == (key.parent, key.name)
+                && let Ok((head, row)) = postcard::take_from_bytes::<Head>(record)
+                && (head.parent, head.name) == (place.parent, place.name)
             {
-                return Some((number, head, record));
+                return Some((number, head.entry, row));
             }
             start = end;
         }
@@ -111,13 +82,13 @@ impl Bucket {
     }
 
     /// Appends a record, unless it is too large.
-    fn push(&mut self, key: Key<'_>, record: &[u8]) {
+    fn push(&mut self, place: Place<'_>, record: &[u8]) {
         let Ok(length) = u8::try_from(record.len()) else { return };
         let free = self.records.capacity() - self.records.len();
         if free < record.len() || self.labels.len() == MAX_RECORDS {
             self.make_room(record.len());
         }
-        self.labels.push(Label { tag: key.tag(), length });
+        self.labels.push(Label { tag: tag(place), length });
         self.records.extend_from_slice(record);
     }
 
@@ -147,25 +118,25 @@ impl Bucket {
         self.records.reserve_exact((kept + length).next_power_of_two() - kept);
     }
 
-    fn push_entry(
-        &mut self,
-        key: Key<'_>,
-        Dentry { child: id, kind }: Dentry,
-        space: &mut Vec<u8>,
-    ) {
-        let form = if kind == Kind::Directory { Form::Directory } else { Form::File };
-        if let Some(record) = encode(&Head { form, id, parent: key.parent, name: key.name }, space)
-        {
-            self.push(key, record);
-        }
+    /// Appends the record of an entry. It gets the inode of the file too, if that fits.
+    fn push_entry(&mut self, place: Place<'_>, entry: Dentry, file: Option<&Inode>) {
+        SPACE.with_borrow_mut(|record| {
+            record.clear();
+            let head = Head { entry, parent: place.parent, name: place.name };
+            if positional::append(&head, record).is_err() {
+                return;
+            }
+            let head_length = record.len();
+            if let Some(file) = file {
+                // The head has these three.
+                let rest = Inode { id: 0, parent: 0, name: Default::default(), ..file.clone() };
+                if keys::append(&rest, record).is_err() || record.len() > MAX_RECORD {
+                    record.truncate(head_length);
+                }
+            }
+            self.push(place, record);
+        });
     }
-}
-
-/// Encodes a record in `space`; `None` if it is too large.
-fn encode<'s>(content: &impl Serialize, space: &'s mut Vec<u8>) -> Option<&'s [u8]> {
-    space.clear();
-    encoding::append(content, space).ok()?;
-    (space.len() <= MAX_RECORD).then_some(space)
 }
 
 thread_local! {
@@ -173,7 +144,7 @@ thread_local! {
     static SPACE: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
-pub(crate) struct EntryCache(Slots<Bucket>);
+pub(super) struct EntryCache(Slots<Bucket>);
 
 impl EntryCache {
     /// Creates an empty cache that needs about `bytes` when it is full.
@@ -181,62 +152,41 @@ impl EntryCache {
         Self(Slots::new(bytes / BUCKET_SIZE as u64))
     }
 
-    pub fn dentry(&self, parent: u64, name: &[u8]) -> Option<Dentry> {
-        let key = Key::new(parent, name);
-        self.0.get(key.hash)?.find(key).map(|(_, head, _)| head.dentry())
+    pub fn dentry(&self, place: Place<'_>) -> Option<Dentry> {
+        self.0.get(place.hash)?.find(place).map(|(_, entry, _)| entry)
     }
 
     /// Returns the inode of a file.
-    pub fn file(&self, parent: u64, name: &[u8]) -> Option<Inode> {
-        let key = Key::new(parent, name);
-        let bucket = self.0.get(key.hash)?;
-        let (_, head, record) = bucket.find(key)?;
-        if head.form != Form::FileWithInode {
-            return None;
-        }
-        let (_, inode): (Form, _) = postcard::from_bytes(record).ok()?;
-        Some(inode)
+    pub fn file(&self, place: Place<'_>) -> Option<Inode> {
+        let bucket = self.0.get(place.hash)?;
+        let (_, entry, row) = bucket.find(place).filter(|(.., row)| !row.is_empty())?;
+        let name = str::from_utf8(place.name).ok()?.into();
+        Some(Inode { id: entry.child, parent: place.parent, name, ..keys::decode(&[], row).ok()? })
     }
 
-    /// Puts (`Some`) or removes an entry.
-    pub fn set_dentry(&self, parent: u64, name: &[u8], dentry: Option<Dentry>) {
-        let key = Key::new(parent, name);
-        let mut bucket = self.0.fill(key.hash);
-        if let Some((number, ..)) = bucket.find(key) {
+    /// Puts (`Some`) or removes an entry. Either drops the inode that was kept with it.
+    pub fn set_dentry(&self, place: Place<'_>, entry: Option<Dentry>) {
+        let mut bucket = self.0.fill(place.hash);
+        if let Some((number, ..)) = bucket.find(place) {
             bucket.remove(number);
         }
-        if let Some(dentry) = dentry {
-            SPACE.with_borrow_mut(|space| bucket.push_entry(key, dentry, space));
+        if let Some(entry) = entry {
+            bucket.push_entry(place, entry, None);
         }
     }
 
-    /// Puts the inode of a file, if the entry with its directory and name is here and points to it.
-    ///
-    /// It must be called for each change. A file that moves or is deleted loses its entry in the
-    /// same batch, except in a bulk load.
-    pub fn set_inode(&self, inode: &Inode) {
-        if inode.is_directory() {
-            return;
+    /// Replaces or drops the inode at its own place, if that entry is here and points to it.
+    pub fn set_inode(&self, place: Place<'_>, inode: &Inode) {
+        // Directories change too often to be kept.
+        let Some(file) = inode.file() else { return };
+        let Some(mut bucket) = self.0.get(place.hash) else { return };
+        let Some((number, entry, row)) = bucket.find(place) else { return };
+        // The row lacks a large ACL. An open file changes soon.
+        let is_kept = inode.acl.is_none() && file.lease.is_none();
+        if entry.child == inode.id && (is_kept || !row.is_empty()) {
+            bucket.remove(number);
+            bucket.push_entry(place, entry, is_kept.then_some(inode));
         }
-        let key = Key::new(inode.parent, inode.name.as_bytes());
-        let Some(mut bucket) = self.0.get(key.hash) else { return };
-        let Some((number, head, _)) = bucket.find(key).filter(|found| found.1.id == inode.id)
-        else {
-            return;
-        };
-        // The encoded form lacks a large ACL. An open file changes soon.
-        let is_kept = inode.acl.is_none() && inode.file().is_some_and(|file| file.lease.is_none());
-        if !is_kept && head.form != Form::FileWithInode {
-            return;
-        }
-        let dentry = head.dentry();
-        bucket.remove(number);
-        SPACE.with_borrow_mut(|space| {
-            match is_kept.then(|| encode(&(Form::FileWithInode, inode), space)).flatten() {
-                Some(record) => bucket.push(key, record),
-                None => bucket.push_entry(key, dentry, space),
-            }
-        });
     }
 
     pub fn clear(&self) {
@@ -248,39 +198,23 @@ impl EntryCache {
 mod tests {
     use std::collections::HashMap;
 
-    use metafs_namespace::inode::{Body, FileBody};
+    use metafs_namespace::inode::Kind;
     use proptest::prelude::*;
 
     use super::*;
-
-    fn file(id: u64, parent: u64, name: &str, owner: &str) -> Inode {
-        let body = FileBody { length: 1 << 20, replication: 3, block_size: 128 << 20, lease: None };
-        Inode {
-            id,
-            parent,
-            name: name.into(),
-            owner: owner.into(),
-            group: "supergroup".into(),
-            permission: 0o644,
-            mtime: 1 << 41,
-            atime: 1 << 41,
-            acl: None,
-            xattrs: 0,
-            storage_policy: 0,
-            body: Body::File(body),
-        }
-    }
+    use crate::cache::testing::test_file;
 
     #[test]
     fn most_files_with_short_names_fit_into_64_bytes_each() {
         let cache = EntryCache::new(64 * 10_000);
-        let files = || (0..10_000).map(|id| file(id, id / 100, &(id % 100).to_string(), "hdfs"));
+        let files =
+            || (0..10_000).map(|id| test_file(id, id / 100, &(id % 100).to_string(), "hdfs"));
         for inode in files() {
             let dentry = Dentry { child: inode.id, kind: Kind::File };
-            cache.set_dentry(inode.parent, inode.name.as_bytes(), Some(dentry));
-            cache.set_inode(&inode);
+            cache.set_dentry(Place::of(&inode), Some(dentry));
+            cache.set_inode(Place::of(&inode), &inode);
         }
-        let is_cached = |inode: &Inode| cache.file(inode.parent, inode.name.as_bytes()).is_some();
+        let is_cached = |inode: &Inode| cache.file(Place::of(inode)).is_some();
         assert!(files().filter(is_cached).count() > 9_000);
     }
 
@@ -289,9 +223,9 @@ mod tests {
         let (cache, limit) = (EntryCache::new(0), MAX_RECORDS as u64);
         let set = |id, is_present: bool| {
             let dentry = Dentry { child: id, kind: Kind::Directory };
-            cache.set_dentry(id, b"name", is_present.then_some(dentry));
+            cache.set_dentry(Place::new(id, b"name"), is_present.then_some(dentry));
         };
-        let cached = || (0..99).filter(|id| cache.dentry(*id, b"name").is_some());
+        let cached = || (0..99).filter(|id| cache.dentry(Place::new(*id, b"name")).is_some());
         (0..limit).for_each(|id| set(id, true));
         set(5, false);
         (limit..limit + 3).for_each(|id| set(id, true));
@@ -312,16 +246,16 @@ mod tests {
                 let (dentry, key) = (Dentry { child: id, kind: Kind::File }, (parent, name.clone()));
                 match step {
                     0 => {
-                        cache.set_dentry(parent, name.as_bytes(), None);
+                        cache.set_dentry(Place::new(parent, name.as_bytes()), None);
                         model.remove(&key);
                     }
                     1 => {
-                        cache.set_dentry(parent, name.as_bytes(), Some(dentry));
+                        cache.set_dentry(Place::new(parent, name.as_bytes()), Some(dentry));
                         model.insert(key, (dentry, None));
                     }
                     _ => {
-                        let inode = file(id, parent, &name, &owner);
-                        cache.set_inode(&inode);
+                        let inode = test_file(id, parent, &name, &owner);
+                        cache.set_inode(Place::of(&inode), &inode);
                         if let Some(entry) = model.get_mut(&key).filter(|entry| entry.0 == dentry) {
                             entry.1 = Some(inode);
                         }
@@ -331,10 +265,10 @@ mod tests {
                 for (parent, length) in (0..21).map(|key| (key % 3, 1 + key as usize / 3 * 42)) {
                     let name = "n".repeat(length);
                     let expected = model.get(&(parent, name.clone()));
-                    if let Some(dentry) = cache.dentry(parent, name.as_bytes()) {
+                    if let Some(dentry) = cache.dentry(Place::new(parent, name.as_bytes())) {
                         prop_assert_eq!(Some(dentry), expected.map(|entry| entry.0));
                     }
-                    if let Some(inode) = cache.file(parent, name.as_bytes()) {
+                    if let Some(inode) = cache.file(Place::new(parent, name.as_bytes())) {
                         prop_assert_eq!(Some(&inode), expected.and_then(|entry| entry.1.as_ref()));
                     }
                 }

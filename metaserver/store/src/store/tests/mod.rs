@@ -1,5 +1,7 @@
 //! Compares the state machine with the in-memory model of the namespace.
 
+mod cached_reads;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, ControlFlow};
 
@@ -10,7 +12,7 @@ use metafs_namespace::backup::is_backed_up;
 use metafs_namespace::command::{CreateOptions, IfExists, ImportChunk, RenameMode};
 use metafs_namespace::inode::ROOT;
 use metafs_namespace::{
-    CallId, Caller, Command, MemoryRows, Mutation, Op, Reply, Rows, Settings, View,
+    CallId, Caller, Command, MemoryRows, Mutation, Op, Reply, Rows, Settings, View, keys,
 };
 use openraft::vote::RaftLeaderId;
 use proptest::prelude::*;
@@ -141,7 +143,7 @@ fn op() -> impl Strategy<Value = Op> {
     })
 }
 
-fn all_rows(rows: &impl Rows) -> BTreeMap<Vec<u8>, Bytes> {
+fn all_rows(rows: &dyn Rows) -> BTreeMap<Vec<u8>, Bytes> {
     let mut all = BTreeMap::new();
     rows.scan(&[], Bound::Unbounded, &mut |key, value| {
         if key[0] < keys::table::STORAGE {
@@ -152,59 +154,6 @@ fn all_rows(rows: &impl Rows) -> BTreeMap<Vec<u8>, Bytes> {
     .unwrap();
     reply_packs::visit_replies(rows, |key, reply| _ = all.insert(key, reply.to_vec().into()));
     all
-}
-
-/// Checks that the caches return what the rows contain.
-fn assert_caches_match(rows: &StateRows<'_>) {
-    let plain = MemoryRows { rows: all_rows(rows) };
-    for key in plain.rows.keys() {
-        match key[0] {
-            keys::table::INODE => {
-                let id = keys::trailing_id(key).unwrap();
-                assert_eq!(rows.inode(id).unwrap(), plain.inode(id).unwrap());
-                // Two calls fill the caches, and the third one reads the thread's own.
-                for _ in 0..3 {
-                    let cached = rows.children(id).unwrap();
-                    assert_eq!(cached.inodes, plain.children(id).unwrap().inodes);
-                }
-            }
-            keys::table::DENTRY => {
-                let parent = u64::from_be_bytes(key[1..9].try_into().unwrap());
-                let name = keys::dentry_name(key);
-                let cached = rows.dentry(parent, name).unwrap();
-                assert_eq!(cached, plain.dentry(parent, name).unwrap());
-                let expected = plain.child(parent, name).unwrap();
-                (0..3).for_each(|_| assert_eq!(rows.child(parent, name).unwrap(), expected));
-            }
-            keys::table::LEASE => assert_eq!(rows.get(key).unwrap(), plain.get(key).unwrap()),
-            _ => {}
-        }
-    }
-    for path in ["/", "/0", "/1/2"] {
-        for (after, limit) in [(None, 1), (Some(&b"0"[..]), 9), (None, 9), (None, 2)] {
-            let list = |rows: &dyn Rows| {
-                let view = View::new(rows).unwrap();
-                let page = view.page(&view.caller("hdfs"), path, after, limit).ok()??;
-                Some(page.encoded(|page| {
-                    let entries: Vec<_> = page.entries().collect();
-                    format!("{entries:?} {}", page.remaining).into_bytes()
-                }))
-            };
-            assert_eq!(list(rows), list(&plain), "{path} after {after:?}");
-        }
-    }
-    for holder in HOLDERS {
-        let key = keys::lease(holder);
-        assert_eq!(rows.get(&key).unwrap(), plain.get(&key).unwrap());
-    }
-    // Entries that may have been removed.
-    for id in ROOT..ROOT + 40 {
-        assert_eq!(rows.inode(id).unwrap(), plain.inode(id).unwrap());
-        for name in [b"0", b"1", b"2"] {
-            assert_eq!(rows.dentry(id, name).unwrap(), plain.dentry(id, name).unwrap());
-            assert_eq!(rows.child(id, name).unwrap(), plain.child(id, name).unwrap());
-        }
-    }
 }
 
 proptest! {
@@ -251,9 +200,9 @@ proptest! {
             if snapshot_at.contains(&step) {
                 store.with_snapshot(|rows| check_snapshot(rows, &history)).unwrap();
             }
-            store.read(assert_caches_match);
+            cached_reads::compare(&store);
         }
-        prop_assert_eq!(store.read(|rows| all_rows(rows)), model.rows.clone());
+        prop_assert_eq!(store.read(all_rows), model.rows.clone());
         store.with_snapshot(|rows| check_snapshot(rows, &history)).unwrap();
         prop_assert_eq!(index(&store.meta()), entries.len() as u64 - 1);
     }
@@ -282,7 +231,7 @@ fn reply_of_format_1_answers_a_retry_after_each_restart() {
     store.apply_all(&[entry(0, Op::SetSettings(Box::default()))]).unwrap();
     let (call, reply) = (CallId { client: [9; 16], call: 5 }, Reply::Bool(true));
     let key = keys::retry(0, call);
-    store.current.read().database.db().put(key, keys::encode(&reply).unwrap()).unwrap();
+    store.applied.read().current.database.db().put(key, keys::encode(&reply).unwrap()).unwrap();
     store.flush().unwrap();
     drop(store);
     for index in 1..3 {
@@ -324,7 +273,7 @@ fn state_id_covers_everything_a_reader_has_seen() {
             threads.spawn(|| {
                 let mut seen = 0;
                 while seen < 20_000 {
-                    seen = store.current.read().meta.last_log_id.map_or(0, |id| id.index);
+                    seen = store.applied.read().current.meta.last_log_id.map_or(0, |id| id.index);
                     let state_id = store.state_id();
                     assert!(state_id >= seen, "{state_id} after {seen} was seen");
                 }
@@ -416,7 +365,7 @@ fn raft_learns_the_observers_without_waiting_for_a_batch() {
     assert_eq!(store.observers(), None);
     let settings = Settings { observers: ["a".into(), "b".into()].into(), ..Settings::default() };
     store.apply_all(&[entry(0, Op::SetSettings(Box::new(settings.clone())))]).unwrap();
-    let _batch = (store.writer.lock(), store.current.write());
+    let _batch = (store.writer.lock(), store.applied.write());
     assert_eq!(*store.observers().unwrap(), settings.observers);
     assert!(store.settings().is_some() && store.last_applied().is_some());
 

@@ -3,15 +3,8 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
-use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-#[inline]
-pub(crate) fn hash_entry(parent: u64, name: &[u8]) -> u64 {
-    // With the id itself as the seed, short names in neighbouring directories would collide.
-    xxh3_64_with_seed(name, xxh3_64(&parent.to_le_bytes()))
-}
-
-pub(crate) struct Slots<T> {
+pub(super) struct Slots<T> {
     /// Each content with its generation. Content of an earlier generation counts as empty.
     slots: Box<[Mutex<(u64, T)>]>,
     generation: AtomicU64,

@@ -7,10 +7,10 @@
 
 use std::sync::Arc;
 
-use metafs_namespace::Changes;
 use metafs_namespace::inode::Inode;
 
-use crate::slots::{Slots, hash_entry};
+use super::slots::Slots;
+use crate::place::Place;
 
 /// Approximate memory of an inode in the cache, in bytes.
 const INODE_SIZE: u64 = 256;
@@ -46,7 +46,7 @@ impl Set {
     }
 }
 
-pub(crate) struct PathCache(Slots<Set>);
+pub(super) struct PathCache(Slots<Set>);
 
 impl PathCache {
     /// Creates an empty cache that needs about `bytes` when it is full.
@@ -54,32 +54,23 @@ impl PathCache {
         Self(Slots::new(bytes / INODE_SIZE / WAYS as u64))
     }
 
-    pub fn get(&self, parent: u64, name: &[u8]) -> Option<Arc<Inode>> {
-        let hash = hash_entry(parent, name);
-        let set = self.0.get(hash)?;
-        set.inodes[set.find(hash, parent, name)?].clone()
+    pub fn get(&self, place: Place<'_>) -> Option<Arc<Inode>> {
+        let set = self.0.get(place.hash)?;
+        set.inodes[set.find(place.hash, place.parent, place.name)?].clone()
     }
 
-    /// Adds an inode that the entry with its directory and name points to.
-    pub fn insert(&self, inode: &Arc<Inode>) {
+    /// Adds an inode at its own place, whose entry points to it.
+    pub fn insert(&self, place: Place<'_>, inode: &Arc<Inode>) {
         if inode.size() <= MAX_INODE_SIZE {
-            let hash = hash_entry(inode.parent, inode.name.as_bytes());
-            self.0.fill(hash).insert(hash, inode);
+            self.0.fill(place.hash).insert(place.hash, inode);
         }
     }
 
-    /// Removes changed entries and inodes.
-    ///
-    /// An inode that moves or is deleted loses its entry in the same batch, except in a bulk load.
-    pub fn invalidate(&self, changes: &Changes) {
-        let entries = changes.dentries.iter().map(|(parent, name, _)| (*parent, &name[..]));
-        let inodes = changes.inodes.iter().filter_map(|(_, inode)| inode.as_ref());
-        for (parent, name) in entries.chain(inodes.map(|new| (new.parent, new.name.as_bytes()))) {
-            let hash = hash_entry(parent, name);
-            let Some(mut set) = self.0.get(hash) else { return };
-            if let Some(way) = set.find(hash, parent, name) {
-                set.inodes[way] = None;
-            }
+    pub fn remove(&self, place: Place<'_>) {
+        if let Some(mut set) = self.0.get(place.hash)
+            && let Some(way) = set.find(place.hash, place.parent, place.name)
+        {
+            set.inodes[way] = None;
         }
     }
 
@@ -90,60 +81,51 @@ impl PathCache {
 
 #[cfg(test)]
 mod tests {
-    use metafs_namespace::inode::{Body, FileBody};
 
     use super::*;
+    use crate::cache::testing::test_file;
 
-    fn file(number: usize, mtime: i64) -> Arc<Inode> {
-        Arc::new(Inode {
-            id: number as u64,
-            parent: 1,
-            name: number.to_string().into(),
-            owner: "ann".into(),
-            group: "staff".into(),
-            permission: 0o644,
-            mtime,
-            atime: 0,
-            acl: None,
-            xattrs: 0,
-            storage_policy: 0,
-            body: Body::File(FileBody { length: 0, replication: 1, block_size: 1, lease: None }),
-        })
+    fn file(number: usize) -> Arc<Inode> {
+        Arc::new(test_file(number as u64, 1, &number.to_string(), "ann"))
+    }
+
+    fn insert(cache: &PathCache, inode: &Arc<Inode>) {
+        cache.insert(Place::of(inode), inode);
     }
 
     /// Returns a cache that has one set, which is full.
     fn full_cache() -> PathCache {
         let cache = PathCache::new(0);
-        (0..WAYS).for_each(|number| cache.insert(&file(number, 0)));
+        (0..WAYS).for_each(|number| insert(&cache, &file(number)));
         cache
     }
 
     fn cached(cache: &PathCache) -> Vec<usize> {
-        (0..10).filter(|number| cache.get(1, number.to_string().as_bytes()).is_some()).collect()
+        (0..10).filter(|number| cache.get(Place::of(&file(*number))).is_some()).collect()
     }
 
     #[test]
     fn full_set_drops_its_oldest_inode() {
         let cache = full_cache();
         assert_eq!(cached(&cache), [0, 1, 2, 3, 4]);
-        cache.insert(&file(5, 0));
+        insert(&cache, &file(5));
         assert_eq!(cached(&cache), [1, 2, 3, 4, 5]);
     }
 
     #[test]
     fn change_removes_an_inode_that_two_readers_have_inserted() {
         let cache = full_cache();
-        cache.insert(&file(3, 0));
-        cache.invalidate(&Changes { inodes: vec![(3, Some(file(3, 7)))], ..Changes::default() });
+        insert(&cache, &file(3));
+        cache.remove(Place::new(1, b"3"));
         assert_eq!(cached(&cache), [0, 1, 2, 4]);
-        cache.insert(&file(5, 0));
+        insert(&cache, &file(5));
         assert_eq!(cached(&cache), [0, 1, 2, 4, 5], "the free place is used first");
     }
 
     #[test]
     fn inodes_with_the_same_hash_are_kept_apart() {
         let mut set = Set::default();
-        (0..2).for_each(|number| set.insert(7, &file(number, 0)));
+        (0..2).for_each(|number| set.insert(7, &file(number)));
         let found = [b"0", b"1", b"2"].map(|name| set.find(7, 1, name));
         assert_eq!(found, [Some(1), Some(0), None]);
     }

@@ -1,0 +1,110 @@
+//! Reads through the cache, and fills it.
+
+use std::borrow::Cow;
+use std::ops::{Bound, ControlFlow};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use metafs_namespace::inode::{Dentry, Inode, Kind};
+use metafs_namespace::state::State;
+use metafs_namespace::{Children, Rows, RowsError, Settings, read_child, read_children};
+
+use super::tables::{Cache, is_hot};
+use crate::place::Place;
+
+/// Rows with a cache to which all their changes were published.
+pub(crate) struct Cached<'a, R> {
+    pub cache: &'a Cache,
+    pub rows: R,
+}
+
+impl<R: Rows> Rows for Cached<'_, R> {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
+        if !is_hot(key) {
+            return self.rows.get(key);
+        }
+        if let Some(value) = self.cache.hot.get(key) {
+            return Ok(value);
+        }
+        self.rows.get(key).inspect(|value| self.cache.hot.insert(key.to_vec(), value.clone()))
+    }
+
+    fn scan(
+        &self,
+        prefix: &[u8],
+        from: Bound<&[u8]>,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<(), RowsError> {
+        self.rows.scan(prefix, from, visit)
+    }
+
+    fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
+        if let Some(inode) = self.cache.inodes.get(&id) {
+            return Ok(Some(inode));
+        }
+        Ok(self.rows.inode(id)?.inspect(|inode| self.cache.inodes.insert(id, inode.clone())))
+    }
+
+    fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
+        let (entries, place) = (&self.cache.entries, Place::new(parent, name));
+        if let Some(entry) = entries.dentry(place) {
+            return Ok(Some(entry));
+        }
+        Ok(self.rows.dentry(parent, name)?.inspect(|entry| entries.set_dentry(place, Some(*entry))))
+    }
+
+    fn inode_of(
+        &self,
+        parent: u64,
+        name: &[u8],
+        entry: Dentry,
+    ) -> Result<Option<Arc<Inode>>, RowsError> {
+        if entry.kind == Kind::File
+            && let Some(inode) = self.cache.entries.file(Place::new(parent, name))
+            && inode.id == entry.child
+        {
+            return Ok(Some(Arc::new(inode)));
+        }
+        self.inode(entry.child)
+    }
+
+    fn child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
+        let Cache { paths, entries, .. } = self.cache;
+        let place = Place::new(parent, name);
+        if let Some(inode) = paths.get(place) {
+            return Ok(Some(inode));
+        }
+        let inode = match entries.file(place) {
+            Some(inode) => Arc::new(inode),
+            None => match read_child(self, parent, name)? {
+                Some(inode) if inode.is_at(parent, name) => {
+                    entries.set_inode(place, &inode);
+                    inode
+                }
+                // In a bulk load, an inode may not match its entry yet.
+                other => return Ok(other),
+            },
+        };
+        paths.insert(place, &inode);
+        Ok(Some(inode))
+    }
+
+    fn children(&self, directory: u64) -> Result<Arc<Children>, RowsError> {
+        if let Some(listing) = self.cache.listings.get(&directory) {
+            return Ok(listing);
+        }
+        let listing = read_children(self, directory)?;
+        self.cache.has_listings.store(true, Ordering::Relaxed);
+        self.cache.listings.insert(directory, listing.clone());
+        Ok(listing)
+    }
+
+    fn settings(&self) -> Result<Cow<'_, Option<Arc<Settings>>>, RowsError> {
+        self.rows.settings()
+    }
+
+    fn state(&self) -> Result<Cow<'_, State>, RowsError> {
+        self.rows.state()
+    }
+}

@@ -1,0 +1,184 @@
+//! Compares cached and uncached reads over random histories.
+
+use std::fmt::Debug;
+
+use metafs_namespace::command::{RestoreAction, RestoreStep};
+use metafs_namespace::inode::{Dentry, Kind};
+use metafs_namespace::settings::TablestoreMode;
+
+use super::*;
+
+/// Checks every read that the store may answer from memory. That also fills its cache.
+pub(super) fn compare(store: &Store) {
+    let plain = MemoryRows { rows: store.read(all_rows) };
+    // The last ids are unused, or were used before a snapshot replaced the state.
+    let inodes = plain.rows.keys().filter(|key| key[0] == keys::table::INODE);
+    let next = plain.state().unwrap().next_inode;
+    let end = inodes.filter_map(|key| keys::trailing_id(key)).fold(next, u64::max) + 8;
+    for id in ROOT..end {
+        assert_same(store, &plain, |rows| rows.inode(id));
+        assert_same(store, &plain, |rows| Ok(rows.children(id)?.inodes.clone()));
+        for name in [b"0", b"1", b"2"] {
+            let other = Dentry { child: id + 1, kind: Kind::File };
+            assert_same(store, &plain, |rows| rows.dentry(id, name));
+            assert_same(store, &plain, |rows| rows.child(id, name));
+            assert_same(store, &plain, |rows| rows.inode_of(id, name, other));
+        }
+    }
+    for holder in HOLDERS {
+        assert_same(store, &plain, |rows| rows.get(&keys::lease(holder)));
+    }
+    assert_same(store, &plain, |rows| Ok(rows.settings()?.into_owned()));
+    assert_same(store, &plain, |rows| Ok(rows.state()?.into_owned()));
+    for path in ["/", "/0", "/1/2"] {
+        for (after, limit) in [(None, 1), (Some(&b"0"[..]), 9), (None, 9), (None, 2)] {
+            assert_same(store, &plain, |rows| {
+                let view = View::new(rows)?;
+                let page = view.page(&view.caller("hdfs"), path, after, limit).ok().flatten();
+                Ok(page.map(|page| {
+                    page.encoded(|page| {
+                        let entries: Vec<_> = page.entries().collect();
+                        format!("{entries:?} {}", page.remaining).into_bytes()
+                    })
+                }))
+            });
+        }
+    }
+}
+
+/// Reads twice: what the cache had, and what it has kept of the first read. During a bulk load,
+/// both may fail on an entry without an inode.
+#[track_caller]
+fn assert_same<T: Debug + PartialEq>(
+    store: &Store,
+    plain: &MemoryRows,
+    read: impl Fn(&dyn Rows) -> Result<T, RowsError>,
+) {
+    let read = |rows: &dyn Rows| read(rows).map_err(|error| error.to_string());
+    let expected = read(plain);
+    assert_eq!(store.read(read), expected);
+    assert_eq!(store.read(read), expected);
+}
+
+/// Returns the rows of another cluster after `ops`.
+fn source(ops: &[Op]) -> MemoryRows {
+    let mut rows = MemoryRows::default();
+    for op in [Op::RaiseFormat(Format::NEWEST), Op::SetSettings(Box::default())].iter().chain(ops) {
+        let mut batch = Batch::new(&rows).unwrap();
+        let _ = batch.apply(&Command { time_ms: 1, op: op.clone() }).unwrap();
+        let changes = batch.finish().unwrap();
+        rows.apply(changes);
+    }
+    rows
+}
+
+fn select(rows: &MemoryRows, is_wanted: fn(&[u8]) -> bool) -> Vec<(Bytes, Bytes)> {
+    let wanted = rows.rows.iter().filter(|(key, _)| is_wanted(key));
+    wanted.map(|(key, value)| (key.clone().into(), value.clone())).collect()
+}
+
+/// Imports the result of `ops`, with `size` rows in each command.
+fn import(ops: &[Op], size: usize) -> Vec<Op> {
+    let source = source(ops);
+    let rows = select(&source, |key| keys::is_covered(key) || key[0] == keys::table::LEASE);
+    let last = (Vec::new(), Some(source.state().unwrap().checksum));
+    let chunks = rows.chunks(size).map(|rows| (rows.to_vec(), None)).chain([last]).zip(0..);
+    let chunks = chunks.map(|((rows, finish), sequence)| ImportChunk { sequence, rows, finish });
+    [Op::SetSettings(Box::default())].into_iter().chain(chunks.map(Op::Import)).collect()
+}
+
+/// Like [`import`], from a base backup and a journal. A first attempt is given up.
+fn restore(ops: &[Op], size: usize) -> Vec<Op> {
+    let (base, last) = (source(&ops[..ops.len() / 2]), source(ops));
+    let (base_rows, last_rows) = (select(&base, is_backed_up), select(&last, is_backed_up));
+    let keys: BTreeSet<_> = base_rows.iter().chain(&last_rows).map(|(key, _)| key).collect();
+    let change = |key: &Bytes| (key.clone(), last.get(key).unwrap());
+    let journal: Vec<_> = keys.into_iter().rev().map(change).collect();
+
+    let begin = RestoreAction::Begin { afresh: true };
+    let mut actions = vec![begin.clone(), RestoreAction::Fresh(last_rows), begin];
+    actions.extend(base_rows.chunks(size).map(|rows| RestoreAction::Fresh(rows.to_vec())));
+    actions.extend(journal.chunks(size).map(|rows| RestoreAction::Changed(rows.to_vec())));
+    actions.push(RestoreAction::Complete(View::new(&last).unwrap().backup_totals(0).unwrap()));
+    let step = |(action, number)| Op::Restore(RestoreStep { number, cursor: Bytes::new(), action });
+
+    let mut settings = settings_with_backup();
+    settings.tablestore.as_mut().unwrap().mode = TablestoreMode::Recovery;
+    let mut ops = vec![Op::SetSettings(Box::new(settings))];
+    ops.extend(actions.into_iter().zip(0..).map(step));
+    // This fails unless the restore is complete.
+    ops.push(Op::SetSettings(Box::new(Settings { generation: 2, ..Settings::default() })));
+    ops
+}
+
+#[derive(Clone, Debug)]
+enum Step {
+    Apply(Vec<Op>),
+    /// Creates a checkpoint, or installs the one that exists.
+    Snapshot,
+}
+
+fn ops(count: std::ops::Range<usize>) -> impl Strategy<Value = Vec<Op>> {
+    let client = |mutation| Op::Client(Settings::default().caller("hdfs"), mutation);
+    let on_file = (path(), 0..4).prop_map(move |(path, then)| {
+        let close = Mutation::RecoverLease { path: path.clone(), holder: "b".into() };
+        let open = create(path.clone(), "a".into());
+        let last = match then {
+            0 => Mutation::ModifyAcl { path, change: large_acl() },
+            1 => Mutation::Rename { src: path, dst: "/2".into(), mode: RenameMode::NoReplace },
+            2 => Mutation::SetStoragePolicy { path, policy: 2 },
+            _ => Mutation::Delete { path: path[..2].into(), recursive: true },
+        };
+        [open, close, last].map(client).to_vec()
+    });
+    let some = prop_oneof![
+        8 => op().prop_map(|op| vec![op]),
+        2 => on_file,
+        1 => (1..4_u32).prop_map(|max_inodes| vec![Op::Reap { max_inodes }]),
+    ];
+    prop::collection::vec(some, count).prop_map(|ops| ops.concat())
+}
+
+fn steps() -> impl Strategy<Value = Vec<Step>> {
+    let some = (ops(1..10), 1..5_usize).prop_map(|(ops, size)| {
+        ops.chunks(size).map(|ops| Step::Apply(ops.to_vec())).chain([Step::Snapshot]).collect()
+    });
+    prop::collection::vec(some, 1..6).prop_map(|steps: Vec<Vec<_>>| steps.concat())
+}
+
+fn apply(store: &Store, ops: Vec<Op>) -> Vec<CommandResult> {
+    let indexes = index(&store.meta()) + 1..;
+    let entries: Vec<_> = indexes.zip(ops).map(|(index, op)| entry(index, op)).collect();
+    store.apply_all(&entries).unwrap()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(48))]
+
+    #[test]
+    fn cached_reads_equal_uncached_ones(
+        bytes in prop::sample::select(vec![0, 8 << 10, 1 << 20, 1 << 20]),
+        (is_import, earlier, size) in (any::<bool>(), ops(0..16), 1..9_usize),
+        steps in steps(),
+    ) {
+        let dir = TempDir::new().unwrap();
+        let sizes = CacheSizes { rows: bytes, ..CacheSizes::default() };
+        let store = Store::open(Volume::open(dir.path()).unwrap(), sizes).unwrap();
+        apply(&store, vec![Op::RaiseFormat(Format::NEWEST)]).remove(0).unwrap();
+        for op in if is_import { import(&earlier, size) } else { restore(&earlier, size) } {
+            apply(&store, vec![op]).remove(0).unwrap();
+            compare(&store);
+        }
+        let copy = dir.path().join("checkpoint");
+        for step in steps {
+            match step {
+                Step::Apply(ops) => drop(apply(&store, ops)),
+                Step::Snapshot if copy.exists() => {
+                    store.install(&copy, &store.inspect(&copy).unwrap()).unwrap();
+                }
+                Step::Snapshot => store.checkpoint(&copy).unwrap(),
+            }
+            compare(&store);
+        }
+    }
+}
