@@ -6,7 +6,7 @@
 //! - [`Connections`]: the limits of connections and memory for all clients together.
 //! - [`burst`]: when a connection sends its responses.
 //! - [`audit`]: the audit log.
-//! - [`checksum`], [`storage_policy`], [`walk`]: rules that both protocols need.
+//! - [`checksum`], [`erasure_coding`], [`storage_policy`], [`walk`]: rules that both protocols need.
 //! - [`memory_backend`]: an implementation of the traits for the frontends' tests.
 
 pub mod audit;
@@ -17,6 +17,7 @@ pub mod checksum;
 mod connections;
 mod datanodes;
 pub mod deadline;
+pub mod erasure_coding;
 mod ha;
 pub mod http;
 pub mod memory_backend;

@@ -1,9 +1,9 @@
 //! The operations of PUT, POST and DELETE without data (`NamenodeWebHdfsMethods`).
 
-use metafs_frontend::{Backend, Freshness, storage_policy};
+use metafs_frontend::{Backend, CommittedView, Freshness, erasure_coding, storage_policy};
 use metafs_namespace::acl::{AclChange, parse_acl_spec};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation, QuotaChange, RenameMode};
-use metafs_namespace::{ErrorKind, FsError, Reply, path, xattr};
+use metafs_namespace::{ErrorKind, Failure, FsError, Reply, path, xattr};
 
 use crate::error::WebHdfsError;
 use crate::ops::Op;
@@ -76,6 +76,14 @@ pub(crate) async fn run<B: Backend>(call: Call<'_, B>) -> Result<Outcome, WebHdf
         Op::SetStoragePolicy => set_storage_policy(&call, call.required("storagepolicy")?).await,
         Op::UnsetStoragePolicy | Op::SatisfyStoragePolicy => {
             set_storage_policy(&call, storage_policy::HOT).await
+        }
+        Op::SetEcPolicy => {
+            let policy = call.params.get("ecpolicy");
+            check(&call, |view| erasure_coding::check_set(view, &call.caller, &call.path, policy))
+                .await
+        }
+        Op::UnsetEcPolicy => {
+            check(&call, |view| erasure_coding::check_unset(view, &call.caller, &call.path)).await
         }
         _ => Err(unsupported(call.op)),
     }
@@ -219,6 +227,15 @@ async fn concat<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError>
     mutate(call, mutation).await?;
     let outcome = Outcome { dst: Some(path(call)), src: Some(src), ..Outcome::empty() };
     Ok(outcome.with_status_of(&call.path))
+}
+
+/// Runs an operation that stores nothing, and only checks its request.
+async fn check<B: Backend>(
+    call: &Call<'_, B>,
+    rule: impl FnOnce(&CommittedView<'_>) -> Result<(), Failure> + Send,
+) -> Result<Outcome, WebHdfsError> {
+    call.backend().query(Freshness::Linearizable, rule).await?;
+    Ok(Outcome::empty().with_status_of(&call.path))
 }
 
 async fn set_storage_policy<B: Backend>(

@@ -476,13 +476,27 @@ fn unsupported_operations_return_the_reason() {
         ("PUT", "SETECPOLICY", "erasure coding"),
         ("PUT", "ENABLEECPOLICY", "erasure coding"),
         ("PUT", "DISABLEECPOLICY", "erasure coding"),
-        ("POST", "UNSETECPOLICY", "erasure coding"),
         ("PUT", "RENEWDELEGATIONTOKEN", "delegation tokens"),
         ("PUT", "CANCELDELEGATIONTOKEN", "delegation tokens"),
         ("PUT", "SETQUOTABYSTORAGETYPE", "SETQUOTA"),
     ] {
         server.call(method, &format!("/?op={op}")).expect_error(400, UOE, part);
     }
+}
+
+#[test]
+fn the_policy_replication_is_accepted_for_writable_directories() {
+    let server = start();
+    server.create_file("/d/f", "");
+    for (method, op) in [("PUT", "SETECPOLICY&ecpolicy=replication"), ("POST", "UNSETECPOLICY")] {
+        server.call(method, &format!("/d?op={op}")).expect(200);
+        assert!(server.get("/d?op=GETECPOLICY").json().is_null());
+        server.call(method, &format!("/d?op={op}&user.name=mallory")).expect(403);
+        server.call(method, &format!("/none?op={op}")).expect(404);
+        let of_file = server.call(method, &format!("/d/f?op={op}"));
+        of_file.expect_error(403, "java.io.IOException", "a file /d/f");
+    }
+    server.put("/d?op=SETECPOLICY&ecpolicy=XOR-2-1-1024k").expect_error(400, UOE, "XOR-2-1");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Creating, opening and closing files. [`super::blocks`] has what comes in between.
 
-use metafs_frontend::{Backend, storage_policy};
+use metafs_frontend::{Backend, erasure_coding, storage_policy};
 use metafs_namespace::blocks::{Block, FileBlocks};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation};
 use metafs_namespace::reply::{FileEnd, FileStatus};
@@ -42,8 +42,8 @@ pub(super) async fn create<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     let path = path::normalize_file(&src)?;
     call.set_audit_path(&path);
     call.set_audit_status(&path);
-    if ec_policy_name.is_some_and(|name| !name.is_empty()) {
-        return Err(RpcError::unsupported("Erasure coding is not supported by this file system"));
+    if let Some(policy) = ec_policy_name.filter(|name| !name.is_empty()) {
+        erasure_coding::check_name(&policy)?;
     }
     if let Some(policy) = policy.filter(|name| !name.is_empty()) {
         storage_policy::check_name(&policy)?;

@@ -12,6 +12,7 @@ mod cluster;
 mod convert;
 mod corrupt_files;
 mod encoded;
+mod erasure_coding;
 mod files;
 mod located;
 mod open_files;
@@ -152,8 +153,8 @@ method_table! {
         "getErasureCodingPolicy" audit "getErasureCodingPolicy" => read::erasure_coding_policy,
         "getErasureCodingPolicies" => cluster::empty_response,
         "getErasureCodingCodecs" => cluster::empty_response,
-        "setErasureCodingPolicy" => unsupported(NO_ERASURE_CODING),
-        "unsetErasureCodingPolicy" => unsupported(NO_ERASURE_CODING),
+        "setErasureCodingPolicy" audit "setErasureCodingPolicy" => erasure_coding::set,
+        "unsetErasureCodingPolicy" audit "unsetErasureCodingPolicy" => erasure_coding::unset,
         "addErasureCodingPolicies" => unsupported(NO_ERASURE_CODING),
         "removeErasureCodingPolicy" => unsupported(NO_ERASURE_CODING),
         "enableErasureCodingPolicy" => unsupported(NO_ERASURE_CODING),

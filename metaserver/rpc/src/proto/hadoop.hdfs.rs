@@ -1786,6 +1786,18 @@ impl RollingUpgradeActionProto {
     }
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetErasureCodingPolicyRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub src: ::prost::alloc::string::String,
+    #[prost(string, optional, tag = "2")]
+    pub ec_policy_name: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UnsetErasureCodingPolicyRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub src: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetErasureCodingPolicyRequestProto {
     #[prost(string, required, tag = "1")]
     pub src: ::prost::alloc::string::String,

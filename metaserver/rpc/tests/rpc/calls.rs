@@ -11,7 +11,8 @@ use metafs_rpc::proto::hdfs::{
     GetListingRequestProto, GetListingResponseProto, GetServerDefaultsResponseProto,
     GetXAttrsRequestProto, GetXAttrsResponseProto, HdfsFileStatusProto, ListOpenFilesRequestProto,
     ListOpenFilesResponseProto, OpenFilesTypeProto, RenameRequestProto, RenameResponseProto,
-    SetQuotaRequestProto, SetTimesRequestProto, SetXAttrRequestProto, XAttrProto,
+    SetErasureCodingPolicyRequestProto, SetQuotaRequestProto, SetTimesRequestProto,
+    SetXAttrRequestProto, XAttrProto,
 };
 use metafs_rpc::wire;
 
@@ -127,6 +128,48 @@ fn create_accepts_only_the_storage_policy_hot() {
     assert!(message.contains("COLD"), "{message}");
     assert_eq!(file_info(&mut client, "/f"), None);
     client.call("create", &with("HOT")).message::<CreateResponseProto>();
+}
+
+#[test]
+fn replication_is_the_only_erasure_coding_policy() {
+    let server = start();
+    let mut client = Client::new(&server, "hdfs");
+    let file =
+        |name: &str| CreateRequestProto { ec_policy_name: Some(name.into()), ..create("/f", 1) };
+    let unsupported = "UnsupportedOperationException";
+    assert_eq!(client.call("create", &file("XOR-2-1-1024k")).exception().0, unsupported);
+    client.call("create", &file("replication")).message::<CreateResponseProto>();
+    let mut set = |name: Option<&str>| {
+        let ec_policy_name = name.map(Into::into);
+        let request = SetErasureCodingPolicyRequestProto { src: "/".into(), ec_policy_name };
+        client.call("setErasureCodingPolicy", &request)
+    };
+    set(Some("REPLICATION")).message::<()>();
+    for name in [Some("XOR-2-1-1024k"), None] {
+        assert_eq!(set(name).exception().0, unsupported);
+    }
+}
+
+#[test]
+fn the_policy_replication_needs_a_writable_directory() {
+    let server = start();
+    put_file(&server, "/d/f", b"");
+    for (method, policy, for_file) in [
+        ("setErasureCodingPolicy", Some("replication"), "Attempt to set"),
+        ("unsetErasureCodingPolicy", None, "Cannot unset"),
+    ] {
+        let call = |user, src: &str| {
+            let (src, ec_policy_name) = (src.into(), policy.map(Into::into));
+            let request = SetErasureCodingPolicyRequestProto { src, ec_policy_name };
+            Client::new(&server, user).call(method, &request)
+        };
+        call("hdfs", "/d").message::<()>();
+        assert_eq!(call("mallory", "/d").exception().0, "AccessControlException");
+        assert_eq!(call("hdfs", "/none").exception().0, "FileNotFoundException");
+        let (class, message) = call("hdfs", "/d/f").exception();
+        assert_eq!(class, "IOException");
+        assert!(message.starts_with(for_file) && message.ends_with("a file /d/f"), "{message}");
+    }
 }
 
 #[test]

@@ -3,6 +3,7 @@ package dev.metafs.rpc;
 import static org.junit.Assert.assertArrayEquals;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
+import static org.junit.Assert.assertNull;
 import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 import static org.junit.Assume.assumeTrue;
@@ -19,7 +20,10 @@ import org.apache.hadoop.fs.FSDataInputStream;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FsShell;
 import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.hdfs.DistributedFileSystem;
+import org.apache.hadoop.hdfs.protocol.SystemErasureCodingPolicies;
+import org.apache.hadoop.hdfs.web.WebHdfsFileSystem;
 import org.junit.After;
 import org.junit.Before;
 import org.junit.BeforeClass;
@@ -152,6 +156,30 @@ public class ProtocolsTest {
     Path stored = onDataNodes("b", 2 * SMALL, BLOCK, BLOCK);
     client.concat(target, new Path[] {stored, inline("c", BLOCK, BLOCK + 9, BLOCK)});
     hasFirst(BLOCK + 9, target);
+  }
+
+  /** Makes the calls of MapReduce's JobResourceUploader. */
+  @Test
+  public void stagesAJobWithoutErasureCoding() throws Exception {
+    Path staging = new Path(top, "job");
+    Path jar = new Path(staging, "job.jar");
+    String policy = SystemErasureCodingPolicies.getReplicationPolicy().getName();
+    FileSystem.mkdirs(client, staging, new FsPermission("700"));
+    if (client instanceof DistributedFileSystem) {
+      DistributedFileSystem hdfs = (DistributedFileSystem) client;
+      hdfs.setErasureCodingPolicy(staging, policy);
+      assertNull(hdfs.getErasureCodingPolicy(staging));
+      hdfs.createFile(jar).ecPolicyName(policy).build().close();
+      hdfs.unsetErasureCodingPolicy(staging);
+    } else {
+      WebHdfsFileSystem web = (WebHdfsFileSystem) client;
+      web.setErasureCodingPolicy(staging, policy);
+      web.create(jar).close();
+      web.unsetErasureCodingPolicy(staging);
+    }
+    assertTrue(client.setReplication(jar, (short) 10));
+    client.setPermission(jar, new FsPermission("644"));
+    assertFalse(client.getFileStatus(jar).isErasureCoded());
   }
 
   @Test
