@@ -6,9 +6,9 @@ use metafs_frontend::{Backend, CommittedView, Freshness};
 use metafs_namespace::{CallId, Caller, ErrorKind, Failure, FsError, Mutation, Reply, Settings};
 use prost::Message;
 
-use crate::call_header::CallHeader;
 use crate::context::ConnectionContext;
 use crate::error::RpcError;
+use crate::proto::common::RpcRequestHeaderProto;
 use crate::server::RpcServer;
 use crate::wire;
 
@@ -19,7 +19,7 @@ pub(crate) type CallResult = Result<Vec<u8>, RpcError>;
 pub(crate) struct Call<'a, B> {
     pub(crate) server: &'a RpcServer<B>,
     pub(crate) context: &'a ConnectionContext,
-    pub(crate) header: &'a CallHeader,
+    pub(crate) header: &'a RpcRequestHeaderProto,
     /// The settings when the call started.
     pub(crate) settings: Result<Arc<Settings>, FsError>,
     pub(crate) method: Method,
@@ -175,7 +175,7 @@ impl<B: Backend> Call<'_, B> {
     ///
     /// `None`: the client id does not have 16 bytes (`RetryCache.skipRetryCache`).
     fn id(&self) -> Option<CallId> {
-        let client = self.header.client_id.as_slice().try_into().ok()?;
+        let client = self.header.client_id.as_ref().try_into().ok()?;
         Some(CallId { client, call: self.header.call_id })
     }
 }

@@ -6,17 +6,17 @@ use metafs_namespace::{Caller, ErrorKind};
 use tokio::time::Instant;
 
 use crate::call::{AuditDetails, Call, CallResult, Method};
-use crate::call_header::CallHeader;
 use crate::context::ConnectionContext;
 use crate::error::RpcError;
+use crate::proto::common::{RequestHeaderProto, RpcRequestHeaderProto};
 use crate::protocols::Protocol;
 use crate::server::RpcServer;
-use crate::wire::{self, MethodHeader};
+use crate::wire;
 
 /// A finished call.
 pub(crate) struct Response {
     /// The header of the request.
-    pub(crate) header: CallHeader,
+    pub(crate) header: RpcRequestHeaderProto,
     pub(crate) result: CallResult,
 }
 
@@ -24,7 +24,7 @@ pub(crate) struct Response {
 pub(crate) async fn answer<B: Backend + HaService>(
     server: &RpcServer<B>,
     context: &ConnectionContext,
-    header: CallHeader,
+    header: RpcRequestHeaderProto,
     frame: Bytes,
     received: Instant,
 ) -> Response {
@@ -48,15 +48,18 @@ pub(crate) async fn answer<B: Backend + HaService>(
 
 async fn handle<B: Backend + HaService>(call: &mut Call<'_, B>, mut frame: &[u8]) -> CallResult {
     let undecodable = |error| RpcError::undecodable_request(&error);
-    let MethodHeader { method, protocol: name, version } =
-        MethodHeader::take(&mut frame).map_err(undecodable)?;
+    let RequestHeaderProto {
+        method_name: method,
+        declaring_class_protocol_name: name,
+        client_protocol_version: version,
+    } = wire::take_copy(&mut frame).map_err(undecodable)?;
     let request = wire::take_slice(&mut frame).map_err(undecodable)?;
-    let protocol = Protocol::find(name).ok_or_else(|| RpcError::unknown_protocol(name))?;
+    let protocol = Protocol::find(&name).ok_or_else(|| RpcError::unknown_protocol(&name))?;
     if version != Protocol::VERSION {
-        return Err(RpcError::protocol_version_mismatch(name, version, Protocol::VERSION));
+        return Err(RpcError::protocol_version_mismatch(&name, version, Protocol::VERSION));
     }
-    let result = protocol.dispatch(call, method, request).await;
-    result.unwrap_or_else(|| Err(RpcError::unknown_method(method, name)))
+    let result = protocol.dispatch(call, &method, request).await;
+    result.unwrap_or_else(|| Err(RpcError::unknown_method(&method, &name)))
 }
 
 /// Writes the call to the audit log, as HDFS does.

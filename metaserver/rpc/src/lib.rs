@@ -5,7 +5,6 @@
 //!
 //! - [`proto`]: the messages, also for clients in tests and benchmarks.
 //! - [`wire`]: the framing; pure, and also for clients.
-//! - `call_header`, `encoder`: the parts of messages that do not use generated code.
 //! - `listener`, `connection`: sockets, limits, the order of responses.
 //! - `dispatch`: from a request to its response, with metrics and the audit log.
 //! - `protocols`: the table of the protocols. Each protocol has a table of its methods
@@ -19,7 +18,6 @@
 
 mod admin_protocols;
 mod call;
-mod call_header;
 mod client_protocol;
 mod connection;
 mod context;
@@ -27,7 +25,6 @@ mod data_transfer;
 mod datanode_protocol;
 mod datanodes;
 mod dispatch;
-mod encoder;
 mod error;
 mod ha_protocol;
 mod limits;

@@ -42,8 +42,6 @@ pub enum WireError {
     TooManyFields,
     #[error("a message has a field of an unknown type")]
     InvalidField,
-    #[error("a message has a string that is not UTF-8")]
-    InvalidString(#[from] std::str::Utf8Error),
     #[error(transparent)]
     Decode(#[from] prost::DecodeError),
 }
@@ -61,7 +59,7 @@ pub fn decode<M: Message + Default>(message: impl Buf + AsRef<[u8]>) -> Result<M
 }
 
 /// Counts the fields. Groups are errors: the decoder would skip them, and Hadoop has none.
-pub(crate) fn check_fields(mut rest: &[u8]) -> Result<(), WireError> {
+fn check_fields(mut rest: &[u8]) -> Result<(), WireError> {
     let mut fields = 0;
     // A field has at least two bytes. So a short message has few enough, and most are short.
     while rest.len() > 2 * (MAX_FIELDS - fields) {
@@ -94,7 +92,7 @@ pub(crate) fn take_field<'a>(message: &mut &'a [u8]) -> Result<(usize, &'a [u8])
     let length = match key & 7 {
         0 => {
             let mut rest = *message;
-            take_varint(&mut rest)?;
+            take_length(&mut rest)?;
             message.len() - rest.len()
         }
         1 => 8,
@@ -103,12 +101,6 @@ pub(crate) fn take_field<'a>(message: &mut &'a [u8]) -> Result<(usize, &'a [u8])
         _ => return Err(WireError::InvalidField),
     };
     Ok((key >> 3, message.split_off(..length).ok_or(WireError::Truncated)?))
-}
-
-/// Removes a number from the front of `bytes`.
-#[inline]
-pub(crate) fn take_varint(bytes: &mut &[u8]) -> Result<u64, WireError> {
-    take_length(bytes).map(|number| number as u64)
 }
 
 #[inline]
@@ -142,33 +134,14 @@ pub fn take_message<M: Message + Default>(frame: &mut Bytes) -> Result<M, WireEr
     decode(take(frame)?)
 }
 
-/// A `RequestHeaderProto` that borrows its strings. Every call has one.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct MethodHeader<'a> {
-    pub(crate) method: &'a str,
-    pub(crate) protocol: &'a str,
-    pub(crate) version: u64,
+/// Like [`take_message`], for borrowed bytes. The message does not keep their buffer alive.
+#[inline]
+pub(crate) fn take_copy<M: Message + Default>(frame: &mut &[u8]) -> Result<M, WireError> {
+    decode(take_slice(frame)?)
 }
 
-impl<'a> MethodHeader<'a> {
-    /// Removes the header from the front of `frame`.
-    pub(crate) fn take(frame: &mut &'a [u8]) -> Result<Self, WireError> {
-        let (mut message, mut header) = (take_slice(frame)?, Self::default());
-        check_fields(message)?;
-        while !message.is_empty() {
-            match take_field(&mut message)? {
-                (1, text) => header.method = str::from_utf8(text)?,
-                (2, text) => header.protocol = str::from_utf8(text)?,
-                (3, mut number) => header.version = take_varint(&mut number)?,
-                _ => {}
-            }
-        }
-        Ok(header)
-    }
-}
-
-fn delimited_len<M: Message>(message: &M) -> usize {
-    let length = message.encoded_len();
+/// Returns the size of `length` bytes together with their length.
+fn delimited_len(length: usize) -> usize {
     length + prost::length_delimiter_len(length)
 }
 
@@ -179,8 +152,8 @@ fn put(out: &mut impl BufMut, message: &impl Message) {
 
 /// Appends the frame of a response. `body` is the encoded message, unless the response is an error.
 pub fn put_response(out: &mut Vec<u8>, header: &RpcResponseHeaderProto, body: Option<&[u8]>) {
-    let body_len = body.map_or(0, |body| body.len() + prost::length_delimiter_len(body.len()));
-    let length = delimited_len(header) + body_len;
+    let body_len = body.map_or(0, |body| delimited_len(body.len()));
+    let length = delimited_len(header.encoded_len()) + body_len;
     out.reserve(4 + length);
     // Responses are pages, so the length always fits.
     out.put_u32(u32::try_from(length).unwrap_or(u32::MAX));
@@ -205,9 +178,8 @@ pub fn call_header(client: &[u8], call: i32, retry: i32) -> RpcRequestHeaderProt
 
 /// Appends the frame of a request: the header, then the messages in `parts`.
 pub fn put_request(out: &mut BytesMut, header: &RpcRequestHeaderProto, parts: &[&[u8]]) {
-    let parts_len: usize =
-        parts.iter().map(|part| part.len() + prost::length_delimiter_len(part.len())).sum();
-    let length = delimited_len(header) + parts_len;
+    let parts_len: usize = parts.iter().map(|part| delimited_len(part.len())).sum();
+    let length = delimited_len(header.encoded_len()) + parts_len;
     out.reserve(4 + length);
     out.put_u32(u32::try_from(length).unwrap_or(u32::MAX));
     put(out, header);
@@ -241,27 +213,7 @@ pub fn connection_header() -> [u8; HEADER_LEN] {
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
-
     use super::*;
-
-    proptest! {
-        #[test]
-        fn method_header_has_the_fields_of_the_generated_message(
-            (method, protocol, version) in any::<(String, String, u64)>(),
-        ) {
-            let message = RequestHeaderProto {
-                method_name: method.clone(),
-                declaring_class_protocol_name: protocol.clone(),
-                client_protocol_version: version,
-            };
-            let frame = [&message.encode_length_delimited_to_vec(), &b"rest"[..]].concat();
-            let mut rest = &frame[..];
-            let expected = MethodHeader { method: &method, protocol: &protocol, version };
-            prop_assert_eq!(MethodHeader::take(&mut rest).unwrap(), expected);
-            prop_assert_eq!(rest, b"rest");
-        }
-    }
 
     #[test]
     fn encoded_frames_are_decoded() {

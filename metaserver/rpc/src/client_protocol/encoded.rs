@@ -7,7 +7,7 @@ use metafs_frontend::storage_policy::HOT_ID;
 use metafs_namespace::Page;
 use metafs_namespace::inode::Inode;
 
-use crate::encoder::Encoder;
+use super::encoder::Encoder;
 use crate::proto::hdfs::hdfs_file_status_proto::FileType;
 
 /// Usual size of an encoded status in bytes.

@@ -18,15 +18,14 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::close_reason::CloseReason;
-use super::headers::{is_full_report, parse_header};
+use super::headers::{is_full_report, parse_header, put_response};
 use super::in_progress::InProgress;
 use super::input::NextFrame;
 use super::transport::Transport;
-use crate::call_header::CallHeader;
 use crate::context::ConnectionContext;
 use crate::dispatch::{self, Response};
 use crate::error::RpcError;
-use crate::proto::common::RpcKindProto;
+use crate::proto::common::{RpcKindProto, RpcRequestHeaderProto};
 use crate::server::RpcServer;
 use crate::wire;
 
@@ -125,7 +124,7 @@ pub(super) async fn run<B: Backend + HaService>(
 impl<B, S, F> CallLoop<'_, B, S, F>
 where
     B: Backend + HaService,
-    S: Fn(CallHeader, Bytes, Instant, usize) -> F,
+    S: Fn(RpcRequestHeaderProto, Bytes, Instant, usize) -> F,
     F: Future<Output = Finished>,
 {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<CloseReason> {
@@ -250,7 +249,7 @@ where
     fn start_call(&mut self, frame: Bytes) {
         let (header, frame) = match parse_header(frame) {
             Ok(parsed) => parsed,
-            Err(invalid) => return self.send_error_and_close(&invalid.0, invalid.1),
+            Err(invalid) => return self.send_error_and_close(invalid.0, invalid.1),
         };
         let invalid = match header.call_id {
             wire::PING_CALL => return,
@@ -260,16 +259,16 @@ where
             _ => None,
         };
         if let Some(message) = invalid {
-            return self.send_error_and_close(&header, RpcError::invalid_header(message));
+            return self.send_error_and_close(header, RpcError::invalid_header(message));
         }
         self.last_call = self.idle_since;
         if header.rpc_kind != Some(RpcKindProto::RpcProtocolBuffer.into()) {
             let error = RpcError::unknown_rpc_kind(header.rpc_kind.unwrap_or_default());
-            return self.send_error(&header, &error);
+            return self.send_error(header, &error);
         }
         let memory = CALL_OVERHEAD + frame.len() * MAX_REQUEST_COPIES;
         if !self.reserve(memory) && frame.len() > MAX_WITHOUT_MEMORY {
-            return self.send_error(&header, &RpcError::busy());
+            return self.send_error(header, &RpcError::busy());
         }
         self.call_memory += memory;
         self.in_progress.push((self.start)(header, frame, self.last_call, memory));
@@ -279,8 +278,8 @@ where
     fn reject_frame(&mut self, error: RpcError) {
         self.transport.input.set_max_frame(self.server.limits.max_frame);
         match parse_header(self.transport.input.reject_frame()) {
-            Ok((header, _)) => self.send_error(&header, &error),
-            Err(invalid) => self.send_error_and_close(&invalid.0, invalid.1),
+            Ok((header, _)) => self.send_error(header, &error),
+            Err(invalid) => self.send_error_and_close(invalid.0, invalid.1),
         }
     }
 
@@ -325,9 +324,9 @@ where
             match result {
                 _ if self.discard_responses => {}
                 Ok(body) if !self.can_buffer(body.len()) => {
-                    self.send_error(&header, &RpcError::busy());
+                    self.send_error(header, &RpcError::busy());
                 }
-                result => self.send(&header, result.as_deref()),
+                result => self.send(header, result.as_deref()),
             }
             if self.transport.output.queued_bytes() >= self.write_threshold() {
                 break;
@@ -379,17 +378,17 @@ where
         self.close_reason.get_or_insert(CloseReason::Closed);
     }
 
-    fn send(&mut self, header: &CallHeader, result: Result<&[u8], &RpcError>) {
+    fn send(&mut self, header: RpcRequestHeaderProto, result: Result<&[u8], &RpcError>) {
         // Read after the call, so the response never shows a later state than its id.
         let state_id = self.server.backend.state_id();
-        header.put_response(self.transport.output.begin_response(), result, state_id);
+        put_response(self.transport.output.begin_response(), header, result, state_id);
     }
 
-    fn send_error(&mut self, header: &CallHeader, error: &RpcError) {
+    fn send_error(&mut self, header: RpcRequestHeaderProto, error: &RpcError) {
         self.send(header, Err(error));
     }
 
-    fn send_error_and_close(&mut self, header: &CallHeader, error: RpcError) {
+    fn send_error_and_close(&mut self, header: RpcRequestHeaderProto, error: RpcError) {
         self.send_error(header, &error);
         self.close_reason = Some(CloseReason::Fatal(error));
     }

@@ -10,15 +10,14 @@ use prost::Message as _;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::close_reason::CloseReason;
-use super::headers::{parse_header, user_of};
+use super::headers::{parse_header, put_response, user_of};
 use super::input::NextFrame;
 use super::transport::Transport;
-use crate::call_header::CallHeader;
 use crate::context::ConnectionContext;
 use crate::data_transfer::framing;
 use crate::error::RpcError;
-use crate::proto::common::RpcSaslProto;
 use crate::proto::common::rpc_sasl_proto::SaslState;
+use crate::proto::common::{RpcRequestHeaderProto, RpcSaslProto};
 use crate::server::RpcServer;
 use crate::wire;
 
@@ -98,16 +97,16 @@ impl<B: Backend + HaService> Handshake<'_, B> {
                     });
                     return context
                         .and_then(|context| user_of(&context))
-                        .map_err(|error| self.send_error(&header, error));
+                        .map_err(|error| self.send_error(header, error));
                 }
                 wire::PING_CALL => {}
                 call if call >= 0 => {
                     let error = RpcError::invalid_header("Connection context not established");
-                    return Err(self.send_error(&header, error));
+                    return Err(self.send_error(header, error));
                 }
                 call => {
                     let message = format!("Unknown out of band call #{call}");
-                    return Err(self.send_error(&header, RpcError::invalid_header(message)));
+                    return Err(self.send_error(header, RpcError::invalid_header(message)));
                 }
             }
         }
@@ -123,7 +122,7 @@ impl<B: Backend + HaService> Handshake<'_, B> {
         let negotiates = request.is_some_and(|request| request.state() == SaslState::Negotiate);
         if !negotiates {
             let message = "SIMPLE authentication is enabled: negotiate, or use no SASL";
-            return Err(self.send_error(&header, RpcError::invalid_header(message)));
+            return Err(self.send_error(header, RpcError::invalid_header(message)));
         }
         let response = RpcSaslProto {
             version: Some(0),
@@ -131,7 +130,7 @@ impl<B: Backend + HaService> Handshake<'_, B> {
             token: None,
             auths: Vec::new(),
         };
-        self.send(&header, Ok(&response.encode_to_vec()));
+        self.send(header, Ok(&response.encode_to_vec()));
         Ok(())
     }
 
@@ -170,12 +169,12 @@ impl<B: Backend + HaService> Handshake<'_, B> {
     }
 
     /// Receives the next frame, and parses its header.
-    async fn next_request(&mut self) -> Result<(CallHeader, Bytes), CloseReason> {
+    async fn next_request(&mut self) -> Result<(RpcRequestHeaderProto, Bytes), CloseReason> {
         loop {
             match self.transport.input.next_frame()? {
                 NextFrame::Complete(frame) => {
                     return parse_header(frame)
-                        .map_err(|invalid| self.send_error(&invalid.0, invalid.1));
+                        .map_err(|invalid| self.send_error(invalid.0, invalid.1));
                 }
                 NextFrame::Incomplete => self.exchange().await?,
                 NextFrame::TooLong(_) => {
@@ -185,13 +184,13 @@ impl<B: Backend + HaService> Handshake<'_, B> {
         }
     }
 
-    fn send(&mut self, header: &CallHeader, result: Result<&[u8], &RpcError>) {
+    fn send(&mut self, header: RpcRequestHeaderProto, result: Result<&[u8], &RpcError>) {
         let state_id = self.server.backend.state_id();
-        header.put_response(self.transport.output.begin_response(), result, state_id);
+        put_response(self.transport.output.begin_response(), header, result, state_id);
     }
 
     /// Sends an error that closes the connection.
-    fn send_error(&mut self, header: &CallHeader, error: RpcError) -> CloseReason {
+    fn send_error(&mut self, header: RpcRequestHeaderProto, error: RpcError) -> CloseReason {
         self.send(header, Err(&error));
         CloseReason::Fatal(error)
     }
@@ -202,8 +201,8 @@ impl<B: Backend + HaService> Handshake<'_, B> {
     fn send_version_error(&mut self, version: u8) {
         let error = RpcError::ipc_version_mismatch(version);
         if version >= wire::VERSION {
-            let header = CallHeader::new(wire::NO_CALL);
-            self.send_error(&header, error);
+            let header = wire::call_header(&[], wire::NO_CALL, -1);
+            self.send_error(header, error);
         } else if version >= 3 {
             let out = self.transport.output.begin_response();
             out.extend_from_slice(&wire::NO_CALL.to_be_bytes());

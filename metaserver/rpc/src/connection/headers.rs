@@ -1,33 +1,38 @@
-//! Checks the headers of requests, and finds the user in a connection context. Pure.
+//! The headers of requests and responses, and the user in a connection context. Pure.
 
 use std::sync::Arc;
 
 use bytes::{Buf as _, Bytes};
 use metafs_namespace::principal::short_name;
 
-use crate::call_header::{CallHeader, MAX_CLIENT_ID_LEN};
 use crate::error::RpcError;
-use crate::proto::common::IpcConnectionContextProto;
 use crate::proto::common::rpc_request_header_proto::OperationProto;
+use crate::proto::common::rpc_response_header_proto::RpcStatusProto as Status;
+use crate::proto::common::{
+    IpcConnectionContextProto, RequestHeaderProto, RpcRequestHeaderProto, RpcResponseHeaderProto,
+};
 use crate::protocols::Protocol;
-use crate::wire::{self, MethodHeader};
+use crate::wire;
+
+/// Maximum length of a client id, because each response repeats it. Hadoop's ids have 16 bytes.
+const MAX_CLIENT_ID_LEN: usize = 64;
 
 /// The header of a request, and the rest of its frame.
-type ParsedRequest = (CallHeader, Bytes);
+type ParsedRequest = (RpcRequestHeaderProto, Bytes);
 
 /// The error for an invalid header, and the header to answer.
-type InvalidHeader = Box<(CallHeader, RpcError)>;
+type InvalidHeader = Box<(RpcRequestHeaderProto, RpcError)>;
 
 /// Splits a frame into its header and the rest, and checks the header.
 ///
 /// Does the same as `Connection.checkRpcHeaders`.
 pub(super) fn parse_header(mut frame: Bytes) -> Result<ParsedRequest, InvalidHeader> {
     let mut rest = &frame[..];
-    let mut header = match CallHeader::take(&mut rest) {
+    let mut header: RpcRequestHeaderProto = match wire::take_copy(&mut rest) {
         Ok(header) => header,
         Err(error) => {
             let message = format!("the rpc header cannot be read: {error}");
-            let header = CallHeader::new(wire::NO_CALL);
+            let header = wire::call_header(&[], wire::NO_CALL, -1);
             return Err(Box::new((header, RpcError::invalid_header(message))));
         }
     };
@@ -56,9 +61,37 @@ pub(super) fn parse_header(mut frame: Bytes) -> Result<ParsedRequest, InvalidHea
 /// Returns whether a frame that begins with `head` is the full block report of a DataNode.
 pub(super) fn is_full_report(head: Bytes) -> bool {
     let Ok((_, rest)) = parse_header(head) else { return false };
-    MethodHeader::take(&mut &rest[..]).is_ok_and(|MethodHeader { method, protocol, .. }| {
+    wire::take_copy(&mut &rest[..]).is_ok_and(|call: RequestHeaderProto| {
+        let (protocol, method) = (&call.declaring_class_protocol_name, &call.method_name);
         matches!(Protocol::find(protocol), Some(Protocol::Datanode)) && method == "blockReport"
     })
+}
+
+/// Appends the frame of the response to `request`: the encoded message, or an error.
+pub(super) fn put_response(
+    out: &mut Vec<u8>,
+    request: RpcRequestHeaderProto,
+    result: Result<&[u8], &RpcError>,
+    state_id: u64,
+) {
+    let error = result.err();
+    let status = match error {
+        None => Status::Success,
+        Some(RpcError { fatal: false, .. }) => Status::Error,
+        Some(RpcError { fatal: true, .. }) => Status::Fatal,
+    };
+    let header = RpcResponseHeaderProto {
+        call_id: request.call_id.cast_unsigned(),
+        status: status.into(),
+        server_ipc_version_num: Some(wire::VERSION.into()),
+        exception_class_name: error.map(|error| error.class.to_owned()),
+        error_msg: error.map(|error| error.message.clone()),
+        error_detail: error.map(|error| error.code.into()),
+        retry_count: Some(request.retry_count()),
+        client_id: Some(request.client_id),
+        state_id: Some(i64::try_from(state_id).unwrap_or(i64::MAX)),
+    };
+    wire::put_response(out, &header, result.ok());
 }
 
 /// Returns the user in a connection context. Impersonation is not allowed.

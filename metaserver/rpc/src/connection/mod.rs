@@ -6,7 +6,7 @@
 //! - [`handshake`]: everything up to the connection context, which names the user.
 //! - [`calls`], [`in_progress`]: the calls.
 //! - [`transport`], [`input`], [`output`]: the socket and its buffers.
-//! - [`headers`]: the checks of headers.
+//! - [`headers`]: the headers of requests and responses.
 //!
 //! Invalid input has the same result as in Hadoop's `Server.Connection`: the same status and
 //! exception, and the connection closes in the same cases.

@@ -170,22 +170,6 @@ pub struct ProtocolSignatureProto {
     pub methods: ::prost::alloc::vec::Vec<u32>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct RpcTraceInfoProto {
-    #[prost(int64, optional, tag = "1")]
-    pub trace_id: ::core::option::Option<i64>,
-    #[prost(int64, optional, tag = "2")]
-    pub parent_id: ::core::option::Option<i64>,
-    #[prost(bytes = "vec", optional, tag = "3")]
-    pub span_context: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct RpcCallerContextProto {
-    #[prost(string, required, tag = "1")]
-    pub context: ::prost::alloc::string::String,
-    #[prost(bytes = "vec", optional, tag = "2")]
-    pub signature: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RpcRequestHeaderProto {
     #[prost(enumeration = "RpcKindProto", optional, tag = "1")]
     pub rpc_kind: ::core::option::Option<i32>,
@@ -201,14 +185,8 @@ pub struct RpcRequestHeaderProto {
     pub client_id: ::prost::bytes::Bytes,
     #[prost(sint32, optional, tag = "5", default = "-1")]
     pub retry_count: ::core::option::Option<i32>,
-    #[prost(message, optional, tag = "6")]
-    pub trace_info: ::core::option::Option<RpcTraceInfoProto>,
-    #[prost(message, optional, tag = "7")]
-    pub caller_context: ::core::option::Option<RpcCallerContextProto>,
     #[prost(int64, optional, tag = "8")]
     pub state_id: ::core::option::Option<i64>,
-    #[prost(bytes = "vec", optional, tag = "9")]
-    pub router_federated_state: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
 }
 /// Nested message and enum types in `RpcRequestHeaderProto`.
 pub mod rpc_request_header_proto {
@@ -280,8 +258,6 @@ pub struct RpcResponseHeaderProto {
     pub retry_count: ::core::option::Option<i32>,
     #[prost(int64, optional, tag = "9")]
     pub state_id: ::core::option::Option<i64>,
-    #[prost(bytes = "vec", optional, tag = "10")]
-    pub router_federated_state: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
 }
 /// Nested message and enum types in `RpcResponseHeaderProto`.
 pub mod rpc_response_header_proto {

@@ -1,7 +1,7 @@
 //! Encodes protocol buffers field by field, for the most frequent messages. Pure.
 
 /// Appends the fields of messages.
-pub(crate) struct Encoder<'a>(pub &'a mut Vec<u8>);
+pub(super) struct Encoder<'a>(pub &'a mut Vec<u8>);
 
 impl Encoder<'_> {
     #[inline]
@@ -14,41 +14,29 @@ impl Encoder<'_> {
     }
 
     #[inline]
-    pub(crate) fn number(&mut self, field: u64, value: u64) {
+    pub(super) fn number(&mut self, field: u64, value: u64) {
         self.varint(field << 3);
         self.varint(value);
     }
 
     #[inline]
-    pub(crate) fn bytes(&mut self, field: u64, bytes: &[u8]) {
+    pub(super) fn bytes(&mut self, field: u64, bytes: &[u8]) {
         self.varint(field << 3 | 2);
-        self.delimited(bytes);
-    }
-
-    /// Appends bytes after their length.
-    #[inline]
-    pub(crate) fn delimited(&mut self, bytes: &[u8]) {
         self.varint(bytes.len() as u64);
         self.0.extend_from_slice(bytes);
     }
 
     /// Starts a field that has a length, with one byte for it. Returns where its content starts.
     #[inline]
-    pub(crate) fn begin_message(&mut self, field: u64) -> usize {
+    pub(super) fn begin_message(&mut self, field: u64) -> usize {
         self.varint(field << 3 | 2);
-        self.begin_delimited()
-    }
-
-    /// Like [`Encoder::begin_message`], for a message that is not a field of another one.
-    #[inline]
-    pub(crate) fn begin_delimited(&mut self) -> usize {
         self.0.push(0);
         self.0.len()
     }
 
     /// Sets the length of the field whose content starts at `start`.
     #[inline]
-    pub(crate) fn end_message(&mut self, start: usize) {
+    pub(super) fn end_message(&mut self, start: usize) {
         let length = self.0.len() - start;
         if length < 0x80 {
             self.0[start - 1] = length as u8;
