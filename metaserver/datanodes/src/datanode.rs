@@ -122,8 +122,13 @@ impl Datanode {
         now.saturating_duration_since(self.last_seen)
     }
 
+    /// Whether it was silent for so long that it is dead until it registers again.
+    pub fn has_timed_out(&self, now: Instant) -> bool {
+        self.silence(now) >= self.dead_after
+    }
+
     pub fn is_live(&self, now: Instant) -> bool {
-        !self.is_replaced && self.silence(now) < self.dead_after
+        !self.is_replaced && !self.has_timed_out(now)
     }
 
     pub fn is_stale(&self, now: Instant) -> bool {

@@ -140,6 +140,9 @@ impl State {
         now: Instant,
     ) -> Result<Vec<StorageNumber>, NotRegistered> {
         let datanode = self.datanodes.get_mut(uuid).ok_or(NotRegistered)?;
+        if datanode.has_timed_out(now) {
+            return Err(NotRegistered);
+        }
         datanode.heartbeat(transfers, now);
 
         let mut missing = std::mem::take(&mut datanode.storages);

@@ -9,7 +9,8 @@ pub struct Limits {
     ///
     /// A larger request gets an error, and the connection stays open.
     pub max_frame: usize,
-    /// Like `max_frame`, for the full block report of a DataNode. A replica has about 14 bytes.
+    /// Like `max_frame`, for the reports of a DataNode. A replica has about 14 bytes in a full
+    /// report, and 21 in an incremental one.
     pub max_report: usize,
     /// Maximum number of calls without a response. Responses that the client has not read yet count
     /// too. The server reads no more calls meanwhile.

@@ -69,7 +69,7 @@ impl Datanodes {
     /// Updates the storages of a DataNode. One that is missing or has failed loses its replicas.
     ///
     /// # Errors
-    /// The DataNode has to register first.
+    /// The DataNode is unknown or dead, and has to register first.
     pub fn heartbeat(
         &self,
         uuid: &str,

@@ -88,6 +88,24 @@ fn unknown_datanodes_have_to_register() {
 }
 
 #[test]
+fn dead_datanodes_have_to_register_and_report_again() {
+    let start = Instant::now();
+    let datanodes = registered(&["a"], start);
+    datanodes.finish_report("a", 0);
+    let stale = start + DEAD_AFTER - Duration::from_secs(1);
+    datanodes.heartbeat("a", heartbeat(&["a"]), stale).unwrap();
+    let dead = stale + DEAD_AFTER;
+    // The first answer may be lost.
+    for _ in 0..2 {
+        assert_eq!(datanodes.heartbeat("a", heartbeat(&["a"]), dead), Err(NotRegistered));
+    }
+    datanodes.register(registration("a"), dead).unwrap();
+    datanodes.heartbeat("a", heartbeat(&["a"]), dead).unwrap();
+    let info = datanodes.datanode("a", dead).unwrap();
+    assert!(info.is_live && !info.is_reported);
+}
+
+#[test]
 fn datanode_keeps_its_replicas_when_it_moves() {
     let now = Instant::now();
     let datanodes = registered(&["a"], now);

@@ -5,6 +5,7 @@
 
 use std::future::{Future, poll_fn};
 use std::io;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
@@ -18,7 +19,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::close_reason::CloseReason;
-use super::headers::{is_full_report, parse_header, put_response};
+use super::headers::{Report, parse_header, put_response, report_in};
 use super::in_progress::InProgress;
 use super::input::NextFrame;
 use super::transport::Transport;
@@ -52,6 +53,7 @@ struct CallLoop<'a, B, S, F> {
     transport: &'a mut Transport,
     server: &'a RpcServer<B>,
     client: &'a Client,
+    context: &'a ConnectionContext,
     /// Creates the future of a call.
     start: S,
     burst: Burst,
@@ -59,6 +61,8 @@ struct CallLoop<'a, B, S, F> {
     has_yielded: bool,
     /// Whether all complete frames were taken from the input.
     needs_input: bool,
+    /// Set while the frame that arrives is a report above the limit of other requests.
+    large_report: Option<Report>,
     in_progress: InProgress<F>,
     /// Bytes of memory that the calls in progress use.
     call_memory: usize,
@@ -93,12 +97,14 @@ pub(super) async fn run<B: Backend + HaService>(
         transport,
         server,
         client,
+        context,
         start: |header, frame, received, memory| async move {
             (memory, dispatch::answer(server, context, header, frame, received).await)
         },
         burst: Burst::default(),
         has_yielded: false,
         needs_input: false,
+        large_report: None,
         in_progress: InProgress::new(),
         call_memory: 0,
         memory_exhausted: false,
@@ -220,6 +226,7 @@ where
                     self.frame_timeout.finish();
                     self.transport.input.set_max_frame(self.server.limits.max_frame);
                     self.start_call(frame);
+                    self.large_report = None;
                 }
                 Ok(NextFrame::Incomplete) => {
                     if self.transport.input.is_empty() {
@@ -231,8 +238,8 @@ where
                 }
                 Ok(NextFrame::TooLong(length)) => {
                     let (input, limits) = (&mut self.transport.input, &self.server.limits);
-                    let is_report = is_full_report(input.frame_head());
-                    let limit = if is_report { limits.max_report } else { limits.max_frame };
+                    self.large_report = report_in(input.frame_head());
+                    let limit = self.large_report.map_or(limits.max_frame, |_| limits.max_report);
                     if length <= limit {
                         // This lasts until the frame is taken or rejected.
                         input.set_max_frame(limit);
@@ -266,8 +273,14 @@ where
             let error = RpcError::unknown_rpc_kind(header.rpc_kind.unwrap_or_default());
             return self.send_error(header, &error);
         }
-        let memory = CALL_OVERHEAD + frame.len() * MAX_REQUEST_COPIES;
+        let copies = match self.large_report {
+            // It is decoded in small parts.
+            Some(Report::Incremental) => 1,
+            _ => MAX_REQUEST_COPIES,
+        };
+        let memory = CALL_OVERHEAD + frame.len() * copies;
         if !self.reserve(memory) && frame.len() > MAX_WITHOUT_MEMORY {
+            self.note_rejection();
             return self.send_error(header, &RpcError::busy());
         }
         self.call_memory += memory;
@@ -276,10 +289,18 @@ where
 
     /// Sends an error for a frame that is partly received, and skips the rest of it.
     fn reject_frame(&mut self, error: RpcError) {
+        self.note_rejection();
         self.transport.input.set_max_frame(self.server.limits.max_frame);
         match parse_header(self.transport.input.reject_frame()) {
             Ok((header, _)) => self.send_error(header, &error),
             Err(invalid) => self.send_error_and_close(invalid.0, invalid.1),
+        }
+    }
+
+    /// Records that the current frame is rejected for its size.
+    fn note_rejection(&mut self) {
+        if self.large_report.take() == Some(Report::Incremental) {
+            self.context.has_rejected_report.store(true, Relaxed);
         }
     }
 

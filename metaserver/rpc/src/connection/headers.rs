@@ -58,13 +58,22 @@ pub(super) fn parse_header(mut frame: Bytes) -> Result<ParsedRequest, InvalidHea
     }
 }
 
-/// Returns whether a frame that begins with `head` is the full block report of a DataNode.
-pub(super) fn is_full_report(head: Bytes) -> bool {
-    let Ok((_, rest)) = parse_header(head) else { return false };
-    wire::take_copy(&mut &rest[..]).is_ok_and(|call: RequestHeaderProto| {
-        let (protocol, method) = (&call.declaring_class_protocol_name, &call.method_name);
-        matches!(Protocol::find(protocol), Some(Protocol::Datanode)) && method == "blockReport"
-    })
+/// The reports of DataNodes, which may be larger than other requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Report {
+    Full,
+    Incremental,
+}
+
+/// Returns which report the frame is that begins with `head`.
+pub(super) fn report_in(head: Bytes) -> Option<Report> {
+    let (_, mut rest) = parse_header(head).ok()?;
+    let call: RequestHeaderProto = wire::take_message(&mut rest).ok()?;
+    match (Protocol::find(&call.declaring_class_protocol_name)?, call.method_name.as_str()) {
+        (Protocol::Datanode, "blockReport") => Some(Report::Full),
+        (Protocol::Datanode, "blockReceivedAndDeleted") => Some(Report::Incremental),
+        _ => None,
+    }
 }
 
 /// Appends the frame of the response to `request`: the encoded message, or an error.

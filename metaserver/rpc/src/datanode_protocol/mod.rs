@@ -4,7 +4,7 @@
 //! answers from its own state, without a state id and without ReadIndex. Only the active server
 //! sends commands that copy, recover or delete replicas.
 //!
-//! If a server does not know a DataNode, because one of them has restarted, it answers with the
+//! If a server does not know a DataNode after a restart, or counts it as dead, it answers with the
 //! register command. The DataNode then registers again and sends a full report. An
 //! UnregisteredNodeException would end the DataNode's connection to this server for good, so only a
 //! DataNode of another cluster gets it.
@@ -12,6 +12,7 @@
 mod commands;
 mod reports;
 
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use metafs_datanodes::{Commands, Heartbeat, HeartbeatReply, NotRegistered};
@@ -108,10 +109,16 @@ async fn heartbeat<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallRe
     };
     let uuid = &request.registration.datanode_id.datanode_uuid;
     let (cmds, lease) = match backend.datanodes().heartbeat(uuid, heartbeat, Instant::now()) {
-        Ok(HeartbeatReply { report_lease, commands }) => {
+        Ok(HeartbeatReply { report_lease, mut commands }) => {
             if commands != Commands::default() {
                 // A leader that was frozen may not know yet that it was replaced.
                 backend.query(Freshness::Confirmed, |_| Ok(())).await?;
+            }
+            // The DataNode would repeat the report for ever. When it registers, it drops its events
+            // for a standby or an observer, and sends a full report.
+            if call.context.has_rejected_report.swap(false, Relaxed) {
+                tracing::warn!(uuid, "an incremental report exceeds the size limit or the memory");
+                commands.register = true;
             }
             (commands::to_protos(commands, &pool), report_lease)
         }

@@ -3,7 +3,8 @@
 //! They can be the largest requests. So they are decoded in parts, and each part needs little more
 //! memory than it has on the wire.
 //!
-//! A full report may be larger than other requests ([`crate::Limits::max_report`]).
+//! Both may be larger than other requests ([`crate::Limits::max_report`]). A DataNode never splits
+//! an incremental report, however many events it has collected while a server was away.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -149,7 +150,7 @@ pub(super) async fn incremental<B: Backend>(call: &mut Call<'_, B>, request: &[u
     let (datanodes, uuid) = (call.backend().datanodes(), &registration.datanode_id.datanode_uuid);
     let mut count = 0;
     for mut report in storages {
-        let storage = storage_of(report)?;
+        let storage = storage_of(report).await?;
         let kind = storage_kind(storage.storage_type());
         while !report.is_empty() {
             let infos = take_events(&mut report)?;
@@ -185,26 +186,33 @@ fn answer_delay(role: Role, count: usize) -> Option<Duration> {
 }
 
 /// Returns the storage of a `StorageReceivedDeletedBlocksProto`. It follows the events.
-fn storage_of(mut report: &[u8]) -> Result<DatanodeStorageProto, RpcError> {
-    let mut found = DatanodeStorageProto::default();
+async fn storage_of(mut report: &[u8]) -> Result<DatanodeStorageProto, RpcError> {
+    let (mut found, mut fields) = (&b""[..], 0);
     while !report.is_empty() {
+        let before = report;
         match wire::take_field(&mut report).map_err(undecodable)? {
-            (1, uuid) if found.storage_uuid.is_empty() => {
-                found.storage_uuid = String::from_utf8_lossy(uuid).into_owned();
-            }
-            (3, storage) => found = decode(storage)?,
+            // The UUID alone, which is also the first field of a storage.
+            (1, _) if found.is_empty() => found = &before[..before.len() - report.len()],
+            (3, storage) => found = storage,
             _ => {}
         }
+        fields += 1;
+        if fields % MAX_EVENTS == 0 {
+            tokio::task::coop::consume_budget().await;
+        }
     }
-    Ok(found)
+    decode_nested(found)
 }
 
 /// Removes the next events from a `StorageReceivedDeletedBlocksProto`.
 fn take_events(report: &mut &[u8]) -> Result<Vec<ReceivedDeletedBlockInfoProto>, RpcError> {
     let mut events = Vec::new();
-    while !report.is_empty() && events.len() < MAX_EVENTS {
+    for _ in 0..MAX_EVENTS {
+        if report.is_empty() {
+            break;
+        }
         if let (2, event) = wire::take_field(report).map_err(undecodable)? {
-            events.push(decode(event)?);
+            events.push(decode_nested(event)?);
         }
     }
     Ok(events)
@@ -249,8 +257,8 @@ mod tests {
         assert_eq!(answer_delay(Role::Standby, 1), Some(STANDBY_DELAY));
     }
 
-    #[test]
-    fn events_are_decoded_in_parts() {
+    #[tokio::test]
+    async fn events_are_decoded_in_parts() {
         let storage = DatanodeStorageProto { storage_uuid: "DS-1".into(), ..Default::default() };
         let report = StorageReceivedDeletedBlocksProto {
             storage_uuid: "DS-old".into(),
@@ -258,7 +266,7 @@ mod tests {
             storage: Some(storage.clone()),
         }
         .encode_to_vec();
-        assert_eq!(storage_of(&report).unwrap(), storage);
+        assert_eq!(storage_of(&report).await.unwrap(), storage);
         let (mut rest, mut ids, mut parts) = (&report[..], Vec::new(), 0);
         while !rest.is_empty() {
             ids.extend(take_events(&mut rest).unwrap().iter().map(|info| info.block.block_id));
@@ -279,11 +287,11 @@ mod tests {
         }
     }
 
-    #[test]
-    fn old_reports_name_only_the_uuid_of_the_storage() {
+    #[tokio::test]
+    async fn old_reports_name_only_the_uuid_of_the_storage() {
         let report =
             StorageReceivedDeletedBlocksProto { storage_uuid: "DS-1".into(), ..Default::default() };
-        assert_eq!(storage_of(&report.encode_to_vec()).unwrap().storage_uuid, "DS-1");
+        assert_eq!(storage_of(&report.encode_to_vec()).await.unwrap().storage_uuid, "DS-1");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Large full reports, and the list of files whose blocks are in no report.
+//! Large reports, and the list of files whose blocks are in no report.
 
 use std::time::Instant;
 
@@ -32,7 +32,7 @@ fn report(datanode: &Datanode, count: u64) -> BlockReportRequestProto {
 }
 
 #[test]
-fn only_full_reports_exceed_the_frame_limit_and_they_need_memory() {
+fn only_reports_exceed_the_frame_limit_and_they_need_memory() {
     let limits = Limits { max_report: 20 << 20, ..Limits::default() };
     let server = start_with_capacity(limits, Capacity { connections: 10, memory: 40 << 20 });
     server.backend.apply(Op::SetSettings(Box::default())).unwrap();
@@ -49,6 +49,59 @@ fn only_full_reports_exceed_the_frame_limit_and_they_need_memory() {
     assert_eq!(call("blockReport", &request).exception().0, "RetriableException");
     request.reports[0].blocks_buffers.push(vec![0; 6 << 20].into());
     assert!(call("blockReport", &request).exception().1.ends_with("RPC length 20971520"));
+}
+
+/// Returns an incremental report of `count` new replicas with 20 bytes each.
+fn events(datanode: &Datanode, count: u64) -> BlockReceivedAndDeletedRequestProto {
+    let event = |index| ReceivedDeletedBlockInfoProto {
+        block: BlockProto {
+            block_id: (1 << 30) + index,
+            gen_stamp: 1001,
+            num_bytes: Some(1 << 27),
+        },
+        status: BlockStatus::Received.into(),
+        delete_hint: None,
+    };
+    BlockReceivedAndDeletedRequestProto {
+        registration: datanode.registration.clone(),
+        block_pool_id: datanode.pool.clone(),
+        blocks: vec![StorageReceivedDeletedBlocksProto {
+            storage_uuid: datanode.storage().storage_uuid,
+            blocks: (0..count).map(event).collect(),
+            storage: Some(datanode.storage()),
+        }],
+    }
+}
+
+#[test]
+fn incremental_reports_exceed_the_frame_limit_and_need_only_their_size_in_memory() {
+    let capacity = Capacity { connections: 10, memory: 10 << 20 };
+    let server = start_with_capacity(Limits::default(), capacity);
+    server.backend.apply(Op::SetSettings(Box::default())).unwrap();
+    let mut datanode = Datanode::start(&server, "a");
+    datanode.client.stream.set_read_timeout(Some(std::time::Duration::from_secs(120))).unwrap();
+    let request = events(&datanode, 450_000);
+    assert!(prost::Message::encoded_len(&request) > Limits::default().max_frame);
+    datanode.client.call_protocol(DATANODE, "blockReceivedAndDeleted", &request).message::<()>();
+    assert_eq!(server.backend.datanodes().datanodes(Instant::now())[0].replicas, 450_000);
+    assert_eq!(datanode.heartbeat().cmds, []);
+}
+
+#[test]
+fn datanode_registers_again_after_an_incremental_report_that_is_too_large() {
+    for (max_report, memory, error) in
+        [(256 << 10, 8 << 20, "IOException"), (8 << 20, 256 << 10, "RetriableException")]
+    {
+        let limits = Limits { max_frame: 64 << 10, max_report, ..Limits::default() };
+        let server = start_with_capacity(limits, Capacity { connections: 10, memory });
+        server.backend.apply(Op::SetSettings(Box::default())).unwrap();
+        let mut datanode = Datanode::start(&server, "a");
+        let request = events(&datanode, 50_000);
+        let response = datanode.client.call_protocol(DATANODE, "blockReceivedAndDeleted", &request);
+        assert_eq!(response.exception().0, error);
+        assert_eq!(datanode.heartbeat().cmds[0].cmd_type(), CommandType::RegisterCommand);
+        assert_eq!(datanode.heartbeat().cmds, []);
+    }
 }
 
 #[test]
