@@ -72,7 +72,7 @@ fn encode(tables: &[TableGet]) -> Result<Vec<Bytes>, ErrorKind> {
     let mut keys = Vec::with_capacity(count);
     for table in tables {
         validate::name(&table.table)?;
-        validate::read(&table.options)?;
+        table.options.check()?;
         for key in &table.keys {
             validate::primary_key(key, false)?;
             keys.push(encode_primary_key(key));

@@ -117,7 +117,7 @@ impl Client {
 /// Encodes all rows into one buffer, and splits it into rows.
 fn encode(rows: &[RowWrite]) -> Result<Vec<Bytes>, ErrorKind> {
     validate::batch_rows("rows of a BatchWriteRow", limits::BATCH_WRITE_ROWS, rows.len())?;
-    rows.iter().try_for_each(validate::write)?;
+    rows.iter().try_for_each(RowWrite::check)?;
     let length = rows.iter().map(|row| row_change_len(&row.change)).sum();
     validate::batch_bytes(length)?;
     let mut buffer = BytesMut::with_capacity(length);

@@ -220,7 +220,7 @@ fn message(
     validate::name(&read.table)?;
     validate::primary_key(&read.start, true)?;
     validate::primary_key(&read.end, true)?;
-    validate::read(&read.options)?;
+    read.options.check()?;
     let (time_range, max_versions) = read.options.versions.messages();
     let (start_column, end_column) = read.options.column_range();
     let rows = [read.limit, read.page_rows].into_iter().flatten().min();

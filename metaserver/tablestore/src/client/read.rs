@@ -74,6 +74,11 @@ impl Default for ReadOptions {
 }
 
 impl ReadOptions {
+    /// Checks the limits of the service.
+    pub(super) fn check(&self) -> Result<(), ErrorKind> {
+        validate::read(self.columns.len(), self.filter.as_ref())
+    }
+
     /// Reads only these columns.
     #[must_use]
     pub fn columns<T: Into<Text>>(mut self, columns: impl IntoIterator<Item = T>) -> Self {
@@ -162,7 +167,7 @@ impl Client {
         let before = |kind| Error::before(operation, kind);
         validate::name(table).map_err(before)?;
         validate::primary_key(key, false).map_err(before)?;
-        validate::read(options).map_err(before)?;
+        options.check().map_err(before)?;
         let (time_range, max_versions) = options.versions.messages();
         let (start_column, end_column) = options.column_range();
         let request = proto::GetRowRequest {

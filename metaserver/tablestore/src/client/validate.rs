@@ -1,9 +1,7 @@
 //! Checks the limits of the service before a request is sent.
 
 use super::error::{ErrorKind, LimitError};
-use super::read::ReadOptions;
-use super::write::RowWrite;
-use crate::filter::Filter;
+use crate::filter::{Condition, Filter};
 use crate::limits;
 use crate::model::{Change, PrimaryKey, RowChange, Text, Value};
 
@@ -85,12 +83,12 @@ fn filters(filter: Option<&Filter>) -> Result<()> {
 }
 
 /// Checks a write of one row.
-pub(crate) fn write(write: &RowWrite) -> Result<()> {
-    name(&write.table)?;
-    primary_key(write.change.primary_key(), false)?;
-    filters(write.condition.columns.as_ref())?;
+pub(crate) fn write(table: &Text, change: &RowChange, condition: &Condition) -> Result<()> {
+    name(table)?;
+    primary_key(change.primary_key(), false)?;
+    filters(condition.columns.as_ref())?;
     let what = "attributes of a written row";
-    match &write.change {
+    match change {
         RowChange::Put(row) => {
             at_most(what, limits::ATTRIBUTES_PER_WRITE, row.columns.len())?;
             row.columns.iter().try_for_each(|c| attribute(&c.name, Some(&c.value)))
@@ -110,9 +108,9 @@ pub(crate) fn write(write: &RowWrite) -> Result<()> {
 }
 
 /// Checks the options of a read.
-pub(crate) fn read(options: &ReadOptions) -> Result<()> {
-    at_most("columns of a read", limits::COLUMNS_TO_GET, options.columns.len())?;
-    filters(options.filter.as_ref())
+pub(crate) fn read(columns: usize, filter: Option<&Filter>) -> Result<()> {
+    at_most("columns of a read", limits::COLUMNS_TO_GET, columns)?;
+    filters(filter)
 }
 
 #[cfg(test)]
@@ -126,7 +124,7 @@ mod tests {
     }
 
     fn put(row: Row) -> Result<()> {
-        write(&RowWrite::put("t", row))
+        write(&"t".into(), &RowChange::Put(row), &Condition::default())
     }
 
     #[test]

@@ -36,6 +36,11 @@ pub struct RowWrite {
 }
 
 impl RowWrite {
+    /// Checks the limits of the service.
+    pub(super) fn check(&self) -> Result<(), ErrorKind> {
+        validate::write(&self.table, &self.change, &self.condition)
+    }
+
     /// Any change, without a condition.
     pub fn new(table: impl Into<Text>, change: RowChange) -> Self {
         let (condition, returning) = (Condition::default(), Returning::Nothing);
@@ -187,7 +192,7 @@ impl Client {
         transaction_id: Option<String>,
     ) -> Result<WriteResult, Error> {
         let operation = write.operation();
-        validate::write(write).map_err(|kind| Error::before(operation, kind))?;
+        write.check().map_err(|kind| Error::before(operation, kind))?;
         let table_name = write.table.as_str().to_owned();
         let row = encode_row_change(&write.change);
         let condition = write.condition.message();
