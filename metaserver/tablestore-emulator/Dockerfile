@@ -24,7 +24,8 @@ FROM ${BINARIES} AS binaries
 # RocksDB needs libstdc++6, which this image contains.
 FROM debian:bookworm-slim
 COPY --from=binaries /prebuilt/ /usr/local/bin/
-RUN install -d -o 65532 -g 65532 /data
+RUN install -d -o 65532 -g 65532 /data \
+    && ln -s tablestore-emulator /usr/local/bin/tablestore-local
 USER 65532:65532
 VOLUME /data
 EXPOSE 8087

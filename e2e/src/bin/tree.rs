@@ -11,7 +11,7 @@ use metafs_e2e::tree::Tree;
 #[command(name = "metafs-tree", version)]
 struct Cli {
     /// Number of directories, including the root.
-    #[arg(long)]
+    #[arg(long, visible_alias = "folders")]
     directories: u64,
     /// Number of files.
     #[arg(long)]

@@ -3,13 +3,14 @@
 //! - [`Service`]: the emulated service, which handles requests without sockets. [`LocalTransport`]
 //!   connects a client in the same process.
 //! - [`server`]: the HTTP server and the control API.
-//! - [`config`]: the configuration file of the binary.
+//! - [`program`], [`config`]: the command line and the configuration file.
 //! - [`engine`]: the rules for rows, as pure functions.
 //! - [`store`]: storage of rows.
 
 pub mod config;
 pub mod engine;
 pub mod error;
+pub mod program;
 pub mod server;
 pub mod service;
 pub mod store;

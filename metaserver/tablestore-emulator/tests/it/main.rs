@@ -7,6 +7,7 @@ mod client;
 mod common;
 mod faults;
 mod indexes;
+mod program;
 mod ranges;
 mod rows;
 mod socket;
