@@ -43,7 +43,7 @@ mod signature;
 pub use client::{Client, ClientError, sign_request};
 pub use metafs_cluster_key::ClusterKey;
 pub use metafs_types::*;
-pub use server::{ForgedRequest, Guard, authenticate};
+pub use server::{ForgedRequest, Guard, KeyInClear, authenticate};
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -9,7 +9,7 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use metafs_cluster_key::{ClusterKey, Purpose, Secret};
+use metafs_cluster_key::{ClusterKey, Purpose, Secret, same_mac};
 use parking_lot::Mutex;
 
 use crate::body::{CODING, Chain, sign_stream, verify_stream};
@@ -20,6 +20,7 @@ use crate::{ApiError, CHALLENGE_HEADER, ErrorCode};
 pub struct Guard {
     key: Box<dyn Fn() -> Result<ClusterKey, String> + Send + Sync>,
     challenges: Mutex<Challenges>,
+    allows_key_in_clear: bool,
 }
 
 /// Response extension for a request with a wrong or replayed signature.
@@ -29,11 +30,28 @@ pub struct Guard {
 #[derive(Clone, Copy, Debug)]
 pub struct ForgedRequest;
 
+/// Extension of a request with the header `Authorization: Bearer KEY`, and of its response.
+///
+/// The programs of c32c2f0 send it. They neither sign bodies nor read signed ones.
+#[derive(Clone, Copy, Debug)]
+pub struct KeyInClear;
+
+const KEY_IN_CLEAR_ERROR: &str = "the request has the cluster's key in clear, and is not signed \
+    with it: use a newer metactl, or set allowKeyInClear: true in the configuration of the servers \
+    (in their environment: METAFS_ALLOW_KEY_IN_CLEAR=true; in Kubernetes: spec.allowKeyInClear)";
+
+const WRONG_KEY_ERROR: &str = "the request does not have the key of this cluster: use the key that \
+    its servers have (in Kubernetes: Secret NAME-cluster)";
+
 /// Why a request is not authenticated.
 enum AuthError {
     /// The server cannot read its own key.
     NoKey(String),
     Signature(SignatureError),
+    /// It has a key in clear, and the server does not allow that.
+    KeyInClear,
+    /// It has another key in clear.
+    WrongKey,
 }
 
 impl AuthError {
@@ -43,6 +61,8 @@ impl AuthError {
         let (code, message) = match self {
             Self::NoKey(error) => (ErrorCode::Internal, error),
             Self::Signature(error) => (ErrorCode::Unauthorized, error.message().to_owned()),
+            Self::KeyInClear => (ErrorCode::Unauthorized, KEY_IN_CLEAR_ERROR.to_owned()),
+            Self::WrongKey => (ErrorCode::Unauthorized, WRONG_KEY_ERROR.to_owned()),
         };
         let status = StatusCode::from_u16(code.http_status());
         let status = status.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
@@ -58,7 +78,26 @@ impl AuthError {
 impl Guard {
     /// `key` is called for each request. It returns the cluster's key, or why there is none.
     pub fn new(key: impl Fn() -> Result<ClusterKey, String> + Send + Sync + 'static) -> Self {
-        Self { key: Box::new(key), challenges: Mutex::new(Challenges::new(Instant::now())) }
+        Self {
+            key: Box::new(key),
+            challenges: Mutex::new(Challenges::new(Instant::now())),
+            allows_key_in_clear: false,
+        }
+    }
+
+    /// Sets whether a request may have the key itself in place of a signature.
+    pub fn allow_key_in_clear(self, allows_key_in_clear: bool) -> Self {
+        Self { allows_key_in_clear, ..self }
+    }
+
+    /// Verifies a key that was sent in clear. The time depends on no byte of the cluster's key.
+    fn verify_key(&self, presented: &ClusterKey) -> Result<(), AuthError> {
+        if !self.allows_key_in_clear {
+            return Err(AuthError::KeyInClear);
+        }
+        let key = (self.key)().map_err(AuthError::NoKey)?;
+        let [own, presented] = [&key, presented].map(|key| key.secret(Purpose::Admin).mac(&[]));
+        if same_mac(&own, &presented) { Ok(()) } else { Err(AuthError::WrongKey) }
     }
 
     /// Verifies the signature of a request, and returns it with the secret that it was made with.
@@ -88,7 +127,33 @@ pub async fn authenticate(
     request: Request,
     next: Next,
 ) -> Response {
-    let mut response = match guard.verify(&request) {
+    let authorization = request.headers().get(header::AUTHORIZATION);
+    let key = authorization.and_then(|value| value.as_bytes().strip_prefix(b"Bearer "));
+    let mut response = match key.map(ClusterKey::new) {
+        Some(key) => answer_in_clear(&guard, &key, request, next).await,
+        None => answer_signed(&guard, request, next).await,
+    };
+    guard.add_challenge(response.headers_mut());
+    response
+}
+
+async fn answer_in_clear(
+    guard: &Guard,
+    key: &ClusterKey,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    request.extensions_mut().insert(KeyInClear);
+    let mut response = match guard.verify_key(key) {
+        Ok(()) => next.run(request).await,
+        Err(error) => error.response(),
+    };
+    response.extensions_mut().insert(KeyInClear);
+    response
+}
+
+async fn answer_signed(guard: &Guard, request: Request, next: Next) -> Response {
+    match guard.verify(&request) {
         Ok((secret, signature)) => {
             let (mut parts, body) = request.into_parts();
             parts.headers.remove(header::CONTENT_LENGTH);
@@ -97,9 +162,7 @@ pub async fn authenticate(
             sign_response(next.run(Request::from_parts(parts, body)).await, &secret, &signature)
         }
         Err(error) => error.response(),
-    };
-    guard.add_challenge(response.headers_mut());
-    response
+    }
 }
 
 fn sign_response(response: Response, secret: &Secret, signature: &str) -> Response {

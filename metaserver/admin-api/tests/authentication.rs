@@ -22,7 +22,10 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Starts a server with the middleware.
 async fn server(key: &'static str) -> SocketAddr {
-    let guard = Arc::new(Guard::new(move || Ok(ClusterKey::from(key))));
+    guarded_by(Guard::new(move || Ok(ClusterKey::from(key)))).await
+}
+
+async fn guarded_by(guard: Guard) -> SocketAddr {
     let export = || async {
         let parts = stream::iter((0..100).map(|_| std::io::Result::Ok(Bytes::from(vec![7; 9999]))));
         Response::new(Body::from_stream(parts))
@@ -38,7 +41,7 @@ async fn server(key: &'static str) -> SocketAddr {
         .route("/v1/log-level", put(|Json(level): Json<LogLevel>| async { Json(level) }))
         .route("/v1/export", get(export))
         .route("/v1/import", post(import))
-        .layer(middleware::from_fn_with_state(guard, authenticate));
+        .layer(middleware::from_fn_with_state(Arc::new(guard), authenticate));
     serve(routes).await
 }
 
@@ -92,6 +95,34 @@ async fn the_key_is_never_sent() {
     assert!(recorded.windows(5).any(|bytes| bytes == b"debug"));
     assert!(!recorded.windows(KEY.len()).any(|bytes| bytes == KEY.as_bytes()));
     assert!(!format!("{client:?}").contains(KEY));
+}
+
+/// Sends a request as the programs of c32c2f0 do. Returns the status and the body of its answer.
+async fn send_in_clear(address: SocketAddr, key: &str) -> (StatusCode, String) {
+    let http = reqwest::Client::builder().no_proxy().build().unwrap();
+    let request = http.put(format!("http://{address}/v1/log-level")).bearer_auth(key);
+    let response = request.json(&level("debug")).send().await.unwrap();
+    (response.status(), response.text().await.unwrap())
+}
+
+#[tokio::test]
+async fn the_error_for_a_key_in_clear_names_the_setting_and_does_not_confirm_the_key() {
+    let address = server(KEY).await;
+    let (status, body) = send_in_clear(address, KEY).await;
+    assert_eq!(status, StatusCode::UNAUTHORIZED);
+    assert!(body.contains("allowKeyInClear"), "{body}");
+    assert_eq!(send_in_clear(address, "another").await, (status, body));
+}
+
+#[tokio::test]
+async fn the_setting_allows_only_the_right_key_in_clear() {
+    let address = guarded_by(Guard::new(|| Ok(KEY.into())).allow_key_in_clear(true)).await;
+    let plain = r#"{"filter":"debug"}"#.to_owned();
+    assert_eq!(send_in_clear(address, KEY).await, (StatusCode::OK, plain));
+    for key in ["", &KEY[1..], &format!("{KEY}0")] {
+        assert_eq!(send_in_clear(address, key).await.0, StatusCode::UNAUTHORIZED);
+    }
+    assert_eq!(client(address, KEY).set_log_level(&level("x")).await.unwrap(), level("x"));
 }
 
 #[tokio::test]

@@ -10,6 +10,9 @@ use std::path::{Path, PathBuf};
 use metafs_consensus::Peer;
 use serde::Deserialize;
 
+/// The environment variable that overrides `allowKeyInClear`.
+const KEY_IN_CLEAR_VARIABLE: &str = "METAFS_ALLOW_KEY_IN_CLEAR";
+
 /// The content of the file; see [`Config`].
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -27,6 +30,8 @@ struct ConfigFile {
     tablestore_credentials: Option<PathBuf>,
     #[serde(default)]
     webhdfs: WebHdfsConfig,
+    #[serde(default)]
+    allow_key_in_clear: bool,
 }
 
 /// Options of WebHDFS.
@@ -130,6 +135,8 @@ pub struct Config {
     /// and, for temporary credentials, `securityToken`. Changes take effect without a restart.
     pub tablestore_credentials: Option<PathBuf>,
     pub webhdfs: WebHdfsConfig,
+    /// Whether the admin API accepts the cluster key in place of a signature.
+    pub allow_key_in_clear: bool,
 }
 
 /// Why a configuration is invalid. The message explains what to change.
@@ -143,6 +150,8 @@ pub enum ConfigError {
     /// The value of a field is invalid.
     #[error("{path}: {field}: {reason}")]
     Value { path: PathBuf, field: &'static str, reason: String },
+    #[error("{KEY_IN_CLEAR_VARIABLE} is {0:?}: it must be true or false")]
+    KeyInClear(String),
 }
 
 /// Command line options that override the file.
@@ -159,7 +168,19 @@ impl Config {
     pub fn load(path: &Path, overrides: Overrides) -> Result<Self, ConfigError> {
         let text = std::fs::read_to_string(path)
             .map_err(|source| ConfigError::Read { path: path.to_owned(), source })?;
-        Self::parse(&text, path, overrides)
+        let variable = std::env::var_os(KEY_IN_CLEAR_VARIABLE).unwrap_or_default();
+        Self::parse(&text, path, overrides)?.with_key_in_clear(&variable.to_string_lossy())
+    }
+
+    /// Applies the value of [`KEY_IN_CLEAR_VARIABLE`].
+    fn with_key_in_clear(self, value: &str) -> Result<Self, ConfigError> {
+        let allow_key_in_clear = match value {
+            "" => self.allow_key_in_clear,
+            "true" | "1" => true,
+            "false" | "0" => false,
+            _ => return Err(ConfigError::KeyInClear(value.to_owned())),
+        };
+        Ok(Self { allow_key_in_clear, ..self })
     }
 
     fn parse(text: &str, path: &Path, overrides: Overrides) -> Result<Self, ConfigError> {
@@ -173,6 +194,7 @@ impl Config {
             log,
             tablestore_credentials,
             webhdfs,
+            allow_key_in_clear,
         } = serde_yaml::from_str(text)
             .map_err(|source| ConfigError::Parse { path: path.to_owned(), source })?;
         let invalid = |field, reason: &str| ConfigError::Value {
@@ -239,6 +261,7 @@ impl Config {
             log,
             tablestore_credentials: tablestore_credentials.map(resolve),
             webhdfs,
+            allow_key_in_clear,
         })
     }
 }
@@ -301,6 +324,17 @@ mod tests {
             let config = parse(&text).expect("parses");
             assert_eq!(config.own.raft, "[::1]:8030");
             assert_eq!(config.raft, "[::1]:8030".parse().expect("address"));
+        }
+    }
+
+    #[test]
+    fn the_key_in_clear_is_off_by_default_and_the_environment_overrides_the_file() {
+        for (line, in_file) in [("", false), ("allowKeyInClear: true", true)] {
+            let with = |value| parse(&format!("{GOOD}{line}"))?.with_key_in_clear(value);
+            for (value, expected) in [("", in_file), ("true", true), ("false", false)] {
+                assert_eq!(with(value).expect("parses").allow_key_in_clear, expected);
+            }
+            assert!(with("no").expect_err("invalid").to_string().contains(KEY_IN_CLEAR_VARIABLE));
         }
     }
 

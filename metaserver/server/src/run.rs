@@ -117,7 +117,11 @@ async fn serve(config: Config, log_filter: LogFilter) -> Result<(), RunError> {
         admin_listener,
         resources::ADMIN_CONNECTIONS,
         admin_metrics,
-        admin::router(AdminState { server: server.clone(), log_filter }, key.clone()),
+        admin::router(
+            AdminState { server: server.clone(), log_filter },
+            key.clone(),
+            server.config().allow_key_in_clear,
+        ),
         wait_for(stopping.clone()),
     );
     ports.spawn("the admin API", admin);

@@ -1,5 +1,5 @@
 //! Writes calls of the admin API to the audit log: changes of the cluster, exports, and calls with
-//! a wrong signature.
+//! a wrong signature or with the key in clear.
 //!
 //! The setting `auditLog` does not affect this. Otherwise an administrator could switch the log off
 //! before a change.
@@ -10,7 +10,7 @@ use axum::extract::{ConnectInfo, Request};
 use axum::http::{Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::Response;
-use metafs_admin_api::ForgedRequest;
+use metafs_admin_api::{ForgedRequest, KeyInClear};
 use metafs_frontend::audit::{self, Entry};
 
 /// The name for all callers with the cluster key, as the API has no users.
@@ -25,11 +25,12 @@ pub async fn record(request: Request, next: Next) -> Response {
     let status = response.status();
     let allowed = status != StatusCode::UNAUTHORIZED;
     let forged = response.extensions().get::<ForgedRequest>().is_some();
-    if audit::enabled() && (forged || allowed && is_audited(&method, &path)) {
+    let in_clear = response.extensions().get::<KeyInClear>().is_some();
+    if audit::enabled() && (in_clear || forged || allowed && is_audited(&method, &path)) {
         audit::log(&Entry {
             allowed,
             user: if allowed { ADMIN } else { UNKNOWN },
-            auth: "KEY",
+            auth: if in_clear { "KEY_IN_CLEAR" } else { "KEY" },
             ip: peer.map(|peer| peer.ip().to_canonical()),
             cmd: method.as_str(),
             options: (allowed && !status.is_success()).then_some("failed"),

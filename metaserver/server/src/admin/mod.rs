@@ -5,6 +5,7 @@
 mod audit;
 mod datanodes;
 mod export;
+mod key_in_clear;
 mod members;
 mod roles;
 mod settings;
@@ -112,7 +113,8 @@ impl From<ClusterError> for AdminError {
     }
 }
 
-pub fn router(admin: AdminState, key: Arc<KeyFile>) -> Router {
+pub fn router(admin: AdminState, key: Arc<KeyFile>, allow_key_in_clear: bool) -> Router {
+    let guard = guard(key).allow_key_in_clear(allow_key_in_clear);
     Router::new()
         .route("/v1/status", get(status::get))
         .route("/v1/init", post(members::init))
@@ -135,8 +137,9 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>) -> Router {
         .fallback(|| async {
             AdminError::new(ErrorCode::BadRequest, "the admin API has no such method and path")
         })
+        .layer(middleware::from_fn_with_state(admin.clone(), key_in_clear::translate))
         .layer(middleware::from_fn(check_version))
-        .layer(middleware::from_fn_with_state(Arc::new(guard(key)), authenticate))
+        .layer(middleware::from_fn_with_state(Arc::new(guard), authenticate))
         .layer(middleware::from_fn(audit::record))
         .with_state(admin)
 }
