@@ -1,24 +1,45 @@
-//! Storage policies. Every file has HDFS's default policy HOT, so nothing is stored.
+//! Storage policies. The only one is HDFS's default policy, HOT.
 
 use metafs_namespace::access::Access;
-use metafs_namespace::{Caller, ErrorKind, Failure, FsError};
+use metafs_namespace::features::STORAGE_POLICY;
+use metafs_namespace::{Caller, ErrorKind, Failure, Format, FsError, Mutation};
 
 use crate::backend::CommittedView;
 
 pub const HOT: &str = "HOT";
 pub const HOT_ID: u8 = 7;
+const UNSPECIFIED_ID: u8 = 0;
 
-/// Checks that the caller may give `path` this policy.
+/// Whether a cluster of this format version stores policies.
+pub fn is_stored(format: Format) -> bool {
+    format >= STORAGE_POLICY.format
+}
+
+/// Returns the mutation that sets the policy of `path`, or unsets it if there is no name.
+///
+/// `None`: the request is valid, but the cluster stores no policies yet.
 ///
 /// # Errors
-/// Unsupported for other policies than HOT; FileNotFound; AccessControl.
-pub fn check(
+/// As [`check_name`] and [`check_access`].
+pub fn mutation(
     view: &CommittedView<'_>,
     caller: &Caller,
     path: &str,
-    policy: &str,
-) -> Result<(), Failure> {
-    check_name(policy)?;
+    name: Option<&str>,
+) -> Result<Option<Mutation>, Failure> {
+    name.map_or(Ok(()), check_name)?;
+    if !is_stored(view.format()) {
+        return check_access(view, caller, path).map(|()| None);
+    }
+    let policy = if name.is_some() { HOT_ID } else { UNSPECIFIED_ID };
+    Ok(Some(Mutation::SetStoragePolicy { path: path.to_owned(), policy }))
+}
+
+/// Checks that the caller may change or satisfy the policy of `path`.
+///
+/// # Errors
+/// FileNotFound; AccessControl.
+pub fn check_access(view: &CommittedView<'_>, caller: &Caller, path: &str) -> Result<(), Failure> {
     view.check_access(caller, path, Access::WRITE.bits())
 }
 

@@ -78,7 +78,7 @@ pub struct Children {
     /// Sorted by name.
     pub inodes: Vec<Arc<Inode>>,
     /// See [`crate::Page::encoded`].
-    pub(crate) encoded: OnceLock<Box<[u8]>>,
+    pub(crate) encoded: OnceLock<(metafs_format::Format, Box<[u8]>)>,
 }
 
 impl Children {

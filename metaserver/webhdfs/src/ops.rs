@@ -117,7 +117,7 @@ ops! {
     RemoveXAttr Put "REMOVEXATTR" "removeXAttr",
     SetQuota Put "SETQUOTA" "setQuota",
     SetQuotaByStorageType Put "SETQUOTABYSTORAGETYPE" "",
-    SetStoragePolicy Put "SETSTORAGEPOLICY" "",
+    SetStoragePolicy Put "SETSTORAGEPOLICY" "setStoragePolicy",
     SatisfyStoragePolicy Put "SATISFYSTORAGEPOLICY" "",
     EnableEcPolicy Put "ENABLEECPOLICY" "",
     DisableEcPolicy Put "DISABLEECPOLICY" "",
@@ -130,7 +130,7 @@ ops! {
     Concat Post "CONCAT" "concat",
     Truncate Post "TRUNCATE" "truncate",
     UnsetEcPolicy Post "UNSETECPOLICY" "unsetErasureCodingPolicy",
-    UnsetStoragePolicy Post "UNSETSTORAGEPOLICY" "",
+    UnsetStoragePolicy Post "UNSETSTORAGEPOLICY" "unsetStoragePolicy",
     Delete Delete "DELETE" "delete",
     DeleteSnapshot Delete "DELETESNAPSHOT" "",
 }

@@ -73,9 +73,12 @@ pub(crate) async fn run<B: Backend>(call: Call<'_, B>) -> Result<Outcome, WebHdf
             let mutation = Mutation::Truncate { path: path(&call), length };
             Ok(Outcome::boolean(mutate_boolean(&call, mutation).await?).with_status_of(&call.path))
         }
-        Op::SetStoragePolicy => set_storage_policy(&call, call.required("storagepolicy")?).await,
-        Op::UnsetStoragePolicy | Op::SatisfyStoragePolicy => {
-            set_storage_policy(&call, storage_policy::HOT).await
+        Op::SetStoragePolicy => {
+            set_storage_policy(&call, Some(call.required("storagepolicy")?)).await
+        }
+        Op::UnsetStoragePolicy => set_storage_policy(&call, None).await,
+        Op::SatisfyStoragePolicy => {
+            check(&call, |view| storage_policy::check_access(view, &call.caller, &call.path)).await
         }
         Op::SetEcPolicy => {
             let policy = call.params.get("ecpolicy");
@@ -240,14 +243,14 @@ async fn check<B: Backend>(
 
 async fn set_storage_policy<B: Backend>(
     call: &Call<'_, B>,
-    policy: &str,
+    name: Option<&str>,
 ) -> Result<Outcome, WebHdfsError> {
-    call.backend()
-        .query(Freshness::Linearizable, |view| {
-            storage_policy::check(view, &call.caller, &call.path, policy)
-        })
-        .await?;
-    Ok(Outcome::empty())
+    let plan =
+        |view: &CommittedView<'_>| storage_policy::mutation(view, &call.caller, &call.path, name);
+    if let Some(mutation) = call.backend().query(Freshness::Linearizable, plan).await? {
+        mutate(call, mutation).await?;
+    }
+    Ok(Outcome::empty().with_status_of(&call.path))
 }
 
 /// Decodes the parameters of CREATE (`WebHdfsHandler.onCreate`).

@@ -11,7 +11,7 @@ use metafs_datanodes::{
 use metafs_frontend::{Backend, Role};
 use metafs_namespace::blocks::{Block, BlockPool, Target};
 use metafs_namespace::command::{CreateOptions, IfExists};
-use metafs_namespace::{Mutation, Op, Reply};
+use metafs_namespace::{Format, Mutation, Op, Reply};
 
 const BLOCK_SIZE: u64 = 1024;
 
@@ -190,6 +190,28 @@ fn only_the_storage_policy_hot_is_accepted() {
     server.post("/none?op=UNSETSTORAGEPOLICY").expect(404);
     let unsupported = "java.lang.UnsupportedOperationException";
     server.put("/f?op=SETSTORAGEPOLICY&storagepolicy=COLD").expect_error(400, unsupported, "COLD");
+}
+
+#[test]
+fn storage_policies_are_stored_and_inherited_from_format_4_on() {
+    let server = start();
+    server.create_file("/d/f", "");
+    let expect = |id: u8| {
+        assert_eq!(server.get("/d/f?op=GETFILESTATUS").json()["FileStatus"]["storagePolicy"], id);
+        let listing = server.get("/d?op=LISTSTATUS").json();
+        assert_eq!(listing["FileStatuses"]["FileStatus"][0]["storagePolicy"], id);
+    };
+    let set = "/d?op=SETSTORAGEPOLICY&storagepolicy=HOT";
+    server.put(set).expect(200);
+    server.backend.apply(Op::RaiseFormat(Format::V4)).unwrap();
+    expect(0);
+    server.put(set).expect(200);
+    server.put("/d?op=SATISFYSTORAGEPOLICY").expect(200);
+    server.post("/d?op=UNSETSTORAGEPOLICY&user.name=mallory").expect(403);
+    server.post("/none?op=UNSETSTORAGEPOLICY").expect(404);
+    expect(7);
+    server.post("/d?op=UNSETSTORAGEPOLICY").expect(200);
+    expect(0);
 }
 
 /// Runs fsck as the superuser unless `query` names a user. Checks parts of the report, and its end.

@@ -4,6 +4,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use metafs_format::Format;
+
 use super::View;
 use crate::access::Access;
 use crate::caller::Caller;
@@ -23,6 +25,8 @@ pub struct Page {
     is_file: bool,
     /// See [`Listing::remaining`].
     pub remaining: u32,
+    /// The format version of the cluster, on which the encoding may depend.
+    pub format: Format,
 }
 
 impl Page {
@@ -38,7 +42,9 @@ impl Page {
         if self.range.len() < self.children.inodes.len() || self.remaining > 0 {
             return encode(self);
         }
-        self.children.encoded.get_or_init(|| encode(self).into()).to_vec()
+        let (format, bytes) =
+            self.children.encoded.get_or_init(|| (self.format, encode(self).into()));
+        if *format == self.format { bytes.to_vec() } else { encode(self) }
     }
 }
 
@@ -81,7 +87,13 @@ impl<R: Rows + ?Sized> View<'_, R> {
         let policy = resolved.storage_policy();
         let Some(directory) = inode.directory() else {
             let children = Children::new(vec![inode.inheriting(policy)]);
-            return Ok(Some(Page { children, range: 0..1, is_file: true, remaining: 0 }));
+            return Ok(Some(Page {
+                children,
+                range: 0..1,
+                is_file: true,
+                remaining: 0,
+                format: self.format(),
+            }));
         };
         self.check_target(caller, &resolved, Access::READ_EXECUTE)?;
         let mut children = if directory.children <= SMALL {
@@ -101,6 +113,6 @@ impl<R: Rows + ?Sized> View<'_, R> {
             None => directory.children.saturating_sub(range.len() as u32),
             Some(_) => u32::from(range.end < inodes.len()),
         };
-        Ok(Some(Page { children, range, is_file: false, remaining }))
+        Ok(Some(Page { children, range, is_file: false, remaining, format: self.format() }))
     }
 }

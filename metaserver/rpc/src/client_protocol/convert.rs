@@ -1,6 +1,7 @@
 //! Converts between types of the namespace and Hadoop's messages.
 
-use metafs_frontend::storage_policy::{HOT, HOT_ID};
+use metafs_frontend::storage_policy::{HOT, HOT_ID, is_stored};
+use metafs_namespace::Format;
 use metafs_namespace::acl::{AclEntry, AclScope, AclType};
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{AclStatus, ContentSummary, FileStatus};
@@ -25,6 +26,16 @@ pub(super) fn permission(proto: &FsPermissionProto) -> u16 {
     u16::try_from(proto.perm & PERMISSION_MASK).unwrap_or_default()
 }
 
+/// Returns the storage policy that queries show. It is HOT where a client cannot store that.
+pub(super) fn shown_policy(stored: u8, format: Format) -> u8 {
+    if is_stored(format) { stored } else { HOT_ID }
+}
+
+/// Converts a status for the response to a query.
+pub(super) fn shown_status(found: FileStatus, format: Format) -> HdfsFileStatusProto {
+    status(FileStatus { storage_policy: shown_policy(found.storage_policy, format), ..found })
+}
+
 pub(super) fn status(status: FileStatus) -> HdfsFileStatusProto {
     let FileStatus {
         inode,
@@ -41,7 +52,7 @@ pub(super) fn status(status: FileStatus) -> HdfsFileStatusProto {
         children,
         has_acl,
         under_construction: _,
-        storage_policy: _,
+        storage_policy,
     } = status;
     let kind = match kind {
         Kind::Directory => FileType::IsDir,
@@ -60,8 +71,7 @@ pub(super) fn status(status: FileStatus) -> HdfsFileStatusProto {
         blocksize: Some(block_size),
         file_id: Some(inode),
         children_num: Some(i32::try_from(children).unwrap_or(i32::MAX)),
-        // Not specified, so the default applies.
-        storage_policy: Some(HOT_ID.into()),
+        storage_policy: Some(storage_policy.into()),
         // The flag HAS_ACL.
         flags: Some(u32::from(has_acl)),
         ..HdfsFileStatusProto::default()

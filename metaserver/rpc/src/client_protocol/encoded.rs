@@ -3,10 +3,10 @@
 //! The generated messages own their strings, and compute each length once for every level of
 //! nesting. That took a quarter of the time of a listing. A test compares the bytes with theirs.
 
-use metafs_frontend::storage_policy::HOT_ID;
-use metafs_namespace::Page;
 use metafs_namespace::inode::Inode;
+use metafs_namespace::{Format, Page};
 
+use super::convert::shown_policy;
 use super::encoder::Encoder;
 use crate::proto::hdfs::hdfs_file_status_proto::FileType;
 
@@ -14,32 +14,33 @@ use crate::proto::hdfs::hdfs_file_status_proto::FileType;
 const STATUS_SIZE: usize = 96;
 
 /// Returns a `GetFileInfoResponseProto`.
-pub(super) fn file_info(inode: &Inode) -> Vec<u8> {
+pub(super) fn file_info(inode: &Inode, format: Format) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(STATUS_SIZE);
-    put_status(&mut Encoder(&mut bytes), 1, inode, "");
+    put_status(&mut Encoder(&mut bytes), 1, inode, "", format);
     bytes
 }
 
 /// Returns a `GetListingResponseProto`.
 pub(super) fn listing(page: &Page) -> Vec<u8> {
-    page.encoded(|page| encode_listing(page.entries(), page.remaining))
+    page.encoded(|page| encode_listing(page.entries(), page.remaining, page.format))
 }
 
 fn encode_listing<'a>(
     entries: impl ExactSizeIterator<Item = (&'a Inode, &'a str)>,
     remaining: u32,
+    format: Format,
 ) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(entries.len() * STATUS_SIZE);
     let mut out = Encoder(&mut bytes);
     let start = out.begin_message(1);
-    entries.for_each(|(inode, name)| put_status(&mut out, 1, inode, name));
+    entries.for_each(|(inode, name)| put_status(&mut out, 1, inode, name, format));
     out.number(2, remaining.into());
     out.end_message(start);
     bytes
 }
 
 /// Appends a `HdfsFileStatusProto`.
-fn put_status(out: &mut Encoder<'_>, field: u64, inode: &Inode, name: &str) {
+fn put_status(out: &mut Encoder<'_>, field: u64, inode: &Inode, name: &str, format: Format) {
     let (start, file) = (out.begin_message(field), inode.file());
     let children = inode.directory().map_or(0, |directory| directory.children);
     out.number(1, file.map_or(FileType::IsDir, |_| FileType::IsFile) as u64);
@@ -56,7 +57,7 @@ fn put_status(out: &mut Encoder<'_>, field: u64, inode: &Inode, name: &str) {
     out.number(11, file.map_or(0, |file| file.block_size));
     out.number(13, inode.id);
     out.number(14, children.min(i32::MAX.cast_unsigned()).into());
-    out.number(16, HOT_ID.into());
+    out.number(16, shown_policy(inode.storage_policy, format).into());
     out.number(18, inode.acl.is_some().into());
     out.end_message(start);
 }
@@ -92,10 +93,14 @@ mod tests {
             (id, permission, mtime, atime, has_acl) in any::<(u64, u16, i64, i64, bool)>(),
             (name, owner, group) in (".{0,100}", ".{0,9}", ".{0,9}"),
             body in body(),
+            storage_policy: u8,
         ) -> Inode {
             let (owner, group, acl) = (owner.into(), group.into(), has_acl.then(Arc::default));
             let (name, parent, xattrs) = (name.into(), 0, 0);
-            Inode { id, parent, name, owner, group, permission, mtime, atime, acl, xattrs, body }
+            Inode {
+                id, parent, name, owner, group, permission, mtime, atime, acl, xattrs, body,
+                storage_policy,
+            }
         }
     }
 
@@ -104,17 +109,20 @@ mod tests {
         fn bytes_equal_those_of_the_generated_messages(
             inodes in prop::collection::vec(inode(), 0..5),
             remaining_entries in any::<u32>(),
+            format in prop::sample::select(vec![Format::V3, Format::V4]),
         ) {
             let mut partial_listing = Vec::new();
             for inode in &inodes {
-                let fs = Some(convert::status(FileStatus::of(inode, "")));
-                prop_assert_eq!(file_info(inode), GetFileInfoResponseProto { fs }.encode_to_vec());
-                partial_listing.push(convert::status(FileStatus::of(inode, &inode.name)));
+                let fs = Some(convert::shown_status(FileStatus::of(inode, ""), format));
+                let expected = GetFileInfoResponseProto { fs }.encode_to_vec();
+                prop_assert_eq!(file_info(inode, format), expected);
+                let status = FileStatus::of(inode, &inode.name);
+                partial_listing.push(convert::shown_status(status, format));
             }
             let dir_list = Some(DirectoryListingProto { partial_listing, remaining_entries });
             let expected = GetListingResponseProto { dir_list }.encode_to_vec();
             let entries = inodes.iter().map(|inode| (inode, inode.name.as_str()));
-            prop_assert_eq!(encode_listing(entries, remaining_entries), expected);
+            prop_assert_eq!(encode_listing(entries, remaining_entries, format), expected);
         }
     }
 }

@@ -119,8 +119,8 @@ method_table! {
         "getStoragePolicy" => read::storage_policy,
         "getStoragePolicies" => cluster::storage_policies,
         "setStoragePolicy" audit "setStoragePolicy" => storage_policies::set,
-        "unsetStoragePolicy" audit "unsetStoragePolicy" => storage_policies::keep,
-        "satisfyStoragePolicy" => storage_policies::keep,
+        "unsetStoragePolicy" audit "unsetStoragePolicy" => storage_policies::unset,
+        "satisfyStoragePolicy" => storage_policies::satisfy,
 
         // Snapshots
         "getSnapshottableDirListing" => cluster::empty_response,

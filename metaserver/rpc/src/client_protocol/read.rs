@@ -35,8 +35,9 @@ pub(super) async fn file_info<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
     let GetFileInfoRequestProto { src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
-    let found = call.read(|view, caller| view.find(caller, &src)).await?;
-    Ok(found.as_deref().map(encoded::file_info).unwrap_or_default())
+    let (found, format) =
+        call.read(|view, caller| Ok((view.find(caller, &src)?, view.format()))).await?;
+    Ok(found.map(|inode| encoded::file_info(&inode, format)).unwrap_or_default())
 }
 
 /// Like [`file_info`], with the blocks of the file.
@@ -57,7 +58,7 @@ pub(super) async fn located_file_info<B: Backend>(
                 true => Some(locator.for_reader(view, caller, &src, 0, u64::MAX)?),
                 false => locator.for_status(view, &status)?,
             };
-            Ok(Some(located_status(status, locations)))
+            Ok(Some(located_status(view, status, locations)))
         })
         .await?;
     check_locations(call, &src, found.iter().filter_map(|status| status.locations.as_deref()))?;
@@ -65,10 +66,14 @@ pub(super) async fn located_file_info<B: Backend>(
 }
 
 fn located_status(
+    view: &CommittedView<'_>,
     status: FileStatus,
     locations: Option<LocatedBlocksProto>,
 ) -> HdfsFileStatusProto {
-    HdfsFileStatusProto { locations: locations.map(Box::new), ..convert::status(status) }
+    HdfsFileStatusProto {
+        locations: locations.map(Box::new),
+        ..convert::shown_status(status, view.format())
+    }
 }
 
 /// Locates the blocks of files, whether they are inline or on DataNodes.
@@ -128,7 +133,8 @@ fn entries(
 ) -> Result<DirectoryListingProto, RowsError> {
     let Listing { entries: page, remaining } = page;
     let Some(locator) = locator else {
-        let partial_listing = page.into_iter().map(convert::status).collect();
+        let partial_listing =
+            page.into_iter().map(|status| convert::shown_status(status, view.format())).collect();
         return Ok(DirectoryListingProto { partial_listing, remaining_entries: remaining });
     };
     let (mut converted, mut replicas) = (Vec::with_capacity(page.len()), 0_usize);
@@ -139,7 +145,7 @@ fn entries(
         let locations = locator.for_status(view, &status)?;
         let count = locations.as_ref().map_or(0, |file| file.blocks.len());
         replicas = replicas.saturating_add(count.saturating_mul(status.replication.into()));
-        converted.push(located_status(status, locations));
+        converted.push(located_status(view, status, locations));
     }
     let left = u32::try_from(page.len()).unwrap_or(u32::MAX);
     Ok(DirectoryListingProto {

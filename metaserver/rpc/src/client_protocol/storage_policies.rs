@@ -1,4 +1,4 @@
-//! Sets storage policies. Every file has the policy HOT, so these calls only check their request.
+//! Sets storage policies.
 
 use metafs_frontend::{Backend, storage_policy};
 use metafs_namespace::path;
@@ -8,18 +8,30 @@ use crate::proto::hdfs::{SetStoragePolicyRequestProto, UnsetStoragePolicyRequest
 
 pub(super) async fn set<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let SetStoragePolicyRequestProto { src, policy_name } = decode(request)?;
-    check(call, &src, &policy_name).await
+    change(call, &src, Some(&policy_name)).await
 }
 
-/// Answers `unsetStoragePolicy` and `satisfyStoragePolicy`, whose requests are the same.
-pub(super) async fn keep<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn unset<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let UnsetStoragePolicyRequestProto { src } = decode(request)?;
-    check(call, &src, storage_policy::HOT).await
+    change(call, &src, None).await
 }
 
-async fn check<B: Backend>(call: &mut Call<'_, B>, src: &str, policy: &str) -> CallResult {
+/// Only checks the request, which is like that of [`unset`]. All replicas satisfy HOT.
+pub(super) async fn satisfy<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+    let UnsetStoragePolicyRequestProto { src } = decode(request)?;
+    let src = path::normalize(src)?;
+    call.read_active(|view, caller| storage_policy::check_access(view, caller, &src)).await?;
+    Ok(Vec::new())
+}
+
+async fn change<B: Backend>(call: &mut Call<'_, B>, src: &str, name: Option<&str>) -> CallResult {
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
-    call.read_active(|view, caller| storage_policy::check(view, caller, &src, policy)).await?;
+    call.set_audit_status(&src);
+    let mutation =
+        call.read_active(|view, caller| storage_policy::mutation(view, caller, &src, name)).await?;
+    if let Some(mutation) = mutation {
+        call.write(mutation).await?;
+    }
     Ok(Vec::new())
 }

@@ -172,7 +172,8 @@ impl<B: Backend> Move<B> {
             if_exists: IfExists::Overwrite,
             create_parent: false,
             replication,
-            block_size,
+            // The file may be older than the minimum. Its blocks get its own size all the same.
+            block_size: block_size.max(self.backend.settings()?.min_block_size.unwrap_or(0)),
         };
         let (path, holder) = (self.temporary_path.clone(), self.holder.clone());
         let create = Mutation::Create { path: path.clone(), options, holder: holder.clone() };

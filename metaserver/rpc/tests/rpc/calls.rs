@@ -1,7 +1,7 @@
 //! `ClientProtocol`: what it adds to the rules of the namespace.
 
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation};
-use metafs_namespace::{Op, Settings};
+use metafs_namespace::{Format, Op, Settings};
 use metafs_rpc::proto::hdfs::hdfs_file_status_proto::FileType;
 use metafs_rpc::proto::hdfs::{
     AddBlockRequestProto, CompleteRequestProto, CompleteResponseProto, CreateRequestProto,
@@ -11,8 +11,8 @@ use metafs_rpc::proto::hdfs::{
     GetListingRequestProto, GetListingResponseProto, GetServerDefaultsResponseProto,
     GetXAttrsRequestProto, GetXAttrsResponseProto, HdfsFileStatusProto, ListOpenFilesRequestProto,
     ListOpenFilesResponseProto, OpenFilesTypeProto, RenameRequestProto, RenameResponseProto,
-    SetErasureCodingPolicyRequestProto, SetQuotaRequestProto, SetTimesRequestProto,
-    SetXAttrRequestProto, XAttrProto,
+    SetErasureCodingPolicyRequestProto, SetQuotaRequestProto, SetStoragePolicyRequestProto,
+    SetTimesRequestProto, SetXAttrRequestProto, UnsetStoragePolicyRequestProto, XAttrProto,
 };
 use metafs_rpc::wire;
 
@@ -128,6 +128,34 @@ fn create_accepts_only_the_storage_policy_hot() {
     assert!(message.contains("COLD"), "{message}");
     assert_eq!(file_info(&mut client, "/f"), None);
     client.call("create", &with("HOT")).message::<CreateResponseProto>();
+}
+
+#[test]
+fn storage_policies_are_stored_and_inherited_from_format_4_on() {
+    let server = start();
+    put_file(&server, "/d/f", b"");
+    let expect = |id: u32| {
+        let mut client = Client::new(&server, "hdfs");
+        assert_eq!(file_info(&mut client, "/d/f").unwrap().storage_policy(), id);
+        for need_location in [false, true] {
+            let request =
+                GetListingRequestProto { src: "/d".into(), start_after: Vec::new(), need_location };
+            let page: GetListingResponseProto = client.call("getListing", &request).message();
+            assert_eq!(page.dir_list.unwrap().partial_listing[0].storage_policy(), id);
+        }
+    };
+    let mut client = Client::new(&server, "hdfs");
+    let set = SetStoragePolicyRequestProto { src: "/d".into(), policy_name: "HOT".into() };
+    let unset = UnsetStoragePolicyRequestProto { src: "/d".into() };
+    client.call("setStoragePolicy", &set).message::<()>();
+    expect(7);
+    server.backend.apply(Op::RaiseFormat(Format::V4)).unwrap();
+    expect(0);
+    client.call("setStoragePolicy", &set).message::<()>();
+    client.call("satisfyStoragePolicy", &unset).message::<()>();
+    expect(7);
+    client.call("unsetStoragePolicy", &unset).message::<()>();
+    expect(0);
 }
 
 #[test]

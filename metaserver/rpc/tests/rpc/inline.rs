@@ -22,7 +22,7 @@ fn mutate(server: &Server, mutation: Mutation) {
 }
 
 /// Creates `/f`, which only the superuser may read, and returns its content.
-fn put(server: &Server, length: usize, block_size: u64) -> Vec<u8> {
+pub fn put(server: &Server, length: usize, block_size: u64) -> Vec<u8> {
     let content: Vec<u8> = (0..length).map(|index| (index % 251) as u8).collect();
     let options = CreateOptions {
         permission: 0o600,

@@ -109,7 +109,7 @@ impl<'a> Status<'a> {
             path_suffix: &status.name,
             permission: Octal(status.permission),
             replication: status.replication,
-            storage_policy: 0,
+            storage_policy: status.storage_policy,
             kind: match status.kind {
                 Kind::Directory => "DIRECTORY",
                 Kind::File => "FILE",

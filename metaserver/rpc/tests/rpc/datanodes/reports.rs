@@ -3,7 +3,6 @@
 use std::time::Instant;
 
 use metafs_frontend::{Backend as _, Capacity};
-use metafs_namespace::Op;
 use metafs_rpc::Limits;
 use metafs_rpc::proto::hdfs::{
     ListCorruptFileBlocksRequestProto, ListCorruptFileBlocksResponseProto,
