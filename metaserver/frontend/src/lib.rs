@@ -7,6 +7,7 @@
 //! - [`burst`]: when a connection sends its responses.
 //! - [`audit`]: the audit log.
 //! - [`checksum`], [`erasure_coding`], [`storage_policy`], [`walk`]: rules that both protocols need.
+//! - [`data_transfer`]: moves inline files to DataNodes.
 //! - [`memory_backend`]: an implementation of the traits for the frontends' tests.
 
 pub mod audit;
@@ -15,6 +16,7 @@ pub mod burst;
 mod call_metrics;
 pub mod checksum;
 mod connections;
+pub mod data_transfer;
 mod datanodes;
 pub mod deadline;
 pub mod erasure_coding;

@@ -20,7 +20,7 @@ struct ProtocolCrate {
 
 const CRATES: [ProtocolCrate; 2] = [
     ProtocolCrate {
-        path: "metaserver/rpc",
+        path: "metaserver/hadoop-proto",
         shared: &[
             ".hadoop.common.RpcRequestHeaderProto.clientId",
             ".hadoop.common.RpcResponseHeaderProto.clientId",

@@ -11,7 +11,7 @@
 //!   (`method_table`), with the name of each method, its name in the audit log, and its handler.
 //! - `client_protocol`, `datanode_protocol`, `ha_protocol`, `namenode_protocol`,
 //!   `admin_protocols`: the handlers.
-//! - `data_transfer`: block reads of inline files, and their move to DataNodes.
+//! - `data_transfer`: block reads of inline files.
 //!
 //! The server crate implements [`metafs_frontend::Backend`] and [`metafs_frontend::HaService`], and
 //! calls [`serve`].
@@ -33,13 +33,12 @@ mod method_table;
 mod metrics;
 mod namenode_protocol;
 mod namespace_info;
-pub mod proto;
 mod protocols;
 mod server;
 pub mod wire;
 
-pub use data_transfer::mover::prepare_concat;
 pub use limits::Limits;
 pub use listener::serve;
+pub use metafs_hadoop_proto as proto;
 pub use metrics::RpcMetrics;
 pub use server::RpcServer;

@@ -1,5 +1,6 @@
 //! The operations of PUT, POST and DELETE without data (`NamenodeWebHdfsMethods`).
 
+use metafs_frontend::data_transfer::mover;
 use metafs_frontend::{Backend, CommittedView, Freshness, erasure_coding, storage_policy};
 use metafs_namespace::acl::{AclChange, parse_acl_spec};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation, QuotaChange, RenameMode};
@@ -226,7 +227,7 @@ async fn concat<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError>
         .collect::<Result<Vec<_>, _>>()?;
     let src = sources.join(", ");
     let mutation = Mutation::Concat { target: path(call), sources };
-    metafs_rpc::prepare_concat(&call.server.backend, &call.caller, &mutation).await?;
+    mover::prepare_concat(&call.server.backend, &call.caller, &mutation).await?;
     mutate(call, mutation).await?;
     let outcome = Outcome { dst: Some(path(call)), src: Some(src), ..Outcome::empty() };
     Ok(outcome.with_status_of(&call.path))

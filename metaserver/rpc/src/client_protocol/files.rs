@@ -1,5 +1,6 @@
 //! Creating, opening and closing files. [`super::blocks`] has what comes in between.
 
+use metafs_frontend::data_transfer::mover;
 use metafs_frontend::{Backend, erasure_coding, storage_policy};
 use metafs_namespace::blocks::{Block, FileBlocks};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation};
@@ -10,7 +11,6 @@ use super::blocks::{self, opened_inode};
 use super::convert;
 use super::located::Locator;
 use crate::call::{Call, CallResult, decode, encode};
-use crate::data_transfer::mover;
 use crate::datanodes::{self, REPORT_TIMEOUT};
 use crate::error::RpcError;
 use crate::proto::hdfs::{

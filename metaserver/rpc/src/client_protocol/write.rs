@@ -1,12 +1,12 @@
 //! Changes of the directory tree, and of attributes of files and directories.
 
 use metafs_frontend::Backend;
+use metafs_frontend::data_transfer::mover;
 use metafs_namespace::command::{Mutation, QuotaChange, RenameMode};
 use metafs_namespace::{Reply, path};
 
 use super::convert;
 use crate::call::{Call, CallResult, decode, encode};
-use crate::data_transfer::mover;
 use crate::error::RpcError;
 use crate::proto::hdfs::{
     ConcatRequestProto, DeleteRequestProto, DeleteResponseProto, MkdirsRequestProto,

@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use metafs_frontend::data_transfer::framing;
 use metafs_frontend::{Backend, Client, HaService, UNRESERVED_MEMORY};
 use prost::Message as _;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -14,7 +15,6 @@ use super::headers::{parse_header, put_response, user_of};
 use super::input::NextFrame;
 use super::transport::Transport;
 use crate::context::ConnectionContext;
-use crate::data_transfer::framing;
 use crate::error::RpcError;
 use crate::proto::common::rpc_sasl_proto::SaslState;
 use crate::proto::common::{RpcRequestHeaderProto, RpcSaslProto};

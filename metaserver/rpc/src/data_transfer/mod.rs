@@ -6,12 +6,7 @@
 //! - [`locations`]: describes an inline file as blocks.
 //! - [`token`]: proves that a client may read such a block.
 //! - [`reads`]: answers READ_BLOCK and BLOCK_CHECKSUM.
-//! - [`mover`], [`writer`]: move the content of an inline file to DataNodes.
-//! - [`framing`]: requests and packets.
 
-pub(crate) mod framing;
 pub(crate) mod locations;
-pub(crate) mod mover;
 pub(crate) mod reads;
 pub(crate) mod token;
-mod writer;

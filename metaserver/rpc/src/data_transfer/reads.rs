@@ -9,6 +9,9 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use metafs_frontend::checksum::{BYTES_PER_CRC, block_md5, crc32c};
+use metafs_frontend::data_transfer::framing::{
+    self, BLOCK_CHECKSUM, CHECKSUM, PACKET_DATA, READ_BLOCK, read_message,
+};
 use metafs_frontend::{Backend, Client, MemoryReservation};
 use prost::Message as _;
 use tokio::io::{
@@ -18,7 +21,6 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::WriteHalf;
 use tokio::time::timeout;
 
-use super::framing::{self, BLOCK_CHECKSUM, CHECKSUM, PACKET_DATA, READ_BLOCK, read_message};
 use super::token::Extent;
 use crate::proto::hdfs::{
     BaseHeaderProto, BlockChecksumTypeProto, BlockOpResponseProto, ClientReadStatusProto,

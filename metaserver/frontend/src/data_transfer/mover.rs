@@ -9,8 +9,6 @@ use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use metafs_datanodes::{Location, placement};
-use metafs_frontend::checksum::is_valid_block_size;
-use metafs_frontend::{Backend, CommittedView, Freshness, has_datanodes};
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::command::{Adoption, CreateOptions, IfExists, content_digest};
@@ -20,6 +18,9 @@ use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
 use super::writer::write_replica;
+use crate::backend::{Backend, CommittedView, Freshness};
+use crate::checksum::is_valid_block_size;
+use crate::datanodes::has_datanodes;
 
 /// Limits the moves of this process, and so their memory and file descriptors.
 /// The inode id selects the lock, so two moves of one file never share their temporary file.
@@ -64,7 +65,7 @@ impl File {
 }
 
 /// Moves the content of `path` if it is inline, and the caller may append to it.
-pub(crate) async fn prepare_append<B: Backend>(
+pub async fn prepare_append<B: Backend>(
     backend: &Arc<B>,
     caller: &Caller,
     path: &str,

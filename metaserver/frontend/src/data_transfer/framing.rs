@@ -6,31 +6,30 @@
 use std::io;
 
 use bytes::BufMut as _;
-use metafs_frontend::checksum::{BYTES_PER_CRC, chunk_crcs};
+use metafs_hadoop_proto::hdfs::{ChecksumProto, ChecksumTypeProto, PacketHeaderProto};
 use prost::Message;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
-use crate::proto::hdfs::{ChecksumProto, ChecksumTypeProto, PacketHeaderProto};
-use crate::wire;
+use crate::checksum::{BYTES_PER_CRC, chunk_crcs};
 
 /// The first bytes of each request.
-pub(crate) const VERSION: [u8; 2] = 28_u16.to_be_bytes();
+pub const VERSION: [u8; 2] = 28_u16.to_be_bytes();
 
-pub(super) const WRITE_BLOCK: u8 = 80;
-pub(super) const READ_BLOCK: u8 = 81;
-pub(super) const BLOCK_CHECKSUM: u8 = 85;
+pub const WRITE_BLOCK: u8 = 80;
+pub const READ_BLOCK: u8 = 81;
+pub const BLOCK_CHECKSUM: u8 = 85;
 
 /// Maximum number of bytes of data in a packet.
-pub(super) const PACKET_DATA: usize = 32 << 10;
+pub const PACKET_DATA: usize = 32 << 10;
 
 /// The checksums of all packets.
-pub(super) const CHECKSUM: ChecksumProto = ChecksumProto {
+pub const CHECKSUM: ChecksumProto = ChecksumProto {
     r#type: ChecksumTypeProto::ChecksumCrc32c as i32,
     bytes_per_checksum: BYTES_PER_CRC as u32,
 };
 
 /// Reads a message. Its length must fit into two bytes of a varint, which limits it to 16 KiB.
-pub(super) async fn read_message<M: Message + Default>(
+pub async fn read_message<M: Message + Default>(
     input: &mut (impl AsyncRead + Unpin),
 ) -> io::Result<M> {
     let low = input.read_u8().await?;
@@ -40,13 +39,13 @@ pub(super) async fn read_message<M: Message + Default>(
     }
     let mut message = vec![0; usize::from(high) << 7 | usize::from(low & 0x7f)];
     input.read_exact(&mut message).await?;
-    wire::decode(message.as_slice()).map_err(io::Error::other)
+    M::decode(message.as_slice()).map_err(io::Error::other)
 }
 
 /// Encodes `data`, which begins at `offset` of its block. An empty packet marks the end.
 ///
 /// With `sync`, a DataNode acknowledges that packet only when the block is on its disk.
-pub(super) fn packets(data: &[u8], offset: usize, sync: bool) -> impl Iterator<Item = Vec<u8>> {
+pub fn packets(data: &[u8], offset: usize, sync: bool) -> impl Iterator<Item = Vec<u8>> {
     (0..=data.len().div_ceil(PACKET_DATA)).map(move |number| {
         let start = data.len().min(number * PACKET_DATA);
         let part = &data[start..data.len().min(start + PACKET_DATA)];

@@ -3,18 +3,18 @@
 use std::io;
 
 use metafs_datanodes::Location;
+use metafs_hadoop_proto::common::TokenProto;
+use metafs_hadoop_proto::hdfs::op_write_block_proto::BlockConstructionStage;
+use metafs_hadoop_proto::hdfs::{
+    BaseHeaderProto, BlockOpResponseProto, ClientOperationHeaderProto, ExtendedBlockProto,
+    OpWriteBlockProto, PipelineAckProto, Status,
+};
 use metafs_namespace::blocks::Block;
 use prost::Message as _;
 use tokio::io::{AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
 
 use super::framing::{self, CHECKSUM, WRITE_BLOCK, read_message};
-use crate::proto::common::TokenProto;
-use crate::proto::hdfs::op_write_block_proto::BlockConstructionStage;
-use crate::proto::hdfs::{
-    BaseHeaderProto, BlockOpResponseProto, ClientOperationHeaderProto, ExtendedBlockProto,
-    OpWriteBlockProto, PipelineAckProto, Status,
-};
 
 /// Returns when the replica is on the disk of the DataNode. The caller limits the time.
 pub(super) async fn write_replica(
