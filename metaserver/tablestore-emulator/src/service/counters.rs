@@ -114,8 +114,10 @@ impl Counters {
             ("bytes_in", "Bytes of request bodies", |c| c.bytes_in),
             ("bytes_out", "Bytes of response bodies", |c| c.bytes_out),
         ];
-        for (name, help, get) in metrics {
-            let metric = format!("tablestore_emulator_{name}_total");
+        // The second prefix is the former name of the program.
+        let prefixes = ["tablestore_emulator", "tablestore_local"].into_iter();
+        for (prefix, (name, help, get)) in prefixes.flat_map(|p| metrics.map(|m| (p, m))) {
+            let metric = format!("{prefix}_{name}_total");
             // Writing to a string never fails.
             let _ = writeln!(text, "# HELP {metric} {help}.\n# TYPE {metric} counter");
             for (operation, counts) in &counts {
