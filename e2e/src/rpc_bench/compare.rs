@@ -6,8 +6,8 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::ValueEnum;
 
-use super::connection::ConnectionConfig;
-use super::load::{Outcome, Until, run_load};
+use super::connection::{ConnectionConfig, run_load};
+use super::load::{Outcome, Until};
 use super::report::{Goals, Report, Sample};
 use super::target::{System, Target};
 use super::workloads::{FILES_PER_DIRECTORY, FileNames, Operation, Workload};

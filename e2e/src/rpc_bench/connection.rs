@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 
-use super::load::Shared;
+use super::load::{Outcome, Shared, Until, measure};
 use super::requests::{Method, RequestEncoder};
 use super::responses::{Response, parse_response};
 
@@ -342,4 +342,22 @@ impl<S: OperationSource> Connection<S> {
             self.active.fill().await?;
         }
     }
+}
+
+/// Runs a client for each source of operations. `servers` are the process ids of the servers.
+pub async fn run_load<S: OperationSource + 'static>(
+    config: ConnectionConfig,
+    sources: Vec<S>,
+    until: Until,
+    servers: &[u32],
+) -> anyhow::Result<Outcome> {
+    let shared = Rc::new(Shared::default());
+    let count = u32::try_from(sources.len()).unwrap_or(u32::MAX).max(1);
+    let stagger = config.interval.unwrap_or_default() / count;
+    let mut clients = Vec::with_capacity(sources.len());
+    for (source, number) in sources.into_iter().zip(0..) {
+        let connection = Connection::connect(config, source, Rc::clone(&shared)).await?;
+        clients.push(connection.run(stagger * number));
+    }
+    measure(clients, &shared, until, servers).await
 }

@@ -1,7 +1,6 @@
 //! Runs clients for a time, or until their work is done, and measures them.
 
 use std::cell::{Cell, RefCell};
-use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -9,7 +8,6 @@ use tokio::sync::Notify;
 use tokio::task::{JoinSet, LocalSet};
 use tokio::time::Instant;
 
-use super::connection::{Connection, ConnectionConfig, OperationSource};
 use crate::bench::load::{Measurement, percentile};
 use crate::bench::procfs;
 
@@ -82,24 +80,6 @@ impl Sample {
         let time = Instant::now();
         Ok(Self { time, servers_us, generator_us: procfs::cpu_us(std::process::id())? })
     }
-}
-
-/// Runs a client for each source of operations. `servers` are the process ids of the servers.
-pub async fn run_load<S: OperationSource + 'static>(
-    config: ConnectionConfig,
-    sources: Vec<S>,
-    until: Until,
-    servers: &[u32],
-) -> anyhow::Result<Outcome> {
-    let shared = Rc::new(Shared::default());
-    let count = u32::try_from(sources.len()).unwrap_or(u32::MAX).max(1);
-    let stagger = config.interval.unwrap_or_default() / count;
-    let mut clients = Vec::with_capacity(sources.len());
-    for (source, number) in sources.into_iter().zip(0..) {
-        let connection = Connection::connect(config, source, Rc::clone(&shared)).await?;
-        clients.push(connection.run(stagger * number));
-    }
-    measure(clients, &shared, until, servers).await
 }
 
 /// Runs clients that count their operations in `shared`, and return their number.

@@ -31,8 +31,8 @@ use std::time::Duration;
 
 use clap::{Parser, Subcommand};
 
-use connection::ConnectionConfig;
-use load::{Until, run_load};
+use connection::{ConnectionConfig, run_load};
+use load::Until;
 use report::Sample;
 use workloads::{FILES_PER_DIRECTORY, FileNames, Operation, Workload};
 
