@@ -3,7 +3,25 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, bail, ensure};
+
+/// The programs of one version.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Programs {
+    /// Those under test.
+    Current,
+    /// Those in a directory, such as the one that `e2e/release` prints.
+    In(PathBuf),
+}
+
+impl Programs {
+    pub fn find(&self, name: &str) -> anyhow::Result<PathBuf> {
+        let Self::In(directory) = self else { return find(name) };
+        let path = directory.join(name);
+        ensure!(path.is_file(), "the program {name} is missing in {}", directory.display());
+        Ok(path)
+    }
+}
 
 /// Returns the path of `metaserver`, `metactl` or `tablestore-emulator`.
 pub fn find(name: &str) -> anyhow::Result<PathBuf> {

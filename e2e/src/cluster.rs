@@ -10,12 +10,13 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use futures::future::{join_all, try_join_all};
-use metafs_admin_api::{InitRequest, Role, Status};
+use metafs_admin_api::{Format, InitRequest, Role, Status};
 use metafs_namespace::Settings;
 use tempfile::TempDir;
 use tokio::process::Command;
 use tokio::sync::Semaphore;
 
+use crate::binaries::Programs;
 use crate::netns::Network;
 use crate::server::{Server, ServerConfig, Timings, ports};
 use crate::wait::eventually;
@@ -36,6 +37,8 @@ static TEST_SLOTS: Semaphore = Semaphore::const_new(MAX_PARALLEL_TESTS);
 
 #[derive(Clone, Debug)]
 pub struct Options {
+    /// The version with which the servers start.
+    pub programs: Programs,
     /// Number of servers.
     pub servers: usize,
     pub timings: Timings,
@@ -43,6 +46,8 @@ pub struct Options {
     pub log_filter: String,
     /// The settings with which the cluster is formed.
     pub settings: Settings,
+    /// The format with which it is formed. By default, the newest that the servers support.
+    pub format: Option<Format>,
     /// Number of servers that the settings declare as observers. These are the last ones.
     pub observers: usize,
     /// Whether each server runs in its own network namespace, so that connections can be cut.
@@ -66,6 +71,7 @@ pub struct Options {
 impl Default for Options {
     fn default() -> Self {
         Self {
+            programs: Programs::Current,
             servers: 3,
             timings: Timings::default(),
             log_filter: std::env::var("METAFS_E2E_LOG").unwrap_or_else(|_| "info".into()),
@@ -75,6 +81,7 @@ impl Default for Options {
                 audit_log: false,
                 ..Settings::default()
             },
+            format: None,
             observers: 0,
             network_namespaces: false,
             base_dir: None,
@@ -104,16 +111,30 @@ pub struct Cluster {
     network: Option<Network>,
     dir: Option<TempDir>,
     settings: Settings,
+    format: Option<Format>,
 }
 
 impl Cluster {
     /// Starts servers with empty volumes. Does not form a cluster of them.
     pub async fn start(options: Options) -> anyhow::Result<Self> {
+        let mut cluster = Self::stopped(options).await?;
+        for server in &mut cluster.servers {
+            server.start()?;
+        }
+        let started = cluster.servers.iter_mut().map(|server| server.wait_for_admin_api(TIMEOUT));
+        try_join_all(started).await?;
+        Ok(cluster)
+    }
+
+    /// Configures servers without starting them.
+    pub async fn stopped(options: Options) -> anyhow::Result<Self> {
         let Options {
+            programs,
             servers,
             timings,
             log_filter,
             settings,
+            format,
             observers,
             network_namespaces,
             base_dir,
@@ -146,6 +167,7 @@ impl Cluster {
             .zip([1, 2, 4].into_iter().cycle())
             .map(|((address, netns), threads)| {
                 Server::new(ServerConfig {
+                    programs: programs.clone(),
                     address,
                     dir: dir.path().join(address.to_string()),
                     cluster_key: cluster_key.clone(),
@@ -162,13 +184,7 @@ impl Cluster {
         let spares = servers.split_off(servers.len() - spares);
         let observers = servers.iter().rev().take(observers).map(Server::name).collect();
         let settings = Settings { observers, ..settings };
-        let mut cluster = Self { servers, spares, network, dir: Some(dir), settings };
-        for server in &mut cluster.servers {
-            server.start()?;
-        }
-        let started = cluster.servers.iter_mut().map(|server| server.wait_for_admin_api(TIMEOUT));
-        try_join_all(started).await?;
-        Ok(cluster)
+        Ok(Self { servers, spares, network, dir: Some(dir), settings, format })
     }
 
     /// Starts servers, forms a cluster of them, and waits until all are ready.
@@ -187,7 +203,7 @@ impl Cluster {
         let members: BTreeMap<_, _> =
             statuses.iter().map(|status| (status.node_id, status.own.clone())).collect();
         let request = InitRequest {
-            format: None,
+            format: self.format,
             cluster_id: uuid::Uuid::new_v4().to_string(),
             members,
             settings: self.settings.clone(),
@@ -349,7 +365,7 @@ impl Cluster {
     pub fn metactl_command(&self) -> anyhow::Result<Command> {
         let running = || self.servers.iter().filter(|server| server.is_running());
         let first = running().next().context("no server runs")?;
-        let mut command = Command::new(crate::binaries::find("metactl")?);
+        let mut command = Command::new(first.programs().find("metactl")?);
         for server in running() {
             command.arg("--server").arg(server.address(ports::ADMIN).to_string());
         }
@@ -429,6 +445,16 @@ pub async fn with_unformed_cluster(
 ) {
     let _slot = TEST_SLOTS.acquire().await;
     run_test(Cluster::start(options).await, timeout, test).await;
+}
+
+/// Like [`with_cluster`], for servers that have never been started.
+pub async fn with_stopped_cluster(
+    options: Options,
+    timeout: Duration,
+    test: impl AsyncFnOnce(&mut Cluster) -> anyhow::Result<()>,
+) {
+    let _slot = TEST_SLOTS.acquire().await;
+    run_test(Cluster::stopped(options).await, timeout, test).await;
 }
 
 async fn run_test(

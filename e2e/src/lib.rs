@@ -3,8 +3,9 @@
 //! Servers and clients:
 //! - [`cluster`] starts `metaserver` processes ([`server`]) and forms clusters of them. They listen
 //!   on loopback [`addresses`], or run in network namespaces ([`netns`]).
-//! - [`disk`] simulates a disk that loses power, fails or is full.
-//! - [`tablestore`] starts the Tablestore emulator.
+//! - [`disk`] simulates a disk that loses power, fails or is full. [`volume`] inspects its files.
+//! - [`tablestore`] starts the Tablestore emulator, and [`datanodes`] Hadoop's DataNodes.
+//! - [`replication`] moves the leadership and causes snapshots. [`formats`] raises the format.
 //! - [`webhdfs`] and [`rpc`] are small clients for both protocols. [`http`] is below the first one.
 //! - [`binaries`] finds the programs, and [`cleanup`] removes what a test process leaves.
 //!
@@ -15,27 +16,34 @@
 //! - [`soak`] combines these. `e2e/soak` and the tests run it.
 //!
 //! Data and benchmarks:
+//! - [`sample`] writes and reads what a release has stored. [`archive`] packs its directories.
 //! - [`tree`] and [`directories`] generate large namespaces for `metactl import`.
 //! - [`mod@bench`] is the program `metafs-bench`, and [`rpc_bench`] is `metafs-rpc-bench`.
 
 pub mod addresses;
+pub mod archive;
 pub mod bench;
 pub mod binaries;
 pub mod cleanup;
 pub mod cluster;
+pub mod datanodes;
 pub mod directories;
 pub mod disk;
 pub mod faults;
+pub mod formats;
 pub mod http;
 pub mod linearizability;
 pub mod netns;
+pub mod replication;
 pub mod rpc;
 pub mod rpc_bench;
+pub mod sample;
 pub mod server;
 pub mod sessions;
 pub mod soak;
 pub mod tablestore;
 pub mod tree;
+pub mod volume;
 pub mod wait;
 pub mod webhdfs;
 pub mod workload;

@@ -63,6 +63,11 @@ impl Session {
         }
     }
 
+    /// Like [`Self::new`]. The calls of a later session with this id count as retries.
+    pub fn with_client_id(user: &str, client_id: [u8; 16]) -> Self {
+        Self { client_id, ..Self::new(user) }
+    }
+
     /// Returns the id of a new call. All its retries use the same id.
     pub fn new_call_id(&mut self) -> i32 {
         self.last_call_id += 1;

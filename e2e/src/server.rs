@@ -12,6 +12,7 @@ use metafs_admin_api::{Client, Status};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
 
+use crate::binaries::Programs;
 use crate::disk::{Disk, Lost};
 use crate::http::Connection;
 use crate::wait::eventually;
@@ -51,6 +52,7 @@ impl Default for Timings {
 
 #[derive(Clone, Debug)]
 pub struct ServerConfig {
+    pub programs: Programs,
     /// The address, which is also the server's name.
     pub address: IpAddr,
     /// Directory for configuration, data and log.
@@ -74,7 +76,6 @@ pub struct ServerConfig {
 #[derive(Debug)]
 pub struct Server {
     config: ServerConfig,
-    program: PathBuf,
     process: Option<Child>,
     frozen: bool,
     admin: Client,
@@ -85,7 +86,6 @@ pub struct Server {
 impl Server {
     /// Writes the configuration file. Does not start the process.
     pub fn new(config: ServerConfig) -> anyhow::Result<Self> {
-        let program = crate::binaries::find("metaserver")?;
         std::fs::create_dir_all(&config.dir)?;
         std::fs::write(config.dir.join("key"), &config.cluster_key)?;
         let Timings { heartbeat_ms, election_min_ms, election_max_ms } = config.timings;
@@ -120,7 +120,7 @@ impl Server {
         } else {
             None
         };
-        Ok(Self { config, program, process: None, frozen: false, admin, disk })
+        Ok(Self { config, process: None, frozen: false, admin, disk })
     }
 
     /// The server's name, which is its address as text.
@@ -201,6 +201,15 @@ impl Server {
         self.process.is_some() && !self.frozen
     }
 
+    pub fn programs(&self) -> &Programs {
+        &self.config.programs
+    }
+
+    /// Chooses the version that runs from the next start on.
+    pub fn set_programs(&mut self, programs: Programs) {
+        self.config.programs = programs;
+    }
+
     /// Starts the process.
     pub fn start(&mut self) -> anyhow::Result<()> {
         if self.process.is_some() {
@@ -214,7 +223,8 @@ impl Server {
         if let Some((soft, hard)) = self.config.open_files_limit {
             words.extend(["prlimit".into(), format!("--nofile={soft}:{hard}").into()]);
         }
-        words.push(self.program.clone().into());
+        let program = self.config.programs.find("metaserver")?;
+        words.push(program.clone().into());
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]);
         command.arg("--config").arg(self.config_file()).args(["--name", &self.name()]);
@@ -226,9 +236,8 @@ impl Server {
         }
         command.env("METAFS_TEST_CLOCK_OFFSET_FILE", self.clock_offset_file());
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).kill_on_drop(true);
-        self.process = Some(
-            command.spawn().with_context(|| format!("cannot start {}", self.program.display()))?,
-        );
+        self.process =
+            Some(command.spawn().with_context(|| format!("cannot start {}", program.display()))?);
         Ok(())
     }
 

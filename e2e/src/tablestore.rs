@@ -12,11 +12,11 @@ use metafs_namespace::Settings;
 use metafs_namespace::settings::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
 use tokio::process::{Child, Command};
 
-use crate::addresses;
 use crate::cluster::{Cluster, Options, TIMEOUT};
 use crate::http::Connection;
 use crate::wait::eventually;
 use crate::webhdfs;
+use crate::{addresses, archive};
 
 const PORT: u16 = 8087;
 const CONTROL_PORT: u16 = 8088;
@@ -39,12 +39,25 @@ pub struct TablestoreEmulator {
 impl TablestoreEmulator {
     /// Starts an emulator with its data and log in `dir`.
     pub async fn start(dir: &Path) -> anyhow::Result<Self> {
+        let mut emulator = Self::stopped(dir)?;
+        emulator.start_process().await?;
+        Ok(emulator)
+    }
+
+    /// Like [`Self::start`], with the tables in an archive of [`Self::data_dir`].
+    pub async fn start_from(archive: &Path, dir: &Path) -> anyhow::Result<Self> {
+        let mut emulator = Self::stopped(dir)?;
+        archive::unpack(archive, &emulator.data_dir())?;
+        emulator.start_process().await?;
+        Ok(emulator)
+    }
+
+    fn stopped(dir: &Path) -> anyhow::Result<Self> {
         let dir = dir.join("tablestore");
         std::fs::create_dir_all(&dir)?;
         let address = *addresses::pick(1)?.first().context("an address")?;
-        let mut emulator = Self { address, dir, process: None };
+        let emulator = Self { address, dir, process: None };
         emulator.configure()?;
-        emulator.start_process().await?;
         Ok(emulator)
     }
 
@@ -62,11 +75,16 @@ impl TablestoreEmulator {
                 "key": key,
             },
             "control": self.address(CONTROL_PORT),
-            "dataDir": self.dir.join("data"),
+            "dataDir": self.data_dir(),
         });
         // JSON is valid YAML.
         std::fs::write(self.config_file(), config.to_string())?;
         Ok(())
+    }
+
+    /// The directory with the tables. The process must not run while others use it.
+    pub fn data_dir(&self) -> PathBuf {
+        self.dir.join("data")
     }
 
     fn config_file(&self) -> PathBuf {
@@ -171,7 +189,7 @@ pub async fn form_with_backup(backup: Tablestore, options: Options) -> anyhow::R
     let settings = Settings { tablestore: Some(backup), ..options.settings };
     let cluster = Cluster::start(Options { settings, ..options }).await?;
     cluster.put_credentials(KEY_ID, KEY_SECRET)?;
-    cluster.form(&[0, 1, 2]).await?;
+    cluster.form(&Vec::from_iter(0..cluster.servers().len())).await?;
     Ok(cluster)
 }
 

@@ -103,7 +103,8 @@ impl Reporter {
         self.call("sendHeartbeat", &request).await
     }
 
-    async fn report(&mut self, blocks: Vec<BlockProto>) -> anyhow::Result<()> {
+    /// Reports a complete replica of each block.
+    pub async fn report(&mut self, blocks: Vec<BlockProto>) -> anyhow::Result<()> {
         let status = BlockStatus::Received.into();
         let event = |block| ReceivedDeletedBlockInfoProto { block, status, delete_hint: None };
         let request = BlockReceivedAndDeletedRequestProto {

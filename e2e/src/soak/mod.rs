@@ -1,9 +1,11 @@
 //! Campaigns: a seed decides the faults, and every answer that clients get is checked.
 //!
-//! `e2e/soak` runs a campaign for as long as you like. The tests run each for a minute.
+//! `e2e/soak` runs a campaign for as long as you like. The tests run each for a minute, except
+//! `upgrade`, which needs the programs of the last release.
 
 mod members;
 mod sessions;
+mod upgrade;
 
 use std::io::Write as _;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -36,6 +38,8 @@ pub enum Campaign {
     Power,
     /// All faults, with clients that read at an observer.
     Sessions,
+    /// Rollouts from the last release and back, with DataNodes, a backup and kills.
+    Upgrade,
 }
 
 impl Campaign {
@@ -45,6 +49,7 @@ impl Campaign {
             Campaign::Faults => "faults",
             Campaign::Power => "power",
             Campaign::Sessions => "sessions",
+            Campaign::Upgrade => "upgrade",
         }
     }
 }
@@ -101,22 +106,23 @@ pub async fn run(campaign: Campaign, seed: u64, length: Duration) -> anyhow::Res
     print_line(format_args!(
         "{name}: repeat with e2e/soak {name} --minutes {minutes} --seed {seed}"
     ));
-    let capabilities = Capabilities::detect().await?;
     let start = Instant::now();
     let result = match campaign {
         Campaign::Faults => {
+            let capabilities = Capabilities::detect().await?;
             let faults = faults::possible_faults(capabilities.network, capabilities.disks);
             // Half of the seeds run with an observer that answers reads.
             let observers = usize::from(seed % 2 == 1);
             let options = Options { observers, spares: 1, ..capabilities.options() };
             run_rounds(options, &faults, seed, length).await
         }
-        Campaign::Power if !capabilities.disks => return Ok(()),
+        Campaign::Power if !Capabilities::detect().await?.disks => return Ok(()),
         Campaign::Power => {
             let options = Options { simulated_disks: true, ..Options::default() };
             run_rounds(options, &faults::POWER_FAULTS, seed, length).await
         }
-        Campaign::Sessions => sessions::run(capabilities, seed, length).await,
+        Campaign::Sessions => sessions::run(Capabilities::detect().await?, seed, length).await,
+        Campaign::Upgrade => upgrade::run(seed, length).await,
     };
     let seconds = start.elapsed().as_secs();
     match &result {

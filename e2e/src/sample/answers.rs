@@ -1,0 +1,115 @@
+//! Asks a server everything about the content of a sample, and compares answers.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, ensure};
+use metafs_rpc::proto::hdfs::{
+    BlockProto, GetBlockLocationsRequestProto, GetBlockLocationsResponseProto,
+};
+use serde_json::{Value, json};
+
+use super::content::{BLOCKS, ROOTS};
+use crate::cluster::SUPERUSER;
+use crate::rpc_bench::datanode::Reporter;
+use crate::server::Server;
+use crate::{sessions, webhdfs};
+
+/// All that a server says about each path.
+pub type Answers = BTreeMap<String, Value>;
+
+pub async fn ask(server: &Server) -> anyhow::Result<Answers> {
+    let mut client = webhdfs::Client::of(server.webhdfs_address(), SUPERUSER);
+    let mut answers = Answers::new();
+    let mut paths = ROOTS.map(String::from).to_vec();
+    while let Some(path) = paths.pop() {
+        let mut answer = serde_json::Map::new();
+        for op in ["GETFILESTATUS", "GETACLSTATUS", "GETXATTRS&encoding=hex", "GETCONTENTSUMMARY"] {
+            let response = client.call("GET", &path, &format!("op={op}"), b"").await;
+            let body = response.with_context(|| format!("{op} of {path}"))?.body;
+            answer.append(&mut serde_json::from_slice(&body)?);
+        }
+        let mut answer = Value::Object(answer);
+        if answer["FileStatus"]["type"] == "DIRECTORY" {
+            let entries = client.list(&path).await?;
+            paths.extend(entries.iter().map(|entry| format!("{path}/{}", entry.name)));
+        } else if path.contains(BLOCKS) {
+            answer["blocks"] = blocks(server, &path).await?;
+        } else {
+            answer["content"] = client.open(&path).await?.escape_ascii().to_string().into();
+        }
+        answers.insert(path, answer);
+    }
+    Ok(answers)
+}
+
+async fn blocks(server: &Server, path: &str) -> anyhow::Result<Value> {
+    let request = GetBlockLocationsRequestProto { src: path.into(), offset: 0, length: 1 << 40 };
+    let mut client = sessions::Client::new(&[server.rpc_address()]);
+    let GetBlockLocationsResponseProto { locations } =
+        client.call_active("getBlockLocations", &request).await?;
+    let file = locations.with_context(|| format!("{path} has no locations"))?;
+    let blocks = file.blocks.iter().enumerate().map(|(index, block)| {
+        json!({
+            "pool": block.b.pool_id,
+            "id": block.b.block_id,
+            "stamp": block.b.generation_stamp,
+            "length": block.b.num_bytes,
+            "offset": block.offset,
+            "replicas": block.locs.len(),
+            "complete": file.is_last_block_complete || index + 1 < file.blocks.len(),
+        })
+    });
+    Ok(blocks.collect())
+}
+
+/// Registers the simulated DataNode of a sample again, with its complete replicas.
+pub async fn report_replicas(server: &Server, answers: &Answers) -> anyhow::Result<()> {
+    let blocks = answers.values().filter_map(|answer| answer["blocks"].as_array()).flatten();
+    let replicas = blocks.filter(|block| block["complete"] == true).map(|block| {
+        Some(BlockProto {
+            block_id: block["id"].as_u64()?,
+            gen_stamp: block["stamp"].as_u64()?,
+            num_bytes: block["length"].as_u64(),
+        })
+    });
+    let replicas: Vec<_> = replicas.collect::<Option<_>>().context("a block lacks a field")?;
+    if replicas.is_empty() {
+        return Ok(());
+    }
+    Reporter::register(0, server.rpc_address()).await?.report(replicas).await
+}
+
+/// Checks that a server has exactly these paths, and gives these answers about them.
+pub async fn ensure_given_by(server: &Server, expected: &Answers) -> anyhow::Result<()> {
+    report_replicas(server, expected).await?;
+    let found = ask(server).await?;
+    if let Some(path) = found.keys().find(|path| !expected.contains_key(*path)) {
+        anyhow::bail!("{path} has appeared");
+    }
+    ensure_kept("answers", &json!(expected), &json!(found))
+}
+
+/// Checks that a value is the same as before. Only objects may have gained fields.
+pub fn ensure_kept(name: &str, before: &Value, now: &Value) -> anyhow::Result<()> {
+    if let (Value::Object(fields), Value::Object(_)) = (before, now) {
+        return fields
+            .iter()
+            .try_for_each(|(key, value)| ensure_kept(&format!("{name} {key}"), value, &now[key]));
+    }
+    ensure!(before == now, "{name} was {before}, and is now {now}");
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_field_is_allowed_but_no_changed_or_lost_one() {
+        let before = json!({"a": {"b": [1]}});
+        assert!(ensure_kept("x", &before, &json!({"a": {"b": [1], "c": 2}})).is_ok());
+        for now in [json!({"a": {"b": [1, 2]}}), json!({"a": {}}), json!({"a": 1})] {
+            assert!(ensure_kept("x", &before, &now).is_err(), "{now}");
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! The campaign `upgrade`: from the last release forward, back and forward again, and then to the
+//! newest format. Each server's change of version is one of the [`rounds`].
+
+mod large_files;
+mod rounds;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context as _, ensure};
+use metafs_admin_api::{Format, Phase, RecoveryState};
+use metafs_namespace::settings::TablestoreMode;
+use rand::rngs::StdRng;
+use rand::seq::SliceRandom as _;
+use rand::{Rng as _, SeedableRng as _};
+
+use crate::binaries::Programs;
+use crate::cluster::{Cluster, Options, TIMEOUT};
+use crate::datanodes::DataNodes;
+use crate::replication::{make_leader, send_snapshot};
+use crate::tablestore::{KEY_ID, KEY_SECRET, TablestoreEmulator, form_with_backup, restore_of};
+use crate::{archive, formats, volume};
+use rounds::Rounds;
+
+/// One with the old version, three for each rollout, and one for the raise.
+const ROUNDS: u32 = 11;
+/// The faults of a round take at least this long, which is enough for one step.
+const MIN_ROUND: Duration = Duration::from_secs(4);
+
+const TABLE_PREFIX: &str = "upgrade";
+const BACKUP_TIMEOUT: Duration = Duration::from_secs(180);
+
+/// Returns a summary.
+pub async fn run(seed: u64, length: Duration) -> anyhow::Result<String> {
+    let old = Programs::In(path_in("METAFS_OLD_BIN_DIR")?);
+    let options = Options { programs: old.clone(), spares: 1, ..Options::stable_leader() };
+    let mut cluster = Cluster::formed(options).await?;
+    let result = run_on(&mut cluster, &old, seed, length).await;
+    if result.is_err() {
+        cluster.show_logs();
+    }
+    result
+}
+
+fn path_in(variable: &str) -> anyhow::Result<PathBuf> {
+    let path = std::env::var_os(variable);
+    Ok(path.with_context(|| format!("{variable} is not set: run e2e/soak upgrade"))?.into())
+}
+
+async fn run_on(
+    cluster: &mut Cluster,
+    old: &Programs,
+    seed: u64,
+    length: Duration,
+) -> anyhow::Result<String> {
+    let old_format = cluster.wait_until_converged().await?.format_version;
+    ensure!(old_format < Format::NEWEST, "the old version has the newest format already");
+    let mut emulator = TablestoreEmulator::start(cluster.dir().context("no directory")?).await?;
+    cluster.put_credentials(KEY_ID, KEY_SECRET)?;
+    cluster.put_tablestore(2, emulator.settings(TablestoreMode::AsyncUpload, TABLE_PREFIX)).await?;
+    let datanodes = DataNodes::start(&path_in("METAFS_DATANODE_SCRIPT")?, cluster).await?;
+    let mut random = StdRng::seed_from_u64(seed);
+    let mut rounds =
+        Rounds::new(cluster, datanodes, random.random(), MIN_ROUND.max(length / ROUNDS))?;
+
+    rounds.run(cluster, "the old version", async |_| Ok(())).await?;
+    let new = &Programs::Current;
+    for (rollout, programs) in [("forward", new), ("back", old), ("forward again", new)] {
+        let mut order = [0, 1, 2];
+        order.shuffle(&mut random);
+        for index in order {
+            let crashes = random.random();
+            let change = async |cluster: &mut Cluster| {
+                restart(cluster, index, programs, crashes).await?;
+                check_mixed_versions(cluster).await
+            };
+            rounds.run(cluster, &format!("{rollout}, server {index}"), change).await?;
+            formats::wait_for(cluster, old_format).await?;
+        }
+    }
+    check_restore(cluster, &mut emulator, old).await.context("a restore by the old version")?;
+
+    rounds.run(cluster, "the raise", async |cluster| raise(cluster, old).await).await?;
+    check_restore(cluster, &mut emulator, new).await.context("a restore after the raise")?;
+    rounds.finish(cluster).await
+}
+
+/// After a crash, the next version replays the log of the former one.
+async fn restart(
+    cluster: &mut Cluster,
+    index: usize,
+    programs: &Programs,
+    crashes: bool,
+) -> anyhow::Result<()> {
+    let server = cluster.server_mut(index);
+    if crashes {
+        server.kill().await?;
+    } else {
+        let exit = server.terminate(TIMEOUT).await?;
+        ensure!(exit.success(), "{} ended with {exit}", server.name());
+    }
+    server.set_programs(programs.clone());
+    server.start()?;
+    server.wait_for_admin_api(TIMEOUT).await?;
+    cluster.wait_until_ready().await
+}
+
+/// Makes a call that stores more in the newest format. If a server does so before the raise, the
+/// others cannot apply it, or the checksums differ.
+async fn write_by_changed_rules(cluster: &Cluster) -> anyhow::Result<()> {
+    let mut client = cluster.client();
+    client.create("/policy", b"", true).await?;
+    client.call("PUT", "/policy", "op=SETSTORAGEPOLICY&storagepolicy=HOT", b"").await?;
+    Ok(())
+}
+
+/// If both versions run, each one leads and sends a snapshot to the other, and a raise is refused.
+async fn check_mixed_versions(cluster: &mut Cluster) -> anyhow::Result<()> {
+    let find = |is_new: bool| {
+        let mut servers = cluster.servers().iter();
+        servers.position(|server| (*server.programs() == Programs::Current) == is_new)
+    };
+    let (Some(old), Some(new)) = (find(false), find(true)) else { return Ok(()) };
+    send_snapshot(cluster, old, new).await.context("a snapshot for the new version")?;
+    send_snapshot(cluster, new, old).await.context("a snapshot for the old version")?;
+    make_leader(cluster, new).await?;
+    write_by_changed_rules(cluster).await?;
+    formats::ensure_raise_is_refused(cluster, old).await
+}
+
+/// Raises the format once all members are there. Afterwards the old version must stay outside.
+async fn raise(cluster: &mut Cluster, old: &Programs) -> anyhow::Result<()> {
+    let follower = cluster.follower().await?;
+    cluster.server_mut(follower).kill().await?;
+    formats::ensure_raise_is_refused(cluster, follower).await?;
+    cluster.server_mut(follower).start()?;
+    cluster.wait_until_ready().await?;
+    cluster.metactl_ok(["format", "raise"]).await?;
+    formats::wait_for(cluster, Format::NEWEST).await?;
+    write_by_changed_rules(cluster).await?;
+
+    let server = cluster.server_mut(follower);
+    server.kill().await?;
+    server.set_programs(old.clone());
+    volume::ensure_refused(server).await?;
+    server.set_programs(Programs::Current);
+    server.start()?;
+    cluster.wait_until_ready().await?;
+
+    let mut outsider = cluster.take_spare().context("there is no spare server")?;
+    outsider.start()?;
+    outsider.wait_for_admin_api(TIMEOUT).await?;
+    let added = cluster.metactl_ok(["members", "add", &outsider.name()]).await;
+    let error = added.err().context("a server of the old version has joined")?.to_string();
+    ensure!(error.contains("format"), "the error does not name the cause: {error}");
+    let status = outsider.status().await?;
+    ensure!(status.phase == Phase::Pristine && status.last_log_index == 0, "{status:?}");
+    outsider.kill().await
+}
+
+/// Restores a copy of the backup, so that the cluster remains the owner of its own.
+async fn check_restore(
+    cluster: &Cluster,
+    emulator: &mut TablestoreEmulator,
+    programs: &Programs,
+) -> anyhow::Result<()> {
+    let before = cluster.wait_until_converged().await?.namespace;
+    cluster.wait_for_backup(BACKUP_TIMEOUT).await?;
+    let dir = tempfile::tempdir()?;
+    let tables = dir.path().join("tables.tar.gz");
+    emulator.kill().await?;
+    archive::pack(&emulator.data_dir(), &tables)?;
+    emulator.start_process().await?;
+
+    let copy = TablestoreEmulator::start_from(&tables, dir.path()).await?;
+    let backup = restore_of(copy.settings(TablestoreMode::AsyncUpload, TABLE_PREFIX));
+    let options = Options { programs: programs.clone(), servers: 1, ..Options::default() };
+    let restored = form_with_backup(backup, options).await?;
+    restored.wait_for_restore(RecoveryState::Finished, BACKUP_TIMEOUT).await?;
+    let after = restored.wait_until_converged().await?.namespace;
+    ensure!(before == after, "{before:?} became {after:?}");
+    Ok(())
+}
