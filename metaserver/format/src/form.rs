@@ -27,8 +27,10 @@ pub enum FormError {
 
 /// A value that is stored or sent. [`form!`](crate::form!) implements it for structs.
 pub trait Form: Serialize + DeserializeOwned {
-    /// The fields of the head that format 1 did not have, encoded with their defaults.
-    const MISSING_IN_FORMAT_1: &'static [u8] = &[];
+    /// Decodes the head that format 1 wrote, if that was shorter.
+    fn from_format_1(_bytes: &[u8]) -> Option<Self> {
+        None
+    }
 
     /// Appends the fields of the tail.
     #[inline]
@@ -57,7 +59,7 @@ pub trait Form: Serialize + DeserializeOwned {
 /// - `form!(Inode { 1 => storage_policy since STORAGE_POLICY })`: a tag, a field and its feature.
 ///   The field needs `#[serde(skip)]`, or [`tail::in_text_only`].
 /// - `form!(Header { 1 => settings })`: a field of the head whose own type has a tail.
-/// - `form!(State { .. } missing_in_format_1 [0, 0])`: see [`Form::MISSING_IN_FORMAT_1`].
+/// - `form!(State { .. } from_format_1 function)`: see [`Form::from_format_1`].
 #[macro_export]
 macro_rules! form {
     ($type:ty) => {
@@ -65,12 +67,14 @@ macro_rules! form {
     };
     (
         $type:ty { $($tag:literal => $field:ident $(since $feature:expr)?),+ $(,)? }
-        $(missing_in_format_1 $missing:expr)?
+        $(from_format_1 $decode:path)?
     ) => {
         const _: () = assert!($crate::tail::ascend(&[0, $($tag),+]), "tags must ascend from 1");
 
         impl $crate::Form for $type {
-            $(const MISSING_IN_FORMAT_1: &'static [u8] = &$missing;)?
+            $(fn from_format_1(bytes: &[u8]) -> Option<Self> {
+                $decode(bytes)
+            })?
 
             #[inline]
             fn write_tail(&self, out: &mut Vec<u8>) -> Result<(), $crate::FormError> {
@@ -122,13 +126,14 @@ pub fn decode<T: Form>(bytes: &[u8]) -> Result<T, FormError> {
     match postcard::take_from_bytes(bytes) {
         Ok((value, [])) => Ok(value),
         Ok((mut value, rest)) => tail::Nested.read(&mut value, rest).map(|()| value),
-        Err(error) => decode_format_1(bytes).ok_or(error.into()),
+        Err(error) => T::from_format_1(bytes).ok_or(error.into()),
     }
 }
 
+/// Decodes a head from its parts, such as an older head and the defaults of the fields it lacks.
 #[cold]
-fn decode_format_1<T: Form>(bytes: &[u8]) -> Option<T> {
-    match postcard::take_from_bytes(&[bytes, T::MISSING_IN_FORMAT_1].concat()) {
+pub fn decode_head<T: Form>(parts: &[&[u8]]) -> Option<T> {
+    match postcard::take_from_bytes(&parts.concat()) {
         Ok((value, [])) => Some(value),
         _ => None,
     }

@@ -11,5 +11,5 @@ pub mod positional;
 mod tests;
 mod version;
 
-pub use form::{Form, FormError, append, decode, encode, tail};
+pub use form::{Form, FormError, append, decode, decode_head, encode, tail};
 pub use version::{Feature, Format, FormatRange, FormatTooLow};

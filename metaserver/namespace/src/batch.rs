@@ -39,6 +39,8 @@ pub struct Batch<'a, R: Rows + ?Sized> {
     /// How the current command checks the permissions below a directory that it removes.
     pub(crate) removal_check: RemovalCheck,
     pub(crate) max_entries_in_apply: u64,
+    /// Whether the current command follows the rules in `format_1/replay.rs`.
+    pub(crate) in_format_1: bool,
     /// Set if a command recorded how far the backup is complete.
     pub(crate) backed_up_index: Option<u64>,
     pub(crate) block_changes: BlockChanges,
@@ -107,6 +109,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             settings_changed: false,
             removal_check: RemovalCheck::default(),
             max_entries_in_apply: MAX_ENTRIES_IN_APPLY,
+            in_format_1: false,
             backed_up_index: None,
             block_changes: BlockChanges::default(),
         })
@@ -242,7 +245,9 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         &mut self,
         step: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
     ) -> Result<Reply, Failure> {
-        self.check_no_import()?;
+        if !self.in_format_1 {
+            self.check_no_import()?;
+        }
         self.unless_read_only(step)
     }
 
@@ -272,8 +277,10 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         if !matches!(mutation, Mutation::RenewLease { .. }) {
             self.check_safe_mode()?;
         }
-        check_name(&caller.user)?;
-        mutation.check()?;
+        if !self.in_format_1 {
+            check_name(&caller.user)?;
+            mutation.check()?;
+        }
         let effective = permission::effective_caller(caller, &settings, Some(mutation));
         let actor = Actor { caller, effective: &effective, settings: &settings };
         self.mutate(&actor, mutation)
@@ -309,7 +316,9 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
 
     /// Applies new settings. The first ones also create the root directory.
     fn set_settings(&mut self, settings: &Settings) -> Result<Reply, Failure> {
-        settings.check()?;
+        if !self.in_format_1 {
+            settings.check()?;
+        }
         match &self.settings {
             Some(present) if settings.generation < present.generation => return Ok(Reply::Done),
             Some(present) if **present == *settings => return Ok(Reply::Done),

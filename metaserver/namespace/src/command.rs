@@ -418,7 +418,7 @@ pub const MAX_CONCAT_SOURCES: usize = 1000;
 /// Limit of the length of all source paths of one concat, bytes.
 pub const MAX_CONCAT_PATHS: usize = 1 << 20;
 /// Limit of a lease holder's name, bytes. Hadoop's names have about 50.
-const MAX_HOLDER: usize = 1024;
+pub(crate) const MAX_HOLDER: usize = 1024;
 /// Limit of the names in a pipeline, bytes. A target has about 75, and a file at most 512 replicas.
 const MAX_PIPELINE: usize = 64 << 10;
 

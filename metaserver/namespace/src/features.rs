@@ -10,3 +10,7 @@ pub const STORAGE_POLICY: Feature = Feature { format: Format::V4, name: "A store
 
 /// A truncation inside a block needs the space quota for the whole block.
 pub const TRUNCATE_QUOTA: Feature = Feature { format: Format::V4, name: "The quota of truncate" };
+
+/// An import or a restore takes inodes of format 1 that have a large ACL in their row.
+pub const LARGE_ACL_IN_INODE: Feature =
+    Feature { format: Format::V4, name: "A large ACL that release c32c2f0 stored" };

@@ -9,19 +9,17 @@ use crate::backup::{RestoreState, UploadProgress};
 use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::features::{MIN_BLOCK_SIZE, STORAGE_POLICY};
+use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
 use crate::reply::{FileStatus, Reply};
 use crate::settings::{DatanodeSettings, Settings};
 use crate::state::{Lease, State};
 
-/// The last four fields of [`crate::settings::Tablestore`], with which the settings end.
-const BACKUP_DEFAULTS: [u8; 4] = [0, 0, 24, 0];
-
-form!(Settings { 1 => min_block_size since MIN_BLOCK_SIZE } missing_in_format_1 BACKUP_DEFAULTS);
-form!(State { 1 => format since Feature::FORMAT_VERSION } missing_in_format_1 [0, 0, 0]);
+form!(Settings { 1 => min_block_size since MIN_BLOCK_SIZE } from_format_1 heads::settings);
+form!(State { 1 => format since Feature::FORMAT_VERSION } from_format_1 heads::state);
 form!(Inode { 1 => storage_policy since STORAGE_POLICY });
 form!(FileStatus { 1 => storage_policy since STORAGE_POLICY });
-form!(Command { 1 => op } missing_in_format_1 BACKUP_DEFAULTS);
+form!(Command { 1 => op });
 form!(AclEntry);
 form!(BlockOwner);
 form!(BlockPool);

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use smol_str::SmolStr;
 
-use crate::acl::{self, AclEntry};
+use crate::acl::AclEntry;
+use crate::acl::row::StoredAcl;
 use crate::blocks::{Blocks, MAX_BLOCKS};
 use crate::settings::{MAX_INLINE_LIMIT, Settings};
 
@@ -52,8 +53,7 @@ pub struct Inode {
     pub atime: i64,
     /// Extended ACL entries in HDFS's order; `None`: only mode bits. A large ACL is stored in a
     /// row of its own.
-    #[serde(serialize_with = "acl::row::serialize")]
-    pub acl: Option<Arc<[AclEntry]>>,
+    pub acl: Option<StoredAcl>,
     /// Number of xattr rows.
     pub xattrs: u16,
     pub body: Body,
@@ -241,7 +241,7 @@ impl Inode {
     /// The ACL if it is so large that it has a row of its own.
     #[inline]
     pub(crate) fn large_acl(&self) -> Option<&Arc<[AclEntry]>> {
-        self.acl.as_ref().filter(|acl| acl::row::is_large(acl))
+        self.acl.as_ref()?.own_row()
     }
 
     /// Whether the inode has a large ACL whose row was not read yet.

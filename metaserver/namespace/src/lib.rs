@@ -9,6 +9,7 @@
 //! - [`View`] answers queries. The frontends use it.
 //! - [`keys`] defines the keys of rows, `forms` the encoding of values and commands, and
 //!   [`features`] what needs which format version.
+//! - [`format_1`] reads what the first release stored.
 
 pub mod access;
 pub mod acl;
@@ -22,6 +23,7 @@ pub mod command;
 pub mod error;
 pub mod export;
 pub mod features;
+pub mod format_1;
 mod forms;
 pub mod inode;
 pub mod keys;

@@ -149,7 +149,12 @@ pub struct Meta {
     pub format: Format,
 }
 
-form!(Meta { 1 => format since Feature::FORMAT_VERSION } missing_in_format_1 [0, 0]);
+form!(Meta { 1 => format since Feature::FORMAT_VERSION } from_format_1 meta_of_format_1);
+
+/// Format 1 lacks `replaced` and `superseded`.
+fn meta_of_format_1(bytes: &[u8]) -> Option<Meta> {
+    metafs_format::decode_head(&[bytes, &[0, 0]])
+}
 
 impl Meta {
     /// Checks that a cluster of this format version may own the table.

@@ -22,7 +22,11 @@ struct Grown {
     note: Option<String>,
     count: u64,
 }
-form!(Grown { 1 => note since NOTE, 2 => items } missing_in_format_1 [9]);
+form!(Grown { 1 => note since NOTE, 2 => items } from_format_1 without_count);
+
+fn without_count(bytes: &[u8]) -> Option<Grown> {
+    crate::decode_head(&[bytes, &[9]])
+}
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Item {

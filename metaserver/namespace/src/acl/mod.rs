@@ -3,7 +3,7 @@
 //! `transform.rs` changes a list of entries; `storage.rs` maps the list to an inode. The text form
 //! follows `AclEntry.toStringStable` and `AclEntry.parseAclSpec` of Hadoop 3.4.
 
-pub(crate) mod row;
+pub mod row;
 pub(crate) mod storage;
 mod transform;
 

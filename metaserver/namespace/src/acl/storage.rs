@@ -7,15 +7,14 @@
 //! Rules and messages come from `AclStorage`, `FSDirAclOp` and `FSDirectory.copyINodeDefaultAcl` of
 //! HDFS 3.4.
 
-use std::sync::Arc;
-
+use super::row::StoredAcl;
 use super::{AclChange, AclEntry, AclScope, AclType, at_path, transform};
 use crate::access::{PERMISSION_MASK, STICKY};
 use crate::error::{ErrorKind, FsError};
 use crate::inode::Inode;
 
 /// An inode's mode bits and stored entries.
-type Stored = (u16, Option<Arc<[AclEntry]>>);
+type Stored = (u16, Option<StoredAcl>);
 
 /// Number of entries in an ACL that mode bits can express.
 const MINIMAL: usize = 3;

@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::ImportChunk;
 use crate::error::{ErrorKind, FsError, RowsError};
+use crate::format_1::heads;
 use crate::keys::{self, row_hash, table};
 use crate::rows::Rows;
 use crate::settings::Settings;
@@ -54,7 +55,7 @@ pub struct Trailer {
     pub checksum: u128,
 }
 
-form!(Header { 1 => settings });
+form!(Header { 1 => settings } from_format_1 heads::export_header);
 form!(Trailer);
 
 /// The error of an export that cannot be read.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::*;
+use crate::acl::row::StoredAcl;
 use crate::acl::{AclEntry, AclScope, AclType};
 use crate::admission::Admission;
 use crate::blocks::{
@@ -49,7 +50,7 @@ fn directory() -> Inode {
         permission: 0o1755,
         mtime: 1,
         atime: 0,
-        acl: Some(Arc::from([AclEntry {
+        acl: Some(StoredAcl::from(vec![AclEntry {
             scope: AclScope::Default,
             kind: AclType::User,
             name: Some("bob".into()),

@@ -23,7 +23,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let (permission, entries) = storage::apply_change(inode, change, path)?;
         let inode = self.overlay.edit(inode.id)?;
         inode.permission = permission;
-        inode.acl = entries;
+        inode.acl = entries.map(|acl| acl.placed(self.in_format_1));
         self.access_changed(&ids(&resolved.inodes))?;
         Ok(Reply::Done)
     }

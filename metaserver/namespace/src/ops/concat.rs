@@ -71,7 +71,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.overlay.set_dentry(part.parent, part.name.as_bytes(), None)?;
             let emptied = self.move_blocks(part, inode.id, blocks)?;
             blocks += part.block_count();
-            if part.xattrs > 0 {
+            if part.xattrs > 0 && !self.in_format_1 {
                 // Contents have a common limit, but attributes may be far larger.
                 self.queue_reap(part.id)?;
             } else {

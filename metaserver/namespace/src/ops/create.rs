@@ -104,7 +104,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.unlink(&ids(resolved.ancestors()), inode)?;
                 self.discard(inode)?;
             }
-            None => verify_insert(actor.settings, &resolved, &Leaf::File(file.clone()))?,
+            None => {
+                let leaf = Leaf::File(file.clone());
+                verify_insert(actor.settings, &resolved, &leaf, self.in_format_1)?;
+            }
         }
         // Missing parents get the mode of the directory that contains them.
         let above = resolved.ancestors().last().map_or(0o755, |i| i.permission);

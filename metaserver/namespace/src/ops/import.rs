@@ -8,14 +8,15 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use metafs_format::Format;
+use metafs_format::{Feature, Format};
 
 use super::fail;
 use crate::acl::AclEntry;
 use crate::batch::Batch;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::ImportChunk;
-use crate::error::{ErrorKind, Failure, RowsError};
+use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::features::LARGE_ACL_IN_INODE;
 use crate::inode::{Dentry, Inode, ROOT};
 use crate::keys::{self, row_hash, table};
 use crate::reply::Reply;
@@ -28,6 +29,13 @@ enum Row {
     Inode(Arc<Inode>),
     Dentry(u64, Vec<u8>, Dentry),
     Raw,
+}
+
+impl Row {
+    fn needs(&self) -> Option<Feature> {
+        let Self::Inode(inode) = self else { return None };
+        inode.acl.as_ref()?.is_large_in_inode().then_some(LARGE_ACL_IN_INODE)
+    }
 }
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
@@ -55,6 +63,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return fail(ErrorKind::Io, message);
         }
         let rows = check_rows(self.state.format, &progress.last_key, &chunk.rows)?;
+        if !self.in_format_1 {
+            self.state.format.require(rows.iter().find_map(Row::needs)).map_err(FsError::from)?;
+        }
         if let Some(expected) = chunk.finish {
             let checksum = self.checksum_with(&chunk.rows)?;
             if checksum != expected {

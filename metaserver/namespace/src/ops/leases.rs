@@ -9,6 +9,7 @@ use std::sync::Arc;
 use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::blocks::RECOVERY_HOLDER;
+use crate::command::MAX_HOLDER;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::inode::{Inode, OpenFile, ROOT};
 use crate::keys;
@@ -29,16 +30,20 @@ pub(super) enum OpenAttempt {
     Truncate,
 }
 
-/// Checks the name of a lease holder, which becomes a part of keys. [`crate::Mutation::check`]
-/// limits its length.
+/// Checks the name of a lease holder, which becomes a part of keys.
 pub(super) fn check_holder(holder: &str) -> Result<(), FsError> {
-    if !holder.is_empty() && !holder.contains('\0') {
+    if (1..=MAX_HOLDER).contains(&holder.len()) && !holder.contains('\0') {
         return Ok(());
     }
     Err(FsError::new(ErrorKind::HadoopIllegalArgument, format!("Invalid lease holder: {holder:?}")))
 }
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
+    /// Whether the holder stands for the recovery of a block, and not for a client.
+    fn is_recovery(&self, holder: &str) -> bool {
+        holder == RECOVERY_HOLDER && !self.in_format_1
+    }
+
     fn lease(&mut self, holder: &str) -> Result<Option<Lease>, RowsError> {
         let key = keys::lease(holder);
         match self.overlay.raw(&key)? {
@@ -146,7 +151,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let restarted_ms = self.state.leases_restarted_ms;
         let oldest_allowed = self.now().saturating_sub(soft_ms);
         let is_valid = |lease: Lease| lease.last_renewed_ms.max(restarted_ms) >= oldest_allowed;
-        if open.holder != RECOVERY_HOLDER && self.lease(&open.holder)?.is_some_and(is_valid) {
+        if !self.is_recovery(&open.holder) && self.lease(&open.holder)?.is_some_and(is_valid) {
             let reason = format!("this file lease is currently owned by {}", open.holder);
             return busy(ErrorKind::AlreadyBeingCreated, &reason);
         }
@@ -214,7 +219,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return Ok(None);
         };
         while inode.id != ROOT {
-            if ancestors.len() >= MAX_PATH_DEPTH {
+            if ancestors.len() >= MAX_PATH_DEPTH && !self.in_format_1 {
                 return Ok(None);
             }
             let entry = self.overlay.dentry(inode.parent, inode.name.as_bytes())?;
@@ -273,7 +278,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             if renewed >= oldest_allowed {
                 break;
             }
-            if holder == RECOVERY_HOLDER {
+            if self.is_recovery(holder) {
                 // The leader retries recoveries until they succeed.
                 self.renew_lease(holder)?;
                 continue;

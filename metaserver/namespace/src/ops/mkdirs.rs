@@ -52,6 +52,7 @@ pub(super) fn verify_insert(
     settings: &Settings,
     resolved: &ResolvedPath<'_>,
     leaf: &Leaf,
+    in_format_1: bool,
 ) -> Result<(), FsError> {
     let existing = resolved.inodes.len();
     let above = resolved.ancestors();
@@ -65,7 +66,9 @@ pub(super) fn verify_insert(
         parent_end += 1 + name.len();
     }
     let missing = resolved.names.len() + 1 - existing;
-    verify_inherited(resolved, missing)?;
+    if !in_format_1 {
+        verify_inherited(resolved, missing)?;
+    }
     let missing = missing as i64;
     let added = Delta { directories: missing - 1, ..Delta::default() }.plus(leaf.usage().delta());
     if verify_quota(above, 0, added).is_ok() {
@@ -137,7 +140,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if !create_parent {
             resolved.verify_parent()?;
         }
-        verify_insert(actor.settings, &resolved, &Leaf::Directory)?;
+        verify_insert(actor.settings, &resolved, &Leaf::Directory, self.in_format_1)?;
         self.insert(actor, resolved, with_implicit_uwx(mode), mode, Leaf::Directory)?;
         Ok(Reply::Bool(true))
     }
@@ -201,7 +204,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 permission,
                 mtime: now,
                 atime: if directory { 0 } else { now },
-                acl,
+                acl: acl.map(|acl| acl.placed(self.in_format_1)),
                 xattrs: 0,
                 storage_policy: 0,
                 body,

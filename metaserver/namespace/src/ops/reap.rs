@@ -15,6 +15,10 @@ use crate::rows::Rows;
 const MAX_BYTES: u64 = 4 << 20;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
+    fn max_reaped_bytes(&self) -> u64 {
+        if self.in_format_1 { u64::MAX } else { MAX_BYTES }
+    }
+
     /// Adds the root of a deleted tree to the reap queue.
     pub(super) fn queue_reap(&mut self, id: u64) -> Result<(), RowsError> {
         self.state.reap_roots += 1;
@@ -24,7 +28,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     pub(crate) fn reap(&mut self, max_inodes: u32) -> Result<Reply, Failure> {
         let (mut done, mut bytes) = (0, 0);
-        while done < max_inodes && bytes < MAX_BYTES && self.state.reap_roots > 0 {
+        while done < max_inodes && bytes < self.max_reaped_bytes() && self.state.reap_roots > 0 {
             let from = keys::reap(self.state.reap_from);
             let next = self.overlay.scan_raw_from(&[keys::table::REAP], &from, 1)?.pop();
             let Some((key, value)) = next else {
@@ -81,7 +85,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 *bytes += self.purge(&file)?;
             }
             removed += 1;
-            if removed == limit || *bytes >= MAX_BYTES {
+            if removed == limit || *bytes >= self.max_reaped_bytes() {
                 return Ok((removed, Some(name)));
             }
         }

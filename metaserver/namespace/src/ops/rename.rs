@@ -45,7 +45,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let add = Checks {
             ancestor: Some(Access::WRITE),
             create: true,
-            sticky: mode == RenameMode::Overwrite,
+            sticky: mode == RenameMode::Overwrite && !self.in_format_1,
             ..Checks::default()
         };
         check_access(actor.effective, &to, add)?;

@@ -21,6 +21,7 @@ use crate::batch::Batch;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{RestoreAction, RestoreStep};
 use crate::error::{ErrorKind, Failure, RowsError};
+use crate::features::LARGE_ACL_IN_INODE;
 use crate::inode::{Dentry, Inode, MAX_NUMBER, ROOT};
 use crate::keys::{self, table};
 use crate::reply::Reply;
@@ -161,6 +162,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                     return Ok(self.fail_restore(restore, reason)?);
                 }
                 self.state.next_inode = self.state.next_inode.max(totals.next_inode);
+                if self.in_format_1 {
+                    self.state.time_ms = now.max(totals.time_ms);
+                }
                 self.state.state_id_base = totals.state_id.saturating_add(STATE_ID_MARGIN);
                 self.skip_blocks(totals.time_ms)?;
                 // The leader need not look for a backup any more.
@@ -255,9 +259,16 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     fn restore_inode(
         &mut self,
         id: u64,
-        inode: Option<Arc<Inode>>,
+        mut inode: Option<Arc<Inode>>,
         fresh: bool,
     ) -> Result<(), RowsError> {
+        if !self.in_format_1
+            && !self.state.format.has(LARGE_ACL_IN_INODE)
+            && let Some(inode) = inode.as_mut().map(Arc::make_mut)
+        {
+            // Format 3 drops such an ACL, so the restore ends with a checksum that does not match.
+            inode.acl = inode.acl.take().map(|acl| acl.placed(false));
+        }
         let holder = |inode: &Arc<Inode>| Some(inode.file()?.lease.as_ref()?.holder.clone());
         let fresh = fresh && id != ROOT;
         let before = if fresh { None } else { self.overlay.inode(id)? };

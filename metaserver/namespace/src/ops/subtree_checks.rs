@@ -52,7 +52,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         top: &Arc<Inode>,
         path: &str,
     ) -> Result<bool, Failure> {
-        let mut left = self.max_entries_in_apply;
+        let mut left = if self.in_format_1 { u64::MAX } else { self.max_entries_in_apply };
         if top.directory().is_some_and(|body| body.below.directories > left) {
             return Ok(false);
         }

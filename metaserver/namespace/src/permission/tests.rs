@@ -73,7 +73,7 @@ fn first_matching_class_decides() {
 #[test]
 fn only_the_owner_has_access_until_a_large_acl_is_imported() {
     let inode = Arc::unwrap_or_clone(file("f", "alice", "staff", 0o666));
-    let inode = Inode { acl: Some(Arc::default()), ..inode };
+    let inode = Inode { acl: Some(Vec::new().into()), ..inode };
     assert!(has_access(&caller("alice", &[]), &inode, READ));
     assert!(!has_access(&caller("bob", &["staff"]), &inode, READ));
     assert!(!has_access(&caller("carol", &[]), &inode, READ));

@@ -6,6 +6,7 @@ mod attributes;
 mod blocks;
 mod check;
 mod files;
+mod format_1;
 mod formats;
 mod fs;
 mod inode_paths;

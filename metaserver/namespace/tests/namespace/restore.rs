@@ -12,7 +12,7 @@ use metafs_namespace::{Failure, FsError, Op, Reply, Settings};
 
 use crate::fs::{Fs, block_pool, default_entries, mkdirs, modify_acl, options};
 
-fn settings(generation: u64, mode: TablestoreMode, on_recovered: OnRecovered) -> Settings {
+pub fn settings(generation: u64, mode: TablestoreMode, on_recovered: OnRecovered) -> Settings {
     let tablestore = Tablestore {
         mode,
         endpoint: "http://127.0.0.1:1".into(),
@@ -29,7 +29,7 @@ fn settings(generation: u64, mode: TablestoreMode, on_recovered: OnRecovered) ->
     Settings { generation, tablestore: Some(tablestore), ..Settings::default() }
 }
 
-fn restoring() -> Fs {
+pub fn restoring() -> Fs {
     Fs::with_settings(settings(1, TablestoreMode::Recovery, OnRecovered::StayReadOnly))
 }
 
@@ -54,18 +54,18 @@ fn source() -> Fs {
 
 type BackupRows = Vec<(Bytes, Bytes)>;
 
-fn backup(fs: &Fs) -> (BackupRows, BackupTotals) {
+pub fn backup(fs: &Fs) -> (BackupRows, BackupTotals) {
     let rows = fs.rows.rows.iter().filter(|(key, _)| is_backed_up(key));
     let rows = rows.map(|(key, value)| (Bytes::from(key.clone()), value.clone())).collect();
     (rows, fs.view().backup_totals(77).unwrap())
 }
 
-fn step(fs: &mut Fs, number: u64, action: RestoreAction) -> Result<Reply, FsError> {
+pub fn step(fs: &mut Fs, number: u64, action: RestoreAction) -> Result<Reply, FsError> {
     let cursor = Bytes::from(number.to_string());
     fs.apply(Op::Restore(RestoreStep { number, cursor, action }))
 }
 
-fn phase(fs: &Fs) -> RestorePhase {
+pub fn phase(fs: &Fs) -> RestorePhase {
     fs.view().restore_state().unwrap().unwrap().phase
 }
 
