@@ -1,7 +1,8 @@
 //! Moves the log of a volume of format 1 or 2 from RocksDB into segments.
 //!
 //! That database has the column family `meta` with single values, and `entries`. A row there has
-//! one entry, or the byte [`RUN`] and several entries. Its key is the index of the last one.
+//! one entry in format 1, and the byte [`RUN`] and several entries in format 2. Its key is the
+//! index of the last one. Commands of format 1 get a mark, because they follow other rules.
 //!
 //! The log may have filled the volume. So the files of the database are deleted as soon as their
 //! entries are copied, and the conversion continues after a crash where it has stopped.
@@ -20,9 +21,12 @@ use metafs_consensus::identity::{Identity, sync_dir};
 use metafs_consensus::log::appender::{Appender, EncodedEntries};
 use metafs_consensus::log::record::State;
 use metafs_consensus::log::segments::{EXTENSION, Segments, corrupt};
-use metafs_consensus::types::LogId;
+use metafs_consensus::types::{Entry, LogId};
+use openraft::EntryPayload;
 use rocksdb::{ColumnFamily, DB, DBRecoveryMode, Direction, IteratorMode, Options};
 use serde::de::DeserializeOwned;
+
+use crate::command::mark_format_1;
 
 /// While this file of RocksDB exists, the conversion is not complete.
 const CURRENT: &str = "CURRENT";
@@ -104,7 +108,7 @@ fn copy_step(db: &DB, family: &ColumnFamily, log: &mut Appender) -> io::Result<b
         let row = Bytes::from(row.map_err(io::Error::other)?.1);
         let mut entries = match row.first() {
             Some(&RUN) => codec::decode_entries(row.slice(1..))?,
-            _ => vec![codec::decode_entry(row)?],
+            _ => vec![entry_of_format_1(row)?],
         };
         entries.retain(|entry| entry.log_id.index >= start && Some(entry.log_id) > purged);
         for entry in &entries {
@@ -126,6 +130,14 @@ fn copy_step(db: &DB, family: &ColumnFamily, log: &mut Appender) -> io::Result<b
         }
     }
     Ok(false)
+}
+
+fn entry_of_format_1(row: Bytes) -> io::Result<Entry> {
+    let mut entry = codec::decode_entry(row)?;
+    if let EntryPayload::Normal(command) = &mut entry.payload {
+        mark_format_1(&mut command.0);
+    }
+    Ok(entry)
 }
 
 fn decode<T: DeserializeOwned>(what: &'static str, row: Option<Vec<u8>>) -> io::Result<Option<T>> {

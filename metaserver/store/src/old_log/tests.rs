@@ -20,7 +20,7 @@ fn id(term: u64, index: u64) -> LogId {
 }
 
 fn entry(term: u64, index: u64, size: usize) -> Entry {
-    let bytes = vec![index as u8; size];
+    let bytes = [vec![codec::VERSION], vec![index as u8; size]].concat();
     Entry { log_id: id(term, index), payload: EntryPayload::Normal(CommandBytes(bytes.into())) }
 }
 
@@ -52,6 +52,8 @@ fn segments(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Writes a log of an earlier version: entries 0 to 2 in format 1, and 3 to 6 in format 2.
+///
+/// Returns them as a conversion must leave them: only those of format 1 have a mark.
 fn write_rocksdb_log(dir: &Path, purged: Option<LogId>) -> Vec<Entry> {
     drop(Identity::open(dir).unwrap());
     let mut options = Options::default();
@@ -61,11 +63,13 @@ fn write_rocksdb_log(dir: &Path, purged: Option<LogId>) -> Vec<Entry> {
     let put = |family, key: &[u8], value: Vec<u8>| {
         db.put_cf(db.cf_handle(family).unwrap(), key, value).unwrap();
     };
-    let entries: Vec<_> = (0..7).map(|index| entry(1, index, 10)).collect();
-    for entry in &entries[..3] {
+    let mut entries: Vec<_> = (0..7).map(|index| entry(1, index, 10)).collect();
+    for entry in &mut entries[..3] {
         let mut record = Vec::new();
         codec::encode_entry(entry, &mut record).unwrap();
         put("entries", &entry.log_id.index.to_be_bytes(), record);
+        let marked = [vec![0], vec![entry.log_id.index as u8; 10]].concat();
+        entry.payload = EntryPayload::Normal(CommandBytes(marked.into()));
     }
     // This row was truncated.
     put("entries", &9_u64.to_be_bytes(), vec![9]);

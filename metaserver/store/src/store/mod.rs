@@ -206,12 +206,18 @@ impl Store {
                         let message = format!("log entry {}: {e}", entry.log_id.index);
                         io::Error::new(io::ErrorKind::InvalidData, message)
                     };
-                    let command = command::decode(&command.0).map_err(|e| at(&e))?;
+                    let (command, is_format_1) =
+                        command::decode_with_rules(&command.0).map_err(|e| at(&e))?;
                     let needs_new_batch = command.op.is_bulk_load() && !outcomes.is_empty();
                     if needs_new_batch || time_limit.is_some() && !batch.is_short(&command) {
                         break;
                     }
-                    let reply: CommandResult = batch.apply(&command).map_err(|e| at(&e))?;
+                    let applied = if is_format_1 {
+                        batch.apply_format_1(&command)
+                    } else {
+                        batch.apply(&command)
+                    };
+                    let reply: CommandResult = applied.map_err(|e| at(&e))?;
                     Some(Box::new(reply))
                 }
             });
