@@ -64,8 +64,6 @@ fn put_status(out: &mut Encoder<'_>, field: u64, inode: &Inode, name: &str, form
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use metafs_namespace::inode::{Body, DirectoryBody, FileBody, Usage};
     use metafs_namespace::reply::FileStatus;
     use proptest::prelude::*;
@@ -95,7 +93,8 @@ mod tests {
             body in body(),
             storage_policy: u8,
         ) -> Inode {
-            let (owner, group, acl) = (owner.into(), group.into(), has_acl.then(Arc::default));
+            let (owner, group) = (owner.into(), group.into());
+            let acl = has_acl.then(|| Vec::new().into());
             let (name, parent, xattrs) = (name.into(), 0, 0);
             Inode {
                 id, parent, name, owner, group, permission, mtime, atime, acl, xattrs, body,
