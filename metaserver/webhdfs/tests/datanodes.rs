@@ -195,6 +195,7 @@ fn only_the_storage_policy_hot_is_accepted() {
 #[test]
 fn storage_policies_are_stored_and_inherited_from_format_4_on() {
     let server = start();
+    server.put("/d?op=MKDIRS&permission=755").expect(200);
     server.create_file("/d/f", "");
     let expect = |id: u8| {
         assert_eq!(server.get("/d/f?op=GETFILESTATUS").json()["FileStatus"]["storagePolicy"], id);

@@ -487,6 +487,7 @@ fn unsupported_operations_return_the_reason() {
 #[test]
 fn the_policy_replication_is_accepted_for_writable_directories() {
     let server = start();
+    server.put("/d?op=MKDIRS&permission=755").expect(200);
     server.create_file("/d/f", "");
     for (method, op) in [("PUT", "SETECPOLICY&ecpolicy=replication"), ("POST", "UNSETECPOLICY")] {
         server.call(method, &format!("/d?op={op}")).expect(200);
