@@ -1,5 +1,7 @@
 //! Tests a type before and after it has gained fields.
 
+mod inventory;
+
 use proptest::prelude::*;
 use serde::{Deserialize, Serialize};
 

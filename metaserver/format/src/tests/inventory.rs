@@ -1,0 +1,119 @@
+//! Compares the definitions of all stored and sent forms with those that `forms/` records.
+//!
+//! `forms/N.txt` has what format N added: a line for each head, variant, field of a tail and tag.
+//! The test reads the sources, so a new type cannot be forgotten.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+
+use quote::ToTokens;
+use syn::{Attribute, Fields, Item};
+
+use crate::Format;
+
+/// The sources with forms, below `metaserver/`.
+const SOURCES: [&str; 5] =
+    ["namespace/src", "consensus/src", "store/src", "backup/src", "server/src/backup"];
+
+/// Their values are only in memory.
+const EXEMPT: [&str; 5] =
+    ["tests", "tests.rs", "store/src/cache", "backup/src/status.rs", "backup/src/retry.rs"];
+
+fn text(tokens: &impl ToTokens) -> String {
+    tokens.to_token_stream().to_string().split_whitespace().collect()
+}
+
+/// The attributes with this name, as one text.
+fn attributes(all: &[Attribute], name: &str) -> String {
+    all.iter().filter(|attribute| attribute.path().is_ident(name)).map(text).collect()
+}
+
+fn is_form(all: &[Attribute]) -> bool {
+    attributes(all, "derive").contains("Serialize")
+}
+
+/// The fields of the head, and those that it leaves out.
+fn split(fields: &Fields) -> (String, Vec<String>) {
+    let (mut head, mut others) = (Vec::new(), Vec::new());
+    for field in fields {
+        let serde = attributes(&field.attrs, "serde");
+        let name = field.ident.iter().map(|name| format!("{name}: ")).collect::<String>();
+        if serde.contains("(skip)") || serde.contains("in_text_only") {
+            others.push(format!("{name}{}", text(&field.ty)));
+        } else {
+            head.push(format!("{serde}{name}{}", text(&field.ty)));
+        }
+    }
+    (head.join(", "), others)
+}
+
+fn describe_fields(name: &str, fields: &Fields) -> Vec<String> {
+    let (head, others) = split(fields);
+    let others = others.into_iter().map(|field| format!("{name} + {field}"));
+    others.chain([format!("{name} ({head})")]).collect()
+}
+
+fn describe(item: &Item) -> Vec<String> {
+    match item {
+        Item::Struct(item) if is_form(&item.attrs) => {
+            describe_fields(&item.ident.to_string(), &item.fields)
+        }
+        Item::Enum(item) if is_form(&item.attrs) => (item.variants.iter().enumerate())
+            .flat_map(|(at, variant)| {
+                let name = format!("{} {at:02} {}", item.ident, variant.ident);
+                describe_fields(&name, &variant.fields)
+            })
+            .collect(),
+        // Bytes are tags and keys.
+        Item::Const(item) if text(&item.ty).contains("u8") || text(&item.ty) == "Feature" => {
+            vec![format!("{} = {}", item.ident, text(&item.expr))]
+        }
+        Item::Macro(item) if item.mac.path.is_ident("form") => {
+            let all = item.mac.tokens.to_string();
+            let mut parts = all.split(['{', '}']).map(str::trim);
+            let (name, tail) = (parts.next().unwrap(), parts.next().unwrap_or_default());
+            let fields = tail.split_terminator(',');
+            fields.map(|field| format!("{name} tail {}", field.trim())).collect()
+        }
+        Item::Mod(item) if !attributes(&item.attrs, "cfg").contains("test") => {
+            item.content.iter().flat_map(|(_, items)| items).flat_map(describe).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn describe_sources(path: &Path) -> Vec<String> {
+    if EXEMPT.iter().any(|exempt| path.ends_with(exempt)) {
+        Vec::new()
+    } else if path.extension().is_some_and(|extension| extension == "rs") {
+        let file = syn::parse_file(&fs::read_to_string(path).unwrap()).unwrap();
+        file.items.iter().flat_map(describe).collect()
+    } else if path.is_file() {
+        Vec::new()
+    } else {
+        let entries = fs::read_dir(path).unwrap();
+        entries.flat_map(|entry| describe_sources(&entry.unwrap().path())).collect()
+    }
+}
+
+#[test]
+fn no_stored_or_sent_form_changes_without_a_format_version() {
+    // Cargo runs tests in the directory of their crate.
+    let present: BTreeSet<String> =
+        SOURCES.iter().flat_map(|dir| describe_sources(&Path::new("..").join(dir))).collect();
+    let mut recorded = BTreeSet::new();
+    for format in Format::V3.0..=Format::NEWEST.0 {
+        let lines = fs::read_to_string(format!("forms/{format}.txt")).unwrap();
+        recorded.extend(lines.lines().map(str::to_owned));
+    }
+    let lost: Vec<_> = recorded.difference(&present).map(String::as_str).collect();
+    let new: Vec<_> = present.difference(&recorded).map(String::as_str).collect();
+    assert!(
+        lost.is_empty() && new.is_empty(),
+        "These forms have changed, but old bytes must keep their meaning:\n{}\n\n\
+         These are new. Add them to the file in forms/ of a format that is not released:\n{}\n",
+        lost.join("\n"),
+        new.join("\n"),
+    );
+}
