@@ -33,6 +33,7 @@ pub use frame::{DamagedRow, Position, Totals};
 pub use inspect::{Backup, Contents, inspect};
 pub use manage::{ManageError, delete_replaced, reinstate};
 pub use meta::{Activity, Cluster, Owner};
+pub use owner::foreign_table;
 pub use pack::{Change, MAX_BLOB, RowTooLarge};
 pub use restore::{FailureKind, RestoreConfig, RestoreOutcome, run_restore};
 pub use retry::{Outage, Random, Retrier};

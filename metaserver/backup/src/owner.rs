@@ -124,10 +124,12 @@ pub async fn wait_until_free<S: Store>(
     }
 }
 
-/// The error for a table whose metadata row cannot be read: it is damaged, or used for something
-/// else.
+/// The error for a table whose metadata row cannot be read: it is damaged, newer than this
+/// program, or used for something else.
 pub fn foreign_table(damage: &DamagedRow) -> StoreError {
-    StoreError { kind: StoreErrorKind::ForeignTable, message: damage.to_string() }
+    let is_newer = damage.what.contains(DamagedRow::OTHER_FORMAT);
+    let kind = if is_newer { StoreErrorKind::NewerFormat } else { StoreErrorKind::ForeignTable };
+    StoreError { kind, message: damage.to_string() }
 }
 
 /// The ownership of a backup. It changes the metadata row, one change at a time.

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 
 use crate::store::{OperationError, StoreError, StoreErrorKind};
 
@@ -52,7 +51,7 @@ impl std::fmt::Debug for Random {
 pub struct ConditionFailed;
 
 /// An error that persists: no operation has succeeded since it began.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outage {
     /// Kind of the latest error.
     pub kind: StoreErrorKind,

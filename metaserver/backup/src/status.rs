@@ -3,7 +3,6 @@
 //! Times are in ms since the epoch unless stated otherwise.
 
 use metafs_types::{Backup, BackupOwner, Progress, RecoveryState, UploadPhase};
-use serde::{Deserialize, Serialize};
 
 use crate::retry::Outage;
 
@@ -24,7 +23,7 @@ pub fn percent(done: u64, total: u64) -> u8 {
 }
 
 /// A moment in a namespace's history.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Moment {
     /// Applied index.
     pub index: u64,
@@ -33,7 +32,7 @@ pub struct Moment {
 }
 
 /// Counters since the upload started.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct UploadCounters {
     /// Committed batches.
     pub batches: u64,
@@ -52,7 +51,7 @@ pub struct UploadCounters {
 }
 
 /// Status of an upload.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct UploadStatus {
     /// Changed only by [`Self::set_phase`].
     pub phase: UploadPhase,
@@ -103,7 +102,7 @@ impl UploadStatus {
 }
 
 /// Status of a restore.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct RestoreStatus {
     /// Changed only by [`Self::set_state`].
     pub state: RecoveryState,

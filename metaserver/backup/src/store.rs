@@ -110,7 +110,7 @@ pub enum OperationError {
 }
 
 /// An error of the store, as statuses show it.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct StoreError {
     pub kind: StoreErrorKind,
@@ -119,7 +119,7 @@ pub struct StoreError {
 }
 
 /// The kind of a [`StoreError`]. Each has its own reason in the status of the resource.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum StoreErrorKind {
     /// There are no credentials.
     NoCredentials,
@@ -139,6 +139,8 @@ pub enum StoreErrorKind {
     Server,
     /// The table exists and does not hold backups.
     ForeignTable,
+    /// The backup has a higher format version than the cluster or this program.
+    NewerFormat,
     /// The table does not exist.
     NoTable,
     /// The store rejects the request as invalid.

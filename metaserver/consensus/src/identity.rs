@@ -3,8 +3,11 @@
 //! A volume gets a random node id when it is first used, and keeps it for ever. It gets the id of
 //! its cluster when it joins one. A lock file keeps a second process from opening the volume.
 //!
+//! The format of a volume is the format version of its cluster, as far as it has applied the log.
+//! An older program refuses the volume because of it.
+//!
 //! ```text
-//! DIR/identity.json   node id and cluster id; written atomically
+//! DIR/identity.json   format, node id and cluster id; written atomically
 //! DIR/LOCK            locked while a process uses the volume
 //! DIR/log/            segments of the Raft log
 //! DIR/state/          RocksDB of the state machine; CURRENT names the directory in use
@@ -16,14 +19,9 @@ use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use metafs_format::Format;
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
-
-/// Version of the on-disk format of the whole volume.
-///
-/// Format 2 has several replies of the retry cache in a row. Format 3 has the Raft log in files of
-/// its own, not in RocksDB. This version reads the earlier formats too.
-pub const FORMAT: u32 = 3;
 
 const FILE: &str = "identity.json";
 
@@ -32,9 +30,10 @@ const FILE: &str = "identity.json";
 pub enum IdentityError {
     #[error(
         "this volume was written by a newer version (format {found}); this binary knows up to \
-         {FORMAT}"
+         {newest}",
+        newest = Format::NEWEST
     )]
-    Newer { found: u32 },
+    Newer { found: Format },
     #[error("{} is in use by another process", .0.display())]
     Locked(PathBuf),
     /// `identity.json` cannot be decoded.
@@ -55,7 +54,7 @@ pub enum IdentityError {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct Record {
-    format: u32,
+    format: Format,
     node_id: u64,
     cluster_id: Option<String>,
 }
@@ -63,7 +62,7 @@ struct Record {
 /// Decoded before [`Record`], because a newer format may have other fields.
 #[derive(Deserialize)]
 struct FormatOnly {
-    format: u32,
+    format: Format,
 }
 
 /// The identity of an open volume. The volume stays locked until this is dropped.
@@ -71,7 +70,7 @@ struct FormatOnly {
 pub struct Identity {
     dir: PathBuf,
     node_id: u64,
-    cluster_id: RwLock<Option<String>>,
+    record: RwLock<Record>,
     _lock: File,
 }
 
@@ -85,19 +84,20 @@ impl Identity {
         fs::create_dir_all(dir).map_err(io(dir))?;
         let lock = lock(dir)?;
         let record = match read(dir)? {
-            Some(record) if record.format == FORMAT => record,
+            Some(record) if record.format >= Format::OLDEST => record,
             Some(record) => {
                 // From now on, an earlier version would misread the volume.
-                let record = Record { format: FORMAT, ..record };
+                let record = Record { format: Format::OLDEST, ..record };
                 write(dir, &record)?;
-                tracing::info!(format = FORMAT, "upgraded the format of the volume");
+                tracing::info!(format = record.format.0, "upgraded the format of the volume");
                 record
             }
             None => {
                 if dir.join("log").exists() || dir.join("state").exists() {
                     return Err(IdentityError::Missing(dir.to_owned()));
                 }
-                let record = Record { format: FORMAT, node_id: new_node_id(), cluster_id: None };
+                let record =
+                    Record { format: Format::OLDEST, node_id: new_node_id(), cluster_id: None };
                 write(dir, &record)?;
                 tracing::info!(node_id = record.node_id, dir = %dir.display(), "new volume");
                 record
@@ -117,7 +117,7 @@ impl Identity {
         Ok(Self {
             dir: dir.to_owned(),
             node_id: record.node_id,
-            cluster_id: RwLock::new(record.cluster_id),
+            record: RwLock::new(record),
             _lock: lock,
         })
     }
@@ -150,13 +150,31 @@ impl Identity {
 
     /// The id of the cluster; `None` until the volume joins one.
     pub fn cluster_id(&self) -> Option<String> {
-        self.cluster_id.read().clone()
+        self.record.read().cluster_id.clone()
+    }
+
+    pub fn format(&self) -> Format {
+        self.record.read().format
+    }
+
+    /// Durably raises the format of the volume. Does nothing if it is that high already.
+    pub fn raise_format(&self, format: Format) -> Result<(), IdentityError> {
+        if format > Format::NEWEST {
+            return Err(IdentityError::Newer { found: format });
+        }
+        let mut current = self.record.write();
+        if format > current.format {
+            write(&self.dir, &Record { format, ..current.clone() })?;
+            current.format = format;
+            tracing::info!(%format, "raised the format version of the volume");
+        }
+        Ok(())
     }
 
     /// Durably makes the volume part of `cluster_id`. Fails if it belongs to another cluster.
     pub fn join(&self, cluster_id: &str) -> Result<(), IdentityError> {
-        let mut current = self.cluster_id.write();
-        match current.as_deref() {
+        let mut current = self.record.write();
+        match current.cluster_id.as_deref() {
             Some(own) if own == cluster_id => return Ok(()),
             Some(own) => {
                 return Err(IdentityError::OtherCluster {
@@ -166,11 +184,9 @@ impl Identity {
             }
             None => {}
         }
-        let cluster_id = Some(cluster_id.to_owned());
-        let record =
-            Record { format: FORMAT, node_id: self.node_id, cluster_id: cluster_id.clone() };
+        let record = Record { cluster_id: Some(cluster_id.to_owned()), ..current.clone() };
         write(&self.dir, &record)?;
-        *current = cluster_id;
+        *current = record;
         Ok(())
     }
 }
@@ -204,10 +220,10 @@ fn read(dir: &Path) -> Result<Option<Record>, IdentityError> {
     let corrupt = |reason: String| IdentityError::Corrupt { path: path.clone(), reason };
     let FormatOnly { format } =
         serde_json::from_slice(&bytes).map_err(|e| corrupt(e.to_string()))?;
-    if format > FORMAT {
+    if format > Format::NEWEST {
         return Err(IdentityError::Newer { found: format });
     }
-    if format == 0 {
+    if format == Format(0) {
         return Err(corrupt("format 0".into()));
     }
     serde_json::from_slice(&bytes).map(Some).map_err(|e| corrupt(e.to_string()))
@@ -267,19 +283,32 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join(FILE), r#"{"format":1,"nodeId":7,"clusterId":"one"}"#).unwrap();
         assert_eq!(Identity::open(dir.path()).unwrap().node_id(), 7);
-        let upgraded = Record { format: 3, node_id: 7, cluster_id: Some("one".into()) };
+        let upgraded = Record { format: Format::V3, node_id: 7, cluster_id: Some("one".into()) };
         assert_eq!(read(dir.path()).unwrap(), Some(upgraded));
+    }
+
+    #[test]
+    fn volume_has_the_oldest_format_until_it_is_raised() {
+        let dir = tempfile::tempdir().unwrap();
+        let open = || Identity::open(dir.path()).unwrap();
+        assert_eq!(open().format(), Format::V3);
+        assert_eq!(open().format(), Format::V3);
+        open().raise_format(Format::V4).unwrap();
+        open().raise_format(Format::V3).unwrap();
+        open().raise_format(Format(9)).unwrap_err();
+        open().join("one").unwrap();
+        assert_eq!(open().format(), Format::V4);
     }
 
     #[test]
     fn unknown_format_and_damaged_identity_are_errors() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join(FILE);
-        fs::write(&file, r#"{"format":4,"nodeId":1,"shards":[]}"#).unwrap();
+        fs::write(&file, r#"{"format":9,"nodeId":1,"shards":[]}"#).unwrap();
         let error = Identity::open(dir.path()).unwrap_err();
         assert_eq!(
             error.to_string(),
-            "this volume was written by a newer version (format 4); this binary knows up to 3"
+            "this volume was written by a newer version (format 9); this binary knows up to 4"
         );
         for broken in ["", "{", r#"{"format":1}"#, r#"{"format":0,"nodeId":1}"#] {
             fs::write(&file, broken).unwrap();

@@ -37,7 +37,7 @@ mod volume;
 pub use fatal::FatalReason;
 pub use machine::{Observers, Pace, StateMachine};
 pub use metafs_cluster_key::{KeyError, KeyFile};
-pub use net::PROTOCOL as PROTOCOL_VERSION;
+pub use net::protocol::version as protocol_version;
 pub use node::{
     Applied, ClusterError, LogLimits, MAX_COMMAND, Member, Node, NodeConfig, PeerProgress,
     ProposeError, RaftRole, RoleState, StartError, Status, Timings, TransferProgress,

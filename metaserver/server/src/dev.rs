@@ -235,7 +235,7 @@ async fn start_cluster(
     let status =
         wait_for(&client, |status| status.phase == Phase::Pristine || is_active(status)).await;
     if status.settings_generation.is_none() {
-        formation::form(cluster, &[address.to_owned()], settings.clone()).await?;
+        formation::form(cluster, &[address.to_owned()], settings.clone(), None).await?;
     }
     let status = wait_for(&client, is_active).await;
     // The ports may differ from those of the last start.

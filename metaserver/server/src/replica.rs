@@ -9,8 +9,9 @@ use metafs_consensus::identity::Identity;
 use metafs_consensus::{
     FatalReason, MAX_COMMAND, Node, NodeConfig, ProposeError, StartError, Volume,
 };
+use metafs_format::Form as _;
 use metafs_namespace::blocks::BlockChanges;
-use metafs_namespace::{Command, ErrorKind, Format, FsError, Rows, RowsError, Settings, View};
+use metafs_namespace::{Command, ErrorKind, FsError, Rows, RowsError, Settings, View};
 use metafs_store::command::{self, CommandResult};
 use metafs_store::{CacheSizes, SnapshotRows, Store, StoreMetrics, convert_old_log};
 use prometheus_client::registry::Registry;
@@ -48,6 +49,16 @@ impl Replica {
 
     /// Replicates a command and waits until it is applied.
     pub async fn propose(&self, command: Command) -> Result<Applied, ProposeError> {
+        if let Some(feature) = command.needs()
+            && !self.format().has(feature)
+        {
+            // A new leader may not have applied the raise yet. Boxed, because this is rare.
+            Box::pin(self.node.read()).await?;
+            // An older member could not decode the command, so it must not get into the log.
+            if let Err(error) = self.format().require(Some(feature)) {
+                return Ok(Applied { index: self.applied_index(), reply: Err(error.into()) });
+            }
+        }
         let bytes = match encode(command) {
             Ok(bytes) => bytes,
             Err(error) => return Ok(Applied { index: self.applied_index(), reply: Err(error) }),
@@ -93,11 +104,6 @@ impl Replica {
     /// The state id of log index 0.
     pub fn state_id_base(&self) -> u64 {
         self.store.state_id_base()
-    }
-
-    /// The cluster's format version, as this server has applied it.
-    pub fn format(&self) -> Format {
-        self.store.format()
     }
 
     /// The replicated settings; `None` before the cluster is formed.

@@ -118,7 +118,7 @@ async fn serve(config: Config, log_filter: LogFilter) -> Result<(), RunError> {
         resources::ADMIN_CONNECTIONS,
         admin_metrics,
         admin::router(
-            AdminState { server: server.clone(), log_filter },
+            AdminState { server: server.clone(), log_filter, admission: Arc::default() },
             key.clone(),
             server.config().allow_key_in_clear,
         ),

@@ -121,11 +121,14 @@ impl ServerState {
         node.propose(Command { time_ms, op }).await
     }
 
-    /// Like [`Self::propose`], but waits for the first election of a new cluster.
+    /// Repeats `attempt` until the first election of a new cluster has ended.
     ///
     /// # Errors
     /// Another member leads, or there is no leader after ten election timeouts.
-    pub async fn propose_when_leader(&self, op: Op) -> Result<Applied, ProposeError> {
+    pub async fn when_leader<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, ProposeError>
+    where
+        F: Future<Output = Result<T, ProposeError>>,
+    {
         let deadline =
             Instant::now() + Duration::from_millis(self.config.timings.election_max_ms * 10);
         let Some(node) = self.node() else {
@@ -133,7 +136,7 @@ impl ServerState {
         };
         let mut role = node.role();
         loop {
-            match self.propose(op.clone()).await {
+            match attempt().await {
                 Err(ProposeError::Retriable(_) | ProposeError::NotLeader { leader: None })
                     if Instant::now() < deadline =>
                 {

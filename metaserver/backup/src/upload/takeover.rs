@@ -56,7 +56,7 @@ pub async fn take_over<'a, R: Source, S: Store>(
         }
     };
     if let Some(Err(error)) = before.as_ref().map(|meta| meta.check_format(source.format())) {
-        let (kind, message) = (StoreErrorKind::ForeignTable, error.to_string());
+        let (kind, message) = (StoreErrorKind::NewerFormat, error.to_string());
         return Err(SessionEnd::Foreign(StoreError { kind, message }));
     }
     set_phase(UploadPhase::TakingOver, None);

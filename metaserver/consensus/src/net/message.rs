@@ -1,12 +1,16 @@
 //! The requests and answers between members, and their encoding.
+//!
+//! A message gains a field in its tail ([`Form`]). An append request ends with its entries, so it
+//! gains one through a new request type. A sender may use either once its volume has the format.
 
 use bytes::Bytes;
+use metafs_format::{Form, form};
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
     VoteRequest, VoteResponse,
 };
 use openraft::raft::{StreamAppendError, StreamAppendResult};
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, CodecError, LogIdCode, MembershipCode, VoteCode};
 use crate::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig, Vote};
@@ -50,12 +54,22 @@ pub mod answer {
 
 type Decoded<T> = Result<T, CodecError>;
 
-pub fn encode<T: Serialize>(what: &'static str, value: &T) -> Decoded<Vec<u8>> {
-    codec::encode(what, value)
+form!(AppendAnswer);
+form!(Manifest);
+form!(SnapshotAnswer);
+form!(TransferMessage);
+form!(VoteAnswer);
+form!(VoteCode);
+form!(VoteMessage);
+
+pub fn encode<T: Form>(what: &'static str, value: &T) -> Decoded<Vec<u8>> {
+    let mut bytes = codec::encode(what, value)?;
+    value.write_tail(&mut bytes).map_err(|e| CodecError::malformed(what, e))?;
+    Ok(bytes)
 }
 
-pub fn decode<T: DeserializeOwned>(what: &'static str, body: &[u8]) -> Decoded<T> {
-    codec::decode(what, body)
+pub fn decode<T: Form>(what: &'static str, body: &[u8]) -> Decoded<T> {
+    metafs_format::decode(codec::body(what, body)?).map_err(|e| CodecError::malformed(what, e))
 }
 
 #[derive(Serialize, Deserialize)]
@@ -79,7 +93,7 @@ pub fn encode_append(request: &AppendEntriesRequest<TypeConfig>, out: &mut Vec<u
         commit: request.leader_commit.map(Into::into),
         entries: request.entries.len().try_into().map_err(too_many)?,
     };
-    out.extend_from_slice(&encode("append request", &head)?);
+    out.extend_from_slice(&codec::encode("append request", &head)?);
     codec::encode_entries(&request.entries, out)
 }
 

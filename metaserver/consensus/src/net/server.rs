@@ -126,6 +126,7 @@ impl Server {
         let writing = tokio::spawn(write_frames(queue, writer, self.context.metrics.clone()));
         let mut session = Session { server: self, answers, stream: None, incoming: None };
         let mut reader = BufReader::with_capacity(32 << 10, reader);
+        let mut was_used = false;
         let result = loop {
             let next = frame::read(&mut reader, MAX_FRAME);
             let frame = match tokio::time::timeout(IDLE_TIMEOUT, next).await {
@@ -134,6 +135,7 @@ impl Server {
                 Ok(Err(e)) => break Err(e),
             };
             self.context.metrics.network_received_bytes.inc_by(frame.body.len() as u64);
+            was_used = true;
             if let Err(e) = session.handle_request(frame).await {
                 break Err(e);
             }
@@ -143,8 +145,11 @@ impl Server {
         if tokio::time::timeout(self.context.request_timeout, writing).await.is_err() {
             tracing::debug!(peer, "could not write the last answers");
         }
-        // Not earlier: a heartbeat that was still being handled would undo it.
-        if let Some(vote) = self.log.vote().filter(|vote| vote.leader_id.node_id == peer) {
+        // Not earlier: a heartbeat that was still being handled would undo it. A connection
+        // without requests only asked for the format version.
+        if let Some(vote) =
+            self.log.vote().filter(|vote| was_used && vote.leader_id.node_id == peer)
+        {
             self.context.lost_leader.set(vote);
         }
         result

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use metafs_format::Format;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::gauge::ConstGauge;
@@ -31,6 +32,9 @@ impl Collector for Gauges {
         gauge("metafs_raft_is_leader", "Whether this member is the leader", leads)?;
         let known = u64::from(status.leader.is_some());
         gauge("metafs_raft_has_leader", "Whether this member knows a leader", known)?;
+        let (format, newest) = (self.0.format().0.into(), Format::NEWEST.0.into());
+        gauge("metafs_format_version", "Format version of the cluster", format)?;
+        gauge("metafs_format_version_supported", "Newest format version of this server", newest)?;
         let members = status.members.len() as u64;
         gauge("metafs_raft_members", "Members of the cluster", members)?;
         let voters = status.members.values().filter(|m| m.voter).count() as u64;

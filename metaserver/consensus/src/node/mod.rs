@@ -7,6 +7,7 @@ mod batching;
 mod collector;
 mod config;
 mod failover;
+mod formats;
 mod high_water;
 mod maintenance;
 mod membership;

@@ -17,8 +17,7 @@ const SOURCES: [&str; 5] =
     ["namespace/src", "consensus/src", "store/src", "backup/src", "server/src/backup"];
 
 /// Their values are only in memory.
-const EXEMPT: [&str; 5] =
-    ["tests", "tests.rs", "store/src/cache", "backup/src/status.rs", "backup/src/retry.rs"];
+const EXEMPT: [&str; 4] = ["tests", "tests.rs", "testing", "store/src/cache"];
 
 fn text(tokens: &impl ToTokens) -> String {
     tokens.to_token_stream().to_string().split_whitespace().collect()

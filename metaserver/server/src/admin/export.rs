@@ -66,7 +66,9 @@ fn write_export(
 pub async fn import(State(admin): State<AdminState>, body: Body) -> Result<Json<Done>, AdminError> {
     let invalid =
         |error: &dyn std::fmt::Display| AdminError::new(ErrorCode::BadRequest, error.to_string());
-    let mut importer = Importer::new(metafs_namespace::Format::OLDEST, PART_SIZE);
+    let node = admin.node()?;
+    node.read().await?;
+    let mut importer = Importer::new(node.format(), PART_SIZE);
     let mut stream = body.into_data_stream();
     while let Some(bytes) = next(&mut stream).await.map_err(|error| invalid(&error))? {
         for chunk in importer.push(&bytes).map_err(|error| invalid(&error))? {

@@ -10,20 +10,27 @@ use metafs_admin_api::{
     VotersRequest,
 };
 use metafs_consensus::Peer;
+use metafs_format::Form as _;
 use metafs_namespace::Op;
 
-use super::{AdminError, AdminState, done, parse, settings};
+use super::{AdminError, AdminState, done, format, parse, settings};
 
 fn peer(Member { name, raft, admin, web }: Member) -> Peer {
     Peer { name, raft, admin, web }
 }
 
-/// `POST /v1/init`: forms the cluster, then proposes the first settings. No client is served
-/// without settings.
+/// `POST /v1/init`: forms the cluster, then proposes its format version and the first settings. No
+/// client is served without settings.
 pub async fn init(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Done>, AdminError> {
     let node = admin.node()?;
-    let InitRequest { cluster_id, members, settings: first_settings, format: _ } = parse(&body)?;
+    let InitRequest { cluster_id, members, settings: first_settings, format: wanted } =
+        parse(&body)?;
     settings::check(&first_settings)?;
+    if let Some(wanted) = wanted {
+        format::check_known(wanted)?;
+        let usable = wanted.require(first_settings.needs());
+        usable.map_err(|error| AdminError::new(ErrorCode::BadRequest, error.to_string()))?;
+    }
     if cluster_id.is_empty() {
         return Err(AdminError::new(ErrorCode::BadRequest, "clusterId must not be empty"));
     }
@@ -35,8 +42,14 @@ pub async fn init(State(admin): State<AdminState>, body: Bytes) -> Result<Json<D
         return Err(AdminError::new(ErrorCode::BadRequest, message));
     }
     node.initialise(&cluster_id, voters).await?;
-    let applied =
-        admin.server.propose_when_leader(Op::SetSettings(Box::new(first_settings))).await?;
+    let (admin, op) = (&admin, &Op::SetSettings(Box::new(first_settings)));
+    admin.server.when_leader(|| node.read()).await?;
+    // A late repetition of the request must not raise a cluster that is in use.
+    if node.settings().is_none() {
+        format::set_first(admin, wanted).await?;
+    }
+    let applied = admin.server.when_leader(|| admin.server.propose(op.clone())).await?;
+    applied.reply.map_err(|error| AdminError::new(ErrorCode::Conflict, error.message))?;
     tracing::info!(cluster_id, "formed the cluster");
     Ok(done(applied.index))
 }
@@ -48,7 +61,9 @@ pub async fn add_learner(
 ) -> Result<Json<Done>, AdminError> {
     let node = admin.node()?;
     let LearnerRequest { node_id, member } = parse(&body)?;
-    node.add_learner(node_id.0, peer(member)).await?;
+    let (peer, _no_raise) = (peer(member), admin.admission.lock().await);
+    format::check_new_member(node, node_id.0, &peer).await?;
+    node.add_learner(node_id.0, peer).await?;
     Ok(done(node.applied_index()))
 }
 

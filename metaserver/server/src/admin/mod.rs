@@ -5,6 +5,7 @@
 mod audit;
 mod datanodes;
 mod export;
+mod format;
 mod key_in_clear;
 mod members;
 mod roles;
@@ -42,6 +43,8 @@ const MAX_BODY: usize = 4 << 20;
 pub struct AdminState {
     pub server: Arc<ServerState>,
     pub log_filter: LogFilter,
+    /// Held to add a member and to raise the format version, so that a raise misses no member.
+    pub admission: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl AdminState {
@@ -124,6 +127,7 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, allow_key_in_clear: bool) ->
         .route("/v1/transfer-leader", post(members::transfer_leader))
         .route("/v1/compact", post(members::compact))
         .route("/v1/settings", get(settings::get).put(settings::put))
+        .route("/v1/format", put(format::put))
         .route("/v1/roles/{name}", put(roles::force))
         .route("/v1/roles", delete(roles::clear))
         .route("/v1/datanodes", get(datanodes::get))

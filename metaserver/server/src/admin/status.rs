@@ -3,7 +3,8 @@
 use axum::Json;
 use axum::extract::State;
 use metafs_admin_api::{
-    Health, Leader, Member, MemberProgress, NamespaceStats, NodeId, Phase, Role, Status,
+    FormatRange, Health, Leader, Member, MemberProgress, NamespaceStats, NodeId, Phase, Role,
+    Status,
 };
 use metafs_consensus::{self as consensus, Peer};
 use metafs_namespace::settings::DeclaredRole;
@@ -122,9 +123,9 @@ fn server_status(server: &ServerState) -> Option<Status> {
     Some(Status {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         commit: Some(metafs_version::COMMIT.to_owned()),
-        format_version: Default::default(),
-        supported_formats: Default::default(),
-        raft_protocol: consensus::PROTOCOL_VERSION,
+        format_version: node.format(),
+        supported_formats: FormatRange::SUPPORTED,
+        raft_protocol: consensus::protocol_version(node.format()),
         node_id: NodeId(node_id),
         own: member(server.config().own.clone()),
         cluster_id,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use metafs_admin_api::{Backup, UploadPhase};
 use metafs_backup::status::UploadStatus;
-use metafs_backup::{Outage, Random, Retrier, Store, StoreErrorKind, inspect};
+use metafs_backup::{Outage, Random, Retrier, Store, StoreErrorKind, foreign_table, inspect};
 use metafs_namespace::Op;
 use metafs_namespace::admission::Admission;
 use metafs_namespace::settings::{ExistingBackup, Tablestore};
@@ -69,7 +69,7 @@ pub(super) async fn run<S: Store>(
             Err(damage) => (
                 UploadPhase::Starting,
                 None,
-                Some((StoreErrorKind::ForeignTable, damage.to_string())),
+                Some((foreign_table(&damage).kind, damage.to_string())),
             ),
         };
         status.send_if_modified(|status| {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use metafs_backup::{ChangeLogCoverage, ReplicaError, Snapshot, Source, Totals};
 use metafs_namespace::backup::{self, UploadProgress};
-use metafs_namespace::{Op, Rows, RowsError, View, keys};
+use metafs_namespace::{Format, Op, Rows, RowsError, View, keys};
 use metafs_store::SnapshotRows;
 use tokio::sync::watch;
 
@@ -51,8 +51,8 @@ impl Source for LeaderReplica {
         reading.await.map_err(|e| ReplicaError(e.to_string()))?.map_err(unreadable)
     }
 
-    fn format(&self) -> metafs_namespace::Format {
-        self.node.view(|view| view.format()).unwrap_or_default()
+    fn format(&self) -> Format {
+        self.node.format()
     }
 
     fn upload_progress(&self) -> UploadProgress {

@@ -13,6 +13,7 @@ use futures::{StreamExt as _, poll};
 use metafs_backup::{
     Change, Chunk, Cursor, Plan, ReplicaError, RestoreProgress, RestoredBackup, Sink, Totals,
 };
+use metafs_format::{Format, form};
 use metafs_namespace::Op;
 use metafs_namespace::backup::{RestorePhase, RestoreState};
 use metafs_namespace::command::{RestoreAction, RestoreStep};
@@ -35,9 +36,11 @@ pub(super) struct Checkpoint {
     pub(super) changes: u64,
 }
 
+form!(Checkpoint { 1 => plan });
+
 impl Checkpoint {
     fn encode(&self) -> Result<Bytes, ReplicaError> {
-        postcard::to_stdvec(self)
+        metafs_format::encode(self)
             .map(Bytes::from)
             .map_err(|e| ReplicaError(format!("cannot encode the position of the restore: {e}")))
     }
@@ -47,7 +50,7 @@ impl Checkpoint {
         if restore.cursor.is_empty() {
             return Ok(None);
         }
-        postcard::from_bytes(&restore.cursor)
+        metafs_format::decode(&restore.cursor)
             .map(Some)
             .map_err(|e| ReplicaError(format!("cannot decode the position of the restore: {e}")))
     }
@@ -182,8 +185,8 @@ impl Sink for ReplicaSink {
         Ok(Some(RestoreProgress { plan, cursor, changes, ended }))
     }
 
-    fn format(&self) -> metafs_namespace::Format {
-        metafs_backup::Source::format(&*self.replica)
+    fn format(&self) -> Format {
+        self.replica.node.format()
     }
 
     async fn begin(&self, plan: Plan, afresh: bool) -> Result<(), ReplicaError> {

@@ -26,6 +26,7 @@ fn problem(kind: StoreErrorKind) -> Problem {
         StoreErrorKind::Throttled => Problem::Throttled,
         StoreErrorKind::Unreachable => Problem::Unreachable,
         StoreErrorKind::ForeignTable => Problem::ForeignTables,
+        StoreErrorKind::NewerFormat => Problem::NewerFormat,
         StoreErrorKind::NoTable => Problem::NoCopy,
         StoreErrorKind::Server | StoreErrorKind::Rejected => Problem::Other,
     }

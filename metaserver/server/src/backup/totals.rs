@@ -10,10 +10,12 @@ struct Counters {
     state_id: u64,
 }
 
+metafs_format::form!(Counters);
+
 pub(super) fn to_backup(totals: BackupTotals) -> Result<Totals, ReplicaError> {
     let BackupTotals { directories, files, length, checksum, next_inode, time_ms, state_id } =
         totals;
-    let counters = postcard::to_stdvec(&Counters { time_ms, state_id })
+    let counters = metafs_format::encode(&Counters { time_ms, state_id })
         .map_err(|e| ReplicaError(format!("cannot encode the totals: {e}")))?;
     Ok(Totals {
         directories,
@@ -27,7 +29,7 @@ pub(super) fn to_backup(totals: BackupTotals) -> Result<Totals, ReplicaError> {
 
 pub(super) fn from_backup(totals: &Totals) -> Result<BackupTotals, ReplicaError> {
     let Totals { directories, files, bytes, checksum, next_inode, counters } = totals;
-    let Counters { time_ms, state_id } = postcard::from_bytes(counters)
+    let Counters { time_ms, state_id } = metafs_format::decode(counters)
         .map_err(|e| ReplicaError(format!("cannot decode the totals of the backup: {e}")))?;
     Ok(BackupTotals {
         directories: *directories,

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use clap::{Parser, Subcommand};
+use metafs_admin_api::{Build, FormatRange};
 use metafs_server::config::{Config, Overrides};
 use metafs_server::dev::{self, DevOptions};
 
@@ -17,7 +18,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 #[derive(Parser, Debug)]
 #[command(
     name = "metaserver",
-    version,
+    version = metafs_version::LONG,
     max_term_width = 110,
     args_conflicts_with_subcommands = true,
     subcommand_negates_reqs = true
@@ -45,6 +46,8 @@ enum Command {
     ///
     /// It needs no configuration, and stops with Ctrl-C. Port 0 means any free port.
     Dev(DevOptions),
+    /// Prints the version, the commit and the supported format versions as JSON.
+    Version,
 }
 
 fn main() -> ExitCode {
@@ -55,10 +58,22 @@ fn main() -> ExitCode {
 }
 
 fn start(Cli { config, name, data_dir, threads, command }: Cli) -> anyhow::Result<ExitCode> {
-    if let Some(Command::Dev(options)) = command {
-        return dev::run(options);
+    match command {
+        Some(Command::Dev(options)) => return dev::run(options),
+        Some(Command::Version) => return print_version(),
+        None => {}
     }
     let config = Config::load(&config.context("pass --config")?, Overrides { name, data_dir })?;
     let (log_filter, _flush_guard) = metafs_server::logging::start(&config.log)?;
     Ok(metafs_server::run::run(config, log_filter, threads)?)
+}
+
+fn print_version() -> anyhow::Result<ExitCode> {
+    let build = Build {
+        version: metafs_version::VERSION.to_owned(),
+        commit: Some(metafs_version::COMMIT.to_owned()),
+        formats: FormatRange::SUPPORTED,
+    };
+    println!("{}", serde_json::to_string(&build)?);
+    Ok(ExitCode::SUCCESS)
 }

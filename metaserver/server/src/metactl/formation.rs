@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use futures::future::try_join_all;
-use metafs_admin_api::{ErrorCode, InitRequest, NodeId, Phase, Status, VotersRequest};
+use metafs_admin_api::{ErrorCode, Format, InitRequest, NodeId, Phase, Status, VotersRequest};
 use metafs_namespace::Settings;
 
 use super::cluster_client::ClusterClient;
@@ -36,12 +36,13 @@ pub async fn init(
     cluster: &ClusterClient,
     members: &[String],
     settings: Option<&Path>,
+    format: Option<Format>,
 ) -> anyhow::Result<String> {
     let mut first_settings = Settings { generation: 1, ..Settings::default() };
     if let Some(path) = settings {
         first_settings = merge(&first_settings, path)?;
     }
-    let cluster_id = form(cluster, members, first_settings).await?;
+    let cluster_id = form(cluster, members, first_settings, format).await?;
     Ok(format!("formed cluster {cluster_id} of {}\n", members.join(", ")))
 }
 
@@ -52,6 +53,7 @@ pub async fn form(
     cluster: &ClusterClient,
     members: &[String],
     settings: Settings,
+    format: Option<Format>,
 ) -> anyhow::Result<String> {
     let statuses = try_join_all(members.iter().map(|member| async move {
         anyhow::Ok(cluster.server(&admin_address(member))?.status().await?)
@@ -67,8 +69,9 @@ pub async fn form(
             used.cluster_id.as_deref().unwrap_or("(unknown)"),
         );
     }
+    let receiver = statuses.first().context("pass at least one server")?;
     let request = InitRequest {
-        format: None,
+        format: first_format(&statuses, format)?,
         cluster_id: cluster_id(statuses.iter().filter_map(|status| status.cluster_id.as_ref()))?,
         members: statuses
             .iter()
@@ -79,17 +82,27 @@ pub async fn form(
     if request.members.len() != members.len() {
         bail!("two of the addresses belong to the same server");
     }
-    let receiver = statuses.first().context("pass at least one server")?;
     match cluster.server(&receiver.own.admin)?.init(&request).await {
         Err(error) if error.api_error().is_some_and(|error| error.code == ErrorCode::NotLeader) => {
-            // Another member won the first election. It must get the settings.
-            cluster.wait_for_leader().await?.1.put_settings(&request.settings).await?;
+            // Another member won the first election. It must finish the formation.
+            cluster.wait_for_leader().await?.1.init(&request).await?;
         }
         outcome => {
             outcome?;
         }
     }
     Ok(request.cluster_id)
+}
+
+/// Chooses the format version of a new cluster; `None` if a server would not know the field.
+fn first_format(servers: &[Status], wanted: Option<Format>) -> anyhow::Result<Option<Format>> {
+    let common = servers.iter().map(|status| status.supported_formats.newest).min();
+    let format = wanted.or(common).unwrap_or_default();
+    if let Some(status) = servers.iter().find(|status| !status.supported_formats.contains(format)) {
+        let (name, supported) = (&status.own.name, status.supported_formats);
+        bail!("{name} does not support format version {format}, only {supported}");
+    }
+    Ok((common > Some(Format::V3)).then_some(format))
 }
 
 /// Returns the id of an interrupted formation, which servers may have recorded, or a new one.

@@ -5,6 +5,7 @@ mod backup_status;
 pub(crate) mod cluster_client;
 mod datanodes;
 mod export;
+mod format;
 pub(crate) mod formation;
 mod render;
 
@@ -12,7 +13,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, bail};
 use clap::{Parser, Subcommand, ValueEnum};
-use metafs_admin_api::{LearnerRequest, LogLevel, TransferRequest};
+use metafs_admin_api::{Format, LearnerRequest, LogLevel, TransferRequest};
 use serde::Serialize;
 use serde_json::json;
 
@@ -20,7 +21,7 @@ use cluster_client::{ClusterClient, ConnectionOptions, find_member};
 
 /// Shows and changes the state of a metafs cluster.
 #[derive(Parser, Debug)]
-#[command(name = "metactl", version, max_term_width = 110)]
+#[command(name = "metactl", version = metafs_version::LONG, max_term_width = 110)]
 pub struct Cli {
     #[command(flatten)]
     connection: ConnectionOptions,
@@ -81,6 +82,17 @@ enum Command {
         /// YAML file with the first settings. Missing fields have their defaults.
         #[arg(long)]
         settings: Option<PathBuf>,
+        /// Format version. The default is the newest one that all these servers support.
+        #[arg(long, value_name = "VERSION")]
+        format: Option<Format>,
+    },
+    /// Shows the format version of the cluster and those that its servers support, or raises it.
+    Format {
+        /// Output format.
+        #[arg(short, long, value_enum, default_value_t)]
+        output: Output,
+        #[command(subcommand)]
+        change: Option<format::Change>,
     },
     /// Transfers the leadership to another member.
     TransferLeader {
@@ -193,9 +205,14 @@ async fn run_command(cli: Cli) -> anyhow::Result<String> {
             }
         }
         Command::Checksum { output } => checksum(&cluster, output).await,
-        Command::Init { members, settings } => {
-            formation::init(&cluster, &members, settings.as_deref()).await
+        Command::Init { members, settings, format } => {
+            formation::init(&cluster, &members, settings.as_deref(), format).await
         }
+        Command::Format { output, change } => match (change, output) {
+            (Some(format::Change::Raise(options)), _) => format::raise(&cluster, options).await,
+            (None, Output::Table) => Ok(format::table(&cluster.all_servers().await?)),
+            (None, Output::Json) => pretty(&format::json(&cluster.all_servers().await?)),
+        },
         Command::TransferLeader { to } => {
             let (status, client) = cluster.leader().await?;
             let to = match to {
@@ -228,10 +245,11 @@ fn pretty(value: &impl Serialize) -> anyhow::Result<String> {
 }
 
 async fn version(cluster: Option<ClusterClient>) -> anyhow::Result<String> {
-    let mut out = format!("metactl {}\n", env!("CARGO_PKG_VERSION"));
+    let mut out = format!("metactl {}\n", metafs_version::LONG);
     if let Some(cluster) = cluster {
         for server in cluster.all_servers().await.unwrap_or_default() {
-            let version = server.status.map_or_else(|reason| reason, |status| status.version);
+            let version =
+                server.status.map_or_else(|reason| reason, |status| render::version(&status));
             out.push_str(&format!("{} {version}\n", server.name));
         }
     }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use metafs_admin_api::{Phase, Role, Status};
+use metafs_admin_api::{Format, Phase, Role, Status};
 use serde_json::{Value, json};
 
 use super::cluster_client::ServerReport;
@@ -49,6 +49,31 @@ pub fn latest_status(servers: &[ServerReport]) -> Option<&Status> {
         .or_else(|| statuses().max_by_key(|status| status.applied_index))
 }
 
+/// The newest format version that all servers support; `None` if one does not answer.
+pub fn supported_by_all(servers: &[ServerReport]) -> Option<Format> {
+    servers
+        .iter()
+        .map(|server| Some(server.status.as_ref().ok()?.supported_formats.newest))
+        .min()?
+}
+
+/// The format version of the cluster, and the one to which it can be raised.
+pub fn format_version(servers: &[ServerReport]) -> String {
+    let formed = latest_status(servers).filter(|status| status.phase != Phase::Pristine);
+    match (formed.map(|status| status.format_version), supported_by_all(servers)) {
+        (None, _) => "none".to_owned(),
+        (Some(present), Some(all)) if all > present => {
+            format!("{present} (can be raised to {all})")
+        }
+        (Some(present), _) => present.to_string(),
+    }
+}
+
+/// The version of a server with its commit, as `--version` shows it.
+pub fn version(Status { version, commit, .. }: &Status) -> String {
+    commit.as_ref().map_or_else(|| version.clone(), |commit| format!("{version} ({commit})"))
+}
+
 /// Formats the output of `metactl status`.
 pub fn status(servers: &[ServerReport]) -> String {
     let mut out = String::new();
@@ -65,6 +90,8 @@ pub fn status(servers: &[ServerReport]) -> String {
         let _ =
             writeln!(out, "Cluster      {}", latest.cluster_id.as_deref().unwrap_or("not formed"));
         let _ = writeln!(out, "Leader       {leader} (term {})", latest.term);
+        let _ =
+            writeln!(out, "Version      {}, format {}", version(latest), format_version(servers));
         let _ = writeln!(
             out,
             "Namespace    {} directories, {} files, {} bytes, {} open for writing{}",

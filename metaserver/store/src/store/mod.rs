@@ -21,7 +21,8 @@ use metafs_consensus::types::{Entry, LogId, Outcome, SnapshotMeta, StoredMembers
 use metafs_consensus::{FatalReason, Observers, Pace, StateMachine, Volume};
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::settings::DeclaredRole;
-use metafs_namespace::{Batch, Format, Rows, RowsError, Settings};
+use metafs_namespace::state::State;
+use metafs_namespace::{Batch, Rows, RowsError, Settings};
 use openraft::EntryPayload;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use rocksdb::checkpoint::Checkpoint;
@@ -73,13 +74,11 @@ struct Summary {
     observers: Option<Observers>,
     /// See [`metafs_namespace::state::State::state_id_base`].
     state_id_base: u64,
-    format: Format,
 }
 
 impl Summary {
     fn update(&mut self, current: &Current) {
         self.applied = current.meta.last_log_id;
-        self.format = current.counters.format;
         self.state_id_base = current.counters.state_id_base;
         if self.settings.as_ref().map(Arc::as_ptr) != current.settings.as_ref().map(Arc::as_ptr) {
             self.settings.clone_from(&current.settings);
@@ -95,6 +94,11 @@ fn observers(settings: &Settings) -> Observers {
     )
 }
 
+/// Gives the volume the format of a state, before that state is used.
+fn mark_volume(volume: &Volume, state: &State) -> io::Result<()> {
+    volume.identity.raise_format(state.format).map_err(io::Error::other)
+}
+
 /// Proves that the caller holds [`Store::writer`].
 type Writer<'a> = MutexGuard<'a, ()>;
 
@@ -104,6 +108,7 @@ impl Store {
         let root = Identity::state_dir(volume.identity.dir());
         let options = options::database(sizes);
         let current = Current::load(Database::open(&root, &options)?)?;
+        mark_volume(&volume, &current.counters)?;
         let cache = Cache::new(sizes.rows);
         let summary = RwLock::<Summary>::default();
         summary.write().update(&current);
@@ -124,11 +129,6 @@ impl Store {
     /// second read lock could wait for a writer that waits for the first.
     pub fn read<T>(&self, query: impl FnOnce(&dyn Rows) -> T) -> T {
         query(&self.applied.read().rows())
-    }
-
-    /// The cluster's format version, as this server has applied it.
-    pub fn format(&self) -> Format {
-        self.summary.read().format
     }
 
     /// The replicated settings; `None` before the cluster is formed.
@@ -230,6 +230,9 @@ impl Store {
         let mut changes = batch.finish().map_err(io::Error::other)?;
         let blocks = std::mem::take(&mut changes.blocks);
         drop(applied);
+        if let Some(state) = &changes.state {
+            mark_volume(&self.volume, state)?;
+        }
         pause();
 
         let mut applied = self.applied.write();
@@ -327,6 +330,7 @@ impl StateMachine for Store {
 
     fn install(&self, dir: &Path, meta: &SnapshotMeta) -> io::Result<()> {
         let new = Current::load(Database::install(&self.root, dir, meta, &self.options)?)?;
+        mark_volume(&self.volume, &new.counters)?;
         let writer = self.writer.lock();
         let mut applied = self.applied.write();
         let Applied { current, cache } = &mut *applied;

@@ -1,12 +1,15 @@
 //! The handshake at the start of a connection.
 //!
-//! Both sides prove that they have the cluster's key, and check the protocol version, the cluster
+//! Both sides prove that they have the cluster's key, agree on the protocol, and check the cluster
 //! id and the server's node id:
 //!
-//! 1. client: HELLO { version, cluster id, client's node id, server's node id, nonce }
-//! 2. server: CHALLENGE { version, nonce }
+//! 1. client: HELLO { oldest version, cluster id, both node ids, nonce }, newest version
+//! 2. server: CHALLENGE { newest common version, nonce }
 //! 3. client: PROOF { last log id, HMAC(secret, "client", transcript) }
 //! 4. server: WELCOME { last log id, HMAC(secret, "server", transcript) } or REJECTED { reason }
+//!
+//! These messages never change, and a reader ignores bytes after those that it knows. So a server
+//! of metafs 0.1.0, which knows one version, reads only the oldest one.
 //!
 //! The secret is derived from the key for this protocol only ([`Purpose::Raft`]).
 //!
@@ -20,11 +23,12 @@
 use std::io;
 
 use metafs_cluster_key::{KeyError, Purpose, Secret, same_mac};
+use metafs_format::{Format, FormatRange};
 use rand::RngCore;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 
-use super::{Context, PROTOCOL, frame};
+use super::{Context, frame, protocol};
 use crate::codec::LogIdCode;
 use crate::identity::IdentityError;
 use crate::types::LogId;
@@ -72,7 +76,8 @@ pub enum HandshakeError {
 /// `ours` is a value of the server that rejects, `theirs` one of the server that is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Rejection {
-    #[error("protocol version {theirs}; this server has version {ours}")]
+    /// There is no common version of the protocol. These are the two nearest ones.
+    #[error("{}", version_error(*ours, *theirs))]
     Version { ours: u32, theirs: u32 },
     #[error("wrong cluster key")]
     Key,
@@ -92,6 +97,20 @@ pub enum Rejection {
     /// The rejecting server has a problem of its own.
     #[error("{0}")]
     Internal(String),
+}
+
+fn version_error(ours: u32, theirs: u32) -> String {
+    let server = if ours < theirs { "the called server" } else { "the calling server" };
+    protocol::too_old(
+        server,
+        protocol::format(ours.min(theirs)),
+        protocol::format(ours.max(theirs)),
+    )
+}
+
+/// Makes the status say that this server is too old for its cluster.
+fn report_too_old(context: &Context, offer: FormatRange, needed: Format) {
+    context.replication_error.set(Some(protocol::too_old("this server", offer.newest, needed)));
 }
 
 #[derive(Serialize, Deserialize)]
@@ -155,20 +174,45 @@ fn check_high_water(node: u64, confirmed: Option<LogId>, proof: &Proof) -> Optio
 }
 
 /// Performs the handshake as a client with the server whose node id is `to`.
-pub async fn connect<S>(context: &Context, stream: &mut S, to: u64) -> Result<(), HandshakeError>
+///
+/// Returns the newest format that both support.
+pub async fn connect<S>(
+    context: &Context,
+    stream: &mut S,
+    to: u64,
+) -> Result<Format, HandshakeError>
+where
+    S: AsyncRead + AsyncWrite + Unpin,
+{
+    connect_with(protocol::offer(&context.identity), context, stream, to).await
+}
+
+async fn connect_with<S>(
+    offer: FormatRange,
+    context: &Context,
+    stream: &mut S,
+    to: u64,
+) -> Result<Format, HandshakeError>
 where
     S: AsyncRead + AsyncWrite + Unpin,
 {
     let cluster = context.identity.cluster_id().ok_or(HandshakeError::NoCluster)?;
     let secret = context.key.secret(Purpose::Raft)?;
     let from = context.identity.node_id();
-    let hello = Hello { magic: MAGIC, version: PROTOCOL, cluster, from, to, nonce: nonce() };
-    let hello = send(stream, HELLO, &hello).await?;
+    let [version, newest] = [offer.oldest, offer.newest].map(protocol::version);
+    let hello = Hello { magic: MAGIC, version, cluster, from, to, nonce: nonce() };
+    let hello = send(stream, HELLO, &(hello, newest)).await?;
     let challenge = receive(stream).await?;
-    let parsed: Challenge = expect(&challenge, CHALLENGE)?;
-    if parsed.version != PROTOCOL {
-        let rejection = Rejection::Version { ours: PROTOCOL, theirs: parsed.version };
-        return Err(HandshakeError::RejectedPeer(rejection));
+    let parsed: Challenge = expect(&challenge, CHALLENGE).inspect_err(|error| {
+        if let HandshakeError::RejectedByPeer(Rejection::Version { ours, .. }) = error
+            && *ours > newest
+        {
+            report_too_old(context, offer, protocol::format(*ours));
+        }
+    })?;
+    let agreed = protocol::format(parsed.version);
+    if !offer.contains(agreed) {
+        return Err(HandshakeError::Malformed("a version that was not offered"));
     }
     let transcript = Transcript { secret, hello, challenge: challenge.body.to_vec() };
     let confirmed = context.high_water.get(to);
@@ -185,7 +229,7 @@ where
     }
     match check_high_water(to, confirmed, &welcome) {
         Some(rejection) => reject(stream, rejection).await,
-        None => Ok(()),
+        None => Ok(agreed),
     }
 }
 
@@ -199,13 +243,36 @@ pub async fn accept<S>(context: &Context, stream: &mut S) -> Result<u64, Handsha
 where
     S: AsyncRead + AsyncWrite + Unpin,
 {
+    accept_with(protocol::offer(&context.identity), context, stream).await
+}
+
+async fn accept_with<S>(
+    offer: FormatRange,
+    context: &Context,
+    stream: &mut S,
+) -> Result<u64, HandshakeError>
+where
+    S: AsyncRead + AsyncWrite + Unpin,
+{
     let hello = receive(stream).await?;
     let parsed: Hello = expect(&hello, HELLO)?;
     if parsed.magic != MAGIC {
         return Err(HandshakeError::Malformed("wrong magic"));
     }
-    if parsed.version != PROTOCOL {
-        let rejection = Rejection::Version { ours: PROTOCOL, theirs: parsed.version };
+    let newest = expect::<(Hello, u32)>(&hello, HELLO).ok().map(|(_, newest)| newest);
+    let offered = FormatRange {
+        oldest: protocol::format(parsed.version),
+        newest: protocol::format(newest.unwrap_or(parsed.version)),
+    };
+    if offered.newest < offer.oldest {
+        let (ours, theirs) = (protocol::version(offer.oldest), newest.unwrap_or(parsed.version));
+        let rejection = match newest {
+            // metafs 0.1.0 would only log two numbers.
+            None if offered.newest == Format::V3 => {
+                Rejection::Internal(version_error(ours, theirs))
+            }
+            _ => Rejection::Version { ours, theirs },
+        };
         return reject(stream, rejection).await;
     }
     let secret = match context.key.secret(Purpose::Raft) {
@@ -217,8 +284,10 @@ where
         }
     };
     let confirmed = context.high_water.get(parsed.from);
-    let challenge =
-        send(stream, CHALLENGE, &Challenge { version: PROTOCOL, nonce: nonce() }).await?;
+    let agreed = offer.newest_common(offered);
+    // Without a common version, the proof still comes first: only a member may change the status.
+    let version = agreed.map_or(parsed.version, protocol::version);
+    let challenge = send(stream, CHALLENGE, &Challenge { version, nonce: nonce() }).await?;
     let transcript = Transcript { secret, hello: hello.body.to_vec(), challenge };
     let proof: Proof = expect(&receive(stream).await?, PROOF)?;
     if !transcript.is_valid(b"client", &proof)? {
@@ -227,6 +296,11 @@ where
     let ours = context.identity.node_id();
     if parsed.to != ours {
         return reject(stream, Rejection::Node { ours, theirs: parsed.to }).await;
+    }
+    if agreed.is_none() {
+        report_too_old(context, offer, offered.oldest);
+        let ours = protocol::version(offer.newest);
+        return reject(stream, Rejection::Version { ours, theirs: parsed.version }).await;
     }
     if let Err(e) = context.identity.join(&parsed.cluster) {
         let rejection = match &e {
@@ -288,103 +362,4 @@ fn expect<T: DeserializeOwned>(frame: &frame::Frame, kind: u8) -> Result<T, Hand
 }
 
 #[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-
-    use openraft::vote::RaftLeaderId;
-
-    use super::*;
-    use crate::net::testing::{KEY, Member, member};
-
-    /// The results of the client and of the server.
-    type Results = (Result<(), HandshakeError>, Result<u64, HandshakeError>);
-
-    async fn handshake(client: &Member, server: &Member, to: u64) -> Results {
-        let (mut a, mut b) = tokio::io::duplex(4096);
-        tokio::join!(connect(&client.context, &mut a, to), accept(&server.context, &mut b))
-    }
-
-    #[tokio::test]
-    async fn pristine_volume_joins_the_cluster_of_a_client_with_the_key() {
-        let (leader, fresh) = (member(KEY, Some("one")), member(KEY, None));
-        let id = fresh.context.identity.node_id();
-        let (client, server) = handshake(&leader, &fresh, id).await;
-        client.unwrap();
-        assert_eq!(server.unwrap(), leader.context.identity.node_id());
-        assert_eq!(fresh.context.identity.cluster_id().as_deref(), Some("one"));
-
-        let other = member(KEY, Some("two"));
-        let (client, server) = handshake(&other, &fresh, id).await;
-        let expected =
-            "rejected by the other server: this server belongs to cluster one, not to two";
-        assert_eq!(client.unwrap_err().to_string(), expected);
-        assert!(matches!(server, Err(HandshakeError::RejectedPeer(Rejection::Cluster { .. }))));
-    }
-
-    #[tokio::test]
-    async fn client_with_a_wrong_key_is_rejected() {
-        let (stranger, fresh) = (member("another key, long enough", Some("x")), member(KEY, None));
-        let id = fresh.context.identity.node_id();
-        let (client, server) = handshake(&stranger, &fresh, id).await;
-        assert!(matches!(client, Err(HandshakeError::RejectedByPeer(Rejection::Key))));
-        assert!(matches!(server, Err(HandshakeError::RejectedPeer(Rejection::Key))));
-        assert_eq!(fresh.context.identity.cluster_id(), None);
-
-        // A replaced key file is read again.
-        std::fs::write(stranger.dir.path().join("key"), KEY).unwrap();
-        handshake(&stranger, &fresh, id).await.0.unwrap();
-    }
-
-    #[tokio::test]
-    async fn connection_to_another_volume_is_rejected() {
-        let (leader, other) = (member(KEY, Some("one")), member(KEY, None));
-        let (client, _) = handshake(&leader, &other, 1).await;
-        assert!(matches!(
-            client,
-            Err(HandshakeError::RejectedByPeer(Rejection::Node { theirs: 1, .. }))
-        ));
-        assert_eq!(other.context.identity.cluster_id(), None);
-        let (mut end, _other) = tokio::io::duplex(4096);
-        let without_cluster = connect(&other.context, &mut end, 1).await;
-        assert!(matches!(without_cluster, Err(HandshakeError::NoCluster)));
-    }
-
-    #[tokio::test]
-    async fn member_that_lost_confirmed_entries_is_rejected_as_client_and_as_server() {
-        let id = |index| Some(LogId::new(RaftLeaderId::new(1, 1), index));
-        let (leader, mut restored) = (member(KEY, Some("one")), member(KEY, Some("one")));
-        Arc::get_mut(&mut restored.context).unwrap().last_log_id = Box::new(move || id(7));
-        let ids = [&leader, &restored].map(|member| member.context.identity.node_id());
-        leader.context.high_water.raise([(ids[1], id(7).unwrap())]);
-        handshake(&leader, &restored, ids[1]).await.0.unwrap();
-        handshake(&restored, &leader, ids[0]).await.0.unwrap();
-        assert_eq!(restored.context.replication_error.get(), None);
-
-        leader.context.high_water.raise([(ids[1], id(8).unwrap())]);
-        let (client, _) = handshake(&leader, &restored, ids[1]).await;
-        assert!(matches!(client, Err(HandshakeError::RejectedPeer(Rejection::LostEntries { .. }))));
-        let (client, server) = handshake(&restored, &leader, ids[0]).await;
-        assert!(matches!(
-            client,
-            Err(HandshakeError::RejectedByPeer(Rejection::LostEntries { .. }))
-        ));
-        assert!(matches!(server, Err(HandshakeError::RejectedPeer(Rejection::LostEntries { .. }))));
-        let reason = restored.context.replication_error.get().unwrap();
-        assert!(reason.contains("log index 8, but its log ends at 7"), "{reason}");
-        // The message must also help if all volumes were restored and there is no leader.
-        assert!(reason.contains("restore the backup in Tablestore"), "{reason}");
-    }
-
-    #[tokio::test]
-    async fn bytes_of_another_protocol_are_an_error() {
-        let server = member(KEY, Some("one"));
-        for bytes in
-            [&b"GET / HTTP/1.1\r\n\r\n"[..], &[0; 40], &[0xff; 64], b"\0\0\0\x0a12345678\x01x"]
-        {
-            let (mut a, mut b) = tokio::io::duplex(4096);
-            a.write_all(bytes).await.unwrap();
-            a.shutdown().await.unwrap();
-            assert!(accept(&server.context, &mut b).await.is_err());
-        }
-    }
-}
+mod tests;
