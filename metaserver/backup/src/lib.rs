@@ -14,6 +14,8 @@
 //! Inside, `upload` and `restore` do the work. `owner` makes sure that a backup has one writer at a
 //! time, `meta` defines the row that names it, and `frame` and `pack` the format of all rows.
 
+mod client;
+mod credentials;
 mod frame;
 mod inspect;
 mod manage;
@@ -29,6 +31,7 @@ mod tablestore;
 mod traits;
 mod upload;
 
+pub use client::tablestore_client;
 pub use frame::{DamagedRow, Position, Totals};
 pub use inspect::{Backup, Contents, inspect};
 pub use manage::{ManageError, delete_replaced, reinstate};

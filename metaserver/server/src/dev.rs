@@ -14,7 +14,10 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::Args;
 use metafs_admin_api::{Client, LearnerRequest, Phase, Role, Status};
+use metafs_config::{Config, Overrides};
 use metafs_consensus::KeyFile;
+use metafs_metactl::cluster_client::ClusterClient;
+use metafs_metactl::formation;
 use metafs_namespace::Settings;
 use metafs_namespace::settings::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
 use metafs_tablestore_emulator::Service;
@@ -22,10 +25,7 @@ use metafs_tablestore_emulator::server::serve as serve_emulator;
 use metafs_tablestore_emulator::service::{AccessKey, Settings as EmulatorSettings};
 use tempfile::TempDir;
 
-use crate::config::{Config, Overrides};
 use crate::logging::{self, LogFilter};
-use crate::metactl::cluster_client::ClusterClient;
-use crate::metactl::formation;
 use crate::process;
 use crate::run::run_server;
 

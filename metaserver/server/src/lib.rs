@@ -1,4 +1,4 @@
-//! The programs `metaserver` and `metactl`.
+//! The program `metaserver`.
 //!
 //! This crate connects the others: it reads the configuration, starts the Raft node, the frontends
 //! and the backup, and serves the admin API, health checks and metrics.
@@ -9,14 +9,12 @@
 //! - [`backend`], [`ha`]: the traits through which the frontends use the namespace.
 //! - [`admin`], [`health`]: the admin API; health checks and metrics.
 //! - [`housekeeping`], [`block_manager`], [`backup`], [`roles`]: the tasks that run all the time.
-//! - [`metactl`]: the command line tool.
 
 pub mod admin;
 pub mod backend;
 pub mod backup;
 pub mod block_manager;
 pub mod clock;
-pub mod config;
 mod datanode_metrics;
 pub mod dev;
 pub mod disk;
@@ -28,7 +26,6 @@ mod listen;
 mod live_backup;
 mod log_writer;
 pub mod logging;
-pub mod metactl;
 pub mod process;
 pub mod read_wait_queue;
 pub mod replica;

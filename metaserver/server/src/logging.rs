@@ -7,6 +7,7 @@ use std::io;
 use std::panic::PanicHookInfo;
 use std::sync::Arc;
 
+use metafs_config::{LogConfig, LogFormat};
 use metafs_frontend::audit;
 use metafs_frontend::port::panic_message;
 use parking_lot::Mutex;
@@ -21,7 +22,6 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Registry, fmt, reload};
 
-use crate::config::{LogConfig, LogFormat};
 use crate::log_writer::{FlushGuard, LogWriter};
 
 /// Why logging cannot start.

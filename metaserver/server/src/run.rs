@@ -10,6 +10,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
+use metafs_config::{Config, RaftTimings};
 use metafs_consensus::{KeyFile, LogLimits, NodeConfig, Timings};
 use metafs_frontend::{Connections, PortMetrics};
 use metafs_rpc::RpcMetrics;
@@ -26,7 +27,6 @@ use crate::admin::{self, AdminState};
 use crate::backend::RaftBackend;
 use crate::backup::{self, BackupMetrics};
 use crate::clock::Leadership;
-use crate::config::{Config, RaftTimings};
 use crate::datanode_metrics::DatanodeMetrics;
 use crate::disk::Space;
 use crate::health::{self, HealthPort};
@@ -272,7 +272,7 @@ async fn start_node(
     let RaftTimings { heartbeat_ms, election_min_ms, election_max_ms, read_leases } =
         config.timings;
     let node = NodeConfig {
-        own: config.own.clone(),
+        own: admin::peer(config.own.clone()),
         listener,
         key,
         timings: Timings { heartbeat_ms, election_min_ms, election_max_ms, read_leases },

@@ -4,12 +4,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use metafs_config::Config;
 use metafs_consensus::ProposeError;
 use metafs_datanodes::Datanodes;
 use metafs_namespace::{Command, Op};
 
 use crate::clock::{Clock, Stamp};
-use crate::config::Config;
 use crate::live_backup::LiveStatus;
 use crate::replica::{Applied, Replica};
 

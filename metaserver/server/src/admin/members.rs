@@ -15,7 +15,8 @@ use metafs_namespace::Op;
 
 use super::{AdminError, AdminState, done, format, parse, settings};
 
-fn peer(Member { name, raft, admin, web }: Member) -> Peer {
+/// Converts a member from the type of the API.
+pub fn peer(Member { name, raft, admin, web }: Member) -> Peer {
     Peer { name, raft, admin, web }
 }
 

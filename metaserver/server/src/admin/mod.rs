@@ -29,6 +29,7 @@ use metafs_consensus::{ClusterError, KeyFile, Peer, ProposeError};
 use metafs_namespace::Op;
 use serde::de::DeserializeOwned;
 
+pub use members::peer;
 pub use status::readiness;
 
 use crate::logging::LogFilter;

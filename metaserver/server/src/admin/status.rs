@@ -127,7 +127,7 @@ fn server_status(server: &ServerState) -> Option<Status> {
         supported_formats: FormatRange::SUPPORTED,
         raft_protocol: consensus::protocol_version(node.format()),
         node_id: NodeId(node_id),
-        own: member(server.config().own.clone()),
+        own: server.config().own.clone(),
         cluster_id,
         phase,
         role,

@@ -4,7 +4,6 @@
 //! ([`task`]), starts and stops it, connects it with Raft and the state machine, and reports its
 //! status.
 
-mod credentials;
 mod existing_backup;
 mod metrics;
 mod replica;
@@ -21,12 +20,12 @@ use std::time::Duration;
 use metafs_backup::status::{RestoreStatus, UploadStatus};
 use metafs_backup::{
     Cluster, RestoreConfig, TablestoreStore, UploadConfig, UploadOutcome, release, run_restore,
-    run_upload,
+    run_upload, tablestore_client,
 };
 use metafs_consensus::RaftRole;
 use metafs_namespace::backup;
 use metafs_namespace::settings::Tablestore;
-use metafs_tablestore::{Client, Config, ConfigError, RetryPolicy, SignatureVersion};
+use metafs_tablestore::ConfigError;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -34,7 +33,6 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use crate::live_backup::{LiveStatus, Publisher};
 use crate::replica::Replica;
 use crate::state::ServerState;
-use credentials::MountedCredentials;
 use replica::LeaderReplica;
 use restore::ReplicaSink;
 use task::{Situation, Task, next_task};
@@ -44,8 +42,6 @@ pub use status::backup_status;
 
 /// Interval at which the task is decided again, besides after each change of the role.
 const DECISION_INTERVAL: Duration = Duration::from_millis(250);
-/// Timeout of a request to Tablestore.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Timeout for releasing the backup when the upload is switched off.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -172,25 +168,8 @@ fn store(
         replaced_backup_retention_hours: _,
         stands_in_for: _,
     } = tablestore;
-    let client = client(endpoint, instance, region.as_deref(), credentials)?;
+    let client = tablestore_client(endpoint, instance, region.as_deref(), credentials)?;
     Ok(Arc::new(TablestoreStore::new(client, table_prefix)))
-}
-
-/// Creates a client for a Tablestore instance. `credentials` is the directory with the credentials.
-pub(crate) fn client(
-    endpoint: &str,
-    instance: &str,
-    region: Option<&str>,
-    credentials: Option<PathBuf>,
-) -> Result<Client, ConfigError> {
-    let mut config = Config::new(endpoint, instance, MountedCredentials::new(credentials));
-    // The callers retry, and report the error meanwhile.
-    config.retry = RetryPolicy::none();
-    config.attempt_timeout = REQUEST_TIMEOUT;
-    if let Some(region) = region {
-        config.signature = SignatureVersion::V4 { region: region.to_owned() };
-    }
-    Client::new(config)
 }
 
 async fn run_task(

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use metafs_admin_api::{Build, FormatRange};
-use metafs_server::config::{Config, Overrides};
+use metafs_config::{Config, Overrides};
 use metafs_server::dev::{self, DevOptions};
 
 /// For Rust's own allocations. RocksDB uses the system's allocator.

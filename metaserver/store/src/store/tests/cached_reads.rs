@@ -2,6 +2,7 @@
 
 use std::fmt::Debug;
 
+use metafs_namespace::Format;
 use metafs_namespace::command::{RestoreAction, RestoreStep};
 use metafs_namespace::inode::{Dentry, Kind};
 use metafs_namespace::settings::TablestoreMode;

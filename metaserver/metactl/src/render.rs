@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use metafs_admin_api::{Format, Phase, Role, Status};
 use serde_json::{Value, json};
 
-use super::cluster_client::ServerReport;
+use crate::cluster_client::ServerReport;
 
 /// Formats a table with left-aligned columns.
 pub fn table(header: &[&str], rows: &[Vec<String>]) -> String {

@@ -10,7 +10,7 @@ use futures::future::try_join_all;
 use metafs_admin_api::{ErrorCode, Format, InitRequest, NodeId, Phase, Status, VotersRequest};
 use metafs_namespace::Settings;
 
-use super::cluster_client::ClusterClient;
+use crate::cluster_client::ClusterClient;
 
 /// Interval at which [`promote`] checks the progress of a learner.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);

@@ -9,9 +9,8 @@ use anyhow::{Context as _, anyhow, bail};
 use clap::Args;
 use futures::future::join_all;
 use metafs_admin_api::{Client, ClusterKey, Member, NodeId, Role, Status};
-use metafs_consensus::KeyFile;
-
-use crate::config::{Config, Overrides};
+use metafs_cluster_key::KeyFile;
+use metafs_config::{Config, Overrides};
 
 /// Interval at which a new leader is looked for.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);

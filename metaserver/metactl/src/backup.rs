@@ -9,16 +9,14 @@ use anyhow::{Context as _, anyhow, bail};
 use clap::{Args, Subcommand};
 use metafs_backup::{
     Activity, Backup, Contents, Outage, Random, Retrier, StoreErrorKind, TablestoreStore,
-    delete_replaced, inspect, reinstate,
+    delete_replaced, inspect, reinstate, tablestore_client,
 };
 use metafs_namespace::settings::Tablestore;
 use tokio::sync::watch;
 
-use super::backup_status::format_time;
-use super::cluster_client::ConnectionOptions;
-use super::render;
-use crate::backup::client;
-use crate::state::now_ms;
+use crate::backup_status::format_time;
+use crate::cluster_client::ConnectionOptions;
+use crate::render;
 
 /// Time in which a living owner surely writes a heartbeat.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(13);
@@ -136,7 +134,7 @@ async fn connect(
             )
         }
     };
-    Ok(client(&endpoint, &instance, region.as_deref(), Some(credentials))?)
+    Ok(tablestore_client(&endpoint, &instance, region.as_deref(), Some(credentials))?)
 }
 
 /// Runs an operation that retries until it succeeds. Fails if an error is permanent, or lasts too
@@ -153,7 +151,9 @@ async fn retry<T>(operation: impl AsyncFnOnce(&Retrier) -> T) -> anyhow::Result<
                         | StoreErrorKind::Throttled
                         | StoreErrorKind::Server
                 );
-                if !is_temporary || now_ms() - outage.since_ms > OUTAGE_TIMEOUT_MS {
+                if !is_temporary
+                    || jiff::Timestamp::now().as_millisecond() - outage.since_ms > OUTAGE_TIMEOUT_MS
+                {
                     return anyhow!("Tablestore: {}", outage.message);
                 }
             }

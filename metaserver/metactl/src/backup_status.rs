@@ -11,8 +11,8 @@ use metafs_admin_api::{
     UploadStatus,
 };
 
-use super::cluster_client::{ClusterClient, ServerReport};
-use super::render::latest_status;
+use crate::cluster_client::{ClusterClient, ServerReport};
+use crate::render::latest_status;
 
 /// Interval at which `metactl recovery --watch` gets the progress.
 const WATCH_INTERVAL: Duration = Duration::from_millis(500);

@@ -9,7 +9,7 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use tokio::fs::File;
 use tokio::io::AsyncWriteExt as _;
 
-use super::cluster_client::ClusterClient;
+use crate::cluster_client::ClusterClient;
 
 /// Stands for standard output in an export, and for standard input in an import.
 const STANDARD: &str = "-";

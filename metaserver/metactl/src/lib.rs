@@ -2,11 +2,11 @@
 
 mod backup;
 mod backup_status;
-pub(crate) mod cluster_client;
+pub mod cluster_client;
 mod datanodes;
 mod export;
 mod format;
-pub(crate) mod formation;
+pub mod formation;
 mod render;
 
 use std::path::PathBuf;

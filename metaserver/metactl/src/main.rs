@@ -1,4 +1,4 @@
-//! The program `metactl`; see [`metafs_server::metactl`].
+//! The program `metactl`; see [`metafs_metactl`].
 
 use std::ffi::OsString;
 
@@ -13,7 +13,7 @@ fn arguments() -> impl Iterator<Item = OsString> {
 }
 
 fn main() -> std::process::ExitCode {
-    match metafs_server::metactl::run(metafs_server::metactl::Cli::parse_from(arguments())) {
+    match metafs_metactl::run(metafs_metactl::Cli::parse_from(arguments())) {
         Ok(text) => {
             print!("{text}");
             std::process::ExitCode::SUCCESS

@@ -6,8 +6,8 @@ use clap::{Args, Subcommand};
 use metafs_admin_api::{BlocksStatus, Client, DatanodeStatus, DatanodesStatus, Orphans};
 use metafs_namespace::settings::{DatanodeSettings, HostSettings, Service};
 
-use super::render::table;
-use super::{Output, pretty};
+use crate::render::table;
+use crate::{Output, pretty};
 
 #[derive(Subcommand, Debug)]
 pub(super) enum Command {

@@ -6,8 +6,8 @@ use jiff::SignedDuration;
 use metafs_admin_api::{Format, Status};
 use serde_json::{Value, json};
 
-use super::cluster_client::{ClusterClient, ServerReport};
-use super::render::{self, latest_status};
+use crate::cluster_client::{ClusterClient, ServerReport};
+use crate::render::{self, latest_status};
 
 #[derive(Subcommand, Debug)]
 pub enum Change {

@@ -7,7 +7,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use metafs_consensus::Peer;
+use metafs_types::Member;
 use serde::Deserialize;
 
 /// The environment variable that overrides `allowKeyInClear`.
@@ -115,7 +115,7 @@ pub enum LogFormat {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
     /// The server's name, and the addresses at which others reach it.
-    pub own: Peer,
+    pub own: Member,
     pub data_dir: PathBuf,
     /// File with the cluster key.
     pub key_file: PathBuf,
@@ -241,7 +241,7 @@ impl Config {
             }
         };
         Ok(Self {
-            own: Peer {
+            own: Member {
                 raft: advertised(raft_port),
                 admin: advertised(admin),
                 web: advertised(web),

@@ -1,0 +1,28 @@
+//! Creates the client of Tablestore that servers and `metactl` use.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use metafs_tablestore::{Client, Config, ConfigError, RetryPolicy, SignatureVersion};
+
+use crate::credentials::MountedCredentials;
+
+/// Timeout of a request to Tablestore.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Creates a client for a Tablestore instance. `credentials` is the directory with the credentials.
+pub fn tablestore_client(
+    endpoint: &str,
+    instance: &str,
+    region: Option<&str>,
+    credentials: Option<PathBuf>,
+) -> Result<Client, ConfigError> {
+    let mut config = Config::new(endpoint, instance, MountedCredentials::new(credentials));
+    // The callers retry, and report the error meanwhile.
+    config.retry = RetryPolicy::none();
+    config.attempt_timeout = REQUEST_TIMEOUT;
+    if let Some(region) = region {
+        config.signature = SignatureVersion::V4 { region: region.to_owned() };
+    }
+    Client::new(config)
+}
