@@ -64,8 +64,15 @@ fn describe(item: &Item) -> Vec<String> {
                 describe_fields(&name, &variant.fields)
             })
             .collect(),
+        Item::Const(item) if text(&item.ty) == "Feature" => {
+            let feature = text(&item.expr);
+            let format = feature.split(['{', ',', '}']).find(|part| part.starts_with("format:"));
+            vec![format!("{} needs {}", item.ident, format.unwrap().trim_start_matches("format:"))]
+        }
+        // These two grow with the tables, which have lines of their own.
+        Item::Const(item) if item.ident == "LAST" || item.ident == "BACKED_UP_TABLES" => Vec::new(),
         // Bytes are tags and keys.
-        Item::Const(item) if text(&item.ty).contains("u8") || text(&item.ty) == "Feature" => {
+        Item::Const(item) if text(&item.ty).contains("u8") => {
             vec![format!("{} = {}", item.ident, text(&item.expr))]
         }
         Item::Macro(item) if item.mac.path.is_ident("form") => {
