@@ -1,0 +1,222 @@
+//! The format version of a cluster. `e2e/soak upgrade` tests it with the programs of a release.
+
+use anyhow::{Context as _, ensure};
+use metafs_admin_api::{ErrorCode, Format, FormatRange, LearnerRequest, Problem};
+use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_cluster, with_unformed_cluster};
+use metafs_e2e::replication::{purge_logs, wait_for_snapshot};
+use metafs_e2e::tablestore::{
+    KEY_ID, KEY_SECRET, TablestoreEmulator, form_with_backup, restore_of,
+};
+use metafs_e2e::wait::eventually;
+use metafs_e2e::{formats, volume};
+use metafs_namespace::Settings;
+use metafs_namespace::settings::TablestoreMode;
+
+fn at_format_3(servers: usize) -> Options {
+    Options { servers, format: Some(Format::V3), ..Options::stable_leader() }
+}
+
+fn one_server() -> Options {
+    Options { servers: 1, ..Options::default() }
+}
+
+/// Runs `metactl`, which must fail. Returns its error.
+async fn metactl_error(cluster: &Cluster, args: &[&str]) -> anyhow::Result<String> {
+    let error = cluster.metactl_ok(args).await.err();
+    Ok(error.with_context(|| format!("metactl {args:?} has succeeded"))?.to_string())
+}
+
+/// Makes the second server a learner of the first one.
+async fn add_learner(cluster: &mut Cluster) -> anyhow::Result<()> {
+    let status = cluster.server_mut(1).wait_for_admin_api(TIMEOUT).await?;
+    let request = LearnerRequest { node_id: status.node_id, member: status.own };
+    cluster.server(0).admin().add_learner(&request).await?;
+    Ok(())
+}
+
+/// Checks that the format is raised only when this member runs.
+async fn ensure_raise_needs(cluster: &mut Cluster, member: usize) -> anyhow::Result<()> {
+    cluster.server_mut(member).kill().await?;
+    formats::ensure_raise_is_refused(cluster, member).await?;
+    let error = metactl_error(cluster, &["format", "raise"]).await?;
+    ensure!(error.contains(&cluster.server(member).name()), "{error}");
+    cluster.server_mut(member).start()?;
+    cluster.wait_until_ready().await?;
+    formats::raise(cluster).await
+}
+
+#[tokio::test]
+async fn a_new_cluster_has_the_newest_format() {
+    with_cluster(Options::default(), TIMEOUT * 2, async |cluster| {
+        let status = cluster.wait_until_converged().await?;
+        ensure!(status.supported_formats == FormatRange::SUPPORTED, "{status:?}");
+        formats::wait_for(cluster, Format::NEWEST).await
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn an_absent_voter_prevents_the_raise() {
+    with_cluster(at_format_3(3), TIMEOUT * 3, async |cluster| {
+        let follower = cluster.follower().await?;
+        ensure_raise_needs(cluster, follower).await
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn an_absent_read_replica_prevents_the_raise() {
+    let options = Options { observers: 1, ..at_format_3(2) };
+    with_unformed_cluster(options, TIMEOUT * 3, async |cluster| {
+        cluster.form(&[0]).await?;
+        add_learner(cluster).await?;
+        cluster.wait_for_roles(&[1]).await?;
+        ensure_raise_needs(cluster, 1).await
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_member_that_gets_the_raise_in_a_snapshot_marks_its_volume() {
+    with_unformed_cluster(at_format_3(2), TIMEOUT * 3, async |cluster| {
+        cluster.server_mut(1).kill().await?;
+        ensure!(volume::format(cluster.server(1))? == Format::OLDEST.0);
+        cluster.form(&[0]).await?;
+        formats::raise(cluster).await?;
+        purge_logs(cluster).await?;
+        cluster.server_mut(1).start()?;
+        add_learner(cluster).await?;
+        wait_for_snapshot(cluster.server(1)).await?;
+        formats::wait_for(cluster, Format::NEWEST).await
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn metactl_raises_the_format_once_and_never_lowers_it() {
+    with_unformed_cluster(one_server(), TIMEOUT * 3, async |cluster| {
+        let name = cluster.server(0).name();
+        cluster.metactl_ok(["init", "--format", "3", &name]).await?;
+        cluster.client().create("/file", b"content", false).await?;
+        let before = cluster.wait_until_converged().await?;
+        let error = metactl_error(cluster, &["format", "raise", "--to", "99"]).await?;
+        ensure!(error.contains("99"), "{error}");
+        formats::wait_for(cluster, Format::V3).await?;
+        let text = cluster.metactl_ok(["format"]).await?;
+        for part in [&*name, &before.version, "Format version 3"] {
+            ensure!(text.contains(part), "{part} is missing: {text}");
+        }
+
+        let newest = Format::NEWEST;
+        for (args, expected) in [
+            (&["format", "raise"][..], format!("from 3 to {newest}")),
+            (&["format", "raise"], format!("{newest} already")),
+            (&["format"], format!("Format version {newest}")),
+        ] {
+            let text = cluster.metactl_ok(args).await?;
+            ensure!(text.contains(&expected), "{args:?}: {text}");
+        }
+        let error = metactl_error(cluster, &["format", "raise", "--to", "3"]).await?;
+        ensure!(error.contains("cannot be lowered"), "{error}");
+        // metactl has answered these by itself, so ask the server too.
+        for format in [Format::V3, Format(99)] {
+            ensure!(cluster.server(0).admin().raise_format(format).await.is_err(), "{format}");
+        }
+        formats::raise(cluster).await?;
+        ensure!(cluster.wait_until_converged().await?.namespace == before.namespace);
+        Ok(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_minimum_block_size_needs_format_4() {
+    with_cluster(at_format_3(1), TIMEOUT * 2, async |cluster| {
+        let (admin, mut client) = (cluster.server(0).admin(), cluster.client());
+        let mut create = async |size: u64| {
+            let query = format!("op=CREATE&data=true&overwrite=true&blocksize={size}");
+            client.call("PUT", "/file", &query, b"content").await
+        };
+        let settings =
+            Settings { generation: 2, min_block_size: Some(4096), ..cluster.settings().clone() };
+        let error = admin.put_settings(&settings).await.err().context("the setting is taken")?;
+        let error = error.api_error().context("the server does not answer")?;
+        ensure!(error.code == ErrorCode::Conflict, "{error:?}");
+        ensure!(
+            ["minBlockSize", "format version 4"].iter().all(|part| error.message.contains(part)),
+            "{error}"
+        );
+        ensure!(admin.settings().await? == *cluster.settings());
+        create(2048).await?;
+
+        formats::raise(cluster).await?;
+        admin.put_settings(&settings).await?;
+        let error = create(2048).await.err().context("the minimum does not hold")?;
+        ensure!(error.to_string().contains("min-block-size"), "{error}");
+        create(4096).await?;
+        Ok(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn an_export_of_a_newer_format_is_imported_only_after_the_raise() {
+    with_cluster(one_server(), TIMEOUT * 3, async |source| {
+        source.client().create("/file", b"content", false).await?;
+        let file = source.server(0).dir().join("export").to_string_lossy().into_owned();
+        source.metactl_ok(["export", &file]).await?;
+
+        let target = Cluster::formed(at_format_3(1)).await?;
+        let empty = target.wait_until_converged().await?.namespace;
+        let error = metactl_error(&target, &["import", &file]).await?;
+        ensure!(error.contains(&format!("format version {}", Format::NEWEST.0)), "{error}");
+        ensure!(target.wait_until_converged().await?.namespace == empty);
+        formats::raise(&target).await?;
+        target.metactl_ok(["import", &file]).await?;
+        ensure!(target.client().open("/file").await? == b"content");
+        Ok(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_backup_of_a_newer_format_is_not_restored() {
+    with_cluster(at_format_3(1), TIMEOUT * 4, async |source| {
+        let emulator = TablestoreEmulator::start(source.dir().context("no directory")?).await?;
+        let backup = emulator.settings(TablestoreMode::AsyncUpload, "raised");
+        source.put_credentials(KEY_ID, KEY_SECRET)?;
+        source.put_tablestore(2, backup.clone()).await?;
+        source.wait_for_backup(TIMEOUT).await?;
+        formats::raise(source).await?;
+        source.client().create("/file", b"content", false).await?;
+        source.wait_for_backup(TIMEOUT).await?;
+        source.kill_all().await?;
+
+        let target = form_with_backup(restore_of(backup), at_format_3(1)).await?;
+        let problem = eventually("a problem of the restore", TIMEOUT, async || {
+            let restore = target.backup_status().await?.recovery.context("there is no restore")?;
+            ensure!(restore.problem.is_some(), "{restore:?}");
+            Ok(restore.problem)
+        })
+        .await?;
+        ensure!(problem.kind == Problem::NewerFormat, "{problem:?}");
+        ensure!(
+            problem.message.contains(&format!("format version {}", Format::NEWEST.0)),
+            "{problem:?}"
+        );
+        ensure!(target.wait_until_converged().await?.namespace.files == 0);
+        formats::wait_for(&target, Format::V3).await
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_volume_of_an_unknown_format_is_refused_and_stays_unchanged() {
+    with_cluster(one_server(), TIMEOUT * 2, async |cluster| {
+        let server = cluster.server_mut(0);
+        server.kill().await?;
+        std::fs::write(volume::identity_file(server), r#"{"format": 99, "unknown": true}"#)?;
+        volume::ensure_refused(server).await
+    })
+    .await;
+}

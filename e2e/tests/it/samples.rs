@@ -1,0 +1,199 @@
+//! The current programs open what each release has stored; see [`metafs_e2e::sample`].
+
+use std::path::Path;
+
+use anyhow::{Context as _, ensure};
+use metafs_admin_api::{Format, RecoveryState};
+use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_cluster, with_stopped_cluster};
+use metafs_e2e::sample::answers::{self, Answers, ensure_kept};
+use metafs_e2e::sample::content::{self, HOLDER, ROOTS};
+use metafs_e2e::sample::{Sample, TABLE_PREFIX};
+use metafs_e2e::tablestore::{
+    KEY_ID, KEY_SECRET, TablestoreEmulator, form_with_backup, restore_of,
+};
+use metafs_e2e::{archive, formats, sessions};
+use metafs_namespace::settings::TablestoreMode;
+use metafs_rpc::proto::hdfs::{CompleteRequestProto, CompleteResponseProto};
+use serde_json::{Value, json};
+
+macro_rules! samples {
+    ($($name:ident = $format:literal),*) => {
+        #[test]
+        fn each_format_has_a_sample() {
+            assert_eq!(Vec::from_iter(1..=Format::NEWEST.0), [$($format),*]);
+        }
+
+        $(mod $name {
+            #[tokio::test]
+            async fn the_volume_opens_whole_and_continues_its_backup() {
+                super::check_volume($format).await;
+            }
+
+            #[tokio::test]
+            async fn the_export_is_imported_whole() {
+                super::check_export($format).await;
+            }
+
+            #[tokio::test]
+            async fn the_backup_is_restored_whole() {
+                super::check_backup($format).await;
+            }
+        })*
+    };
+}
+
+samples!(format_1 = 1, format_2 = 2, format_3 = 3, format_4 = 4);
+
+fn sample(format: u32) -> Sample {
+    Sample::of(&Path::new(env!("CARGO_MANIFEST_DIR")).join("samples"), format)
+}
+
+fn one_server(format: Format) -> Options {
+    Options { servers: 1, format: Some(format), ..Options::default() }
+}
+
+/// The formats of the clusters that take the data of this one.
+fn cluster_formats(format: u32) -> impl Iterator<Item = Format> {
+    // Format 3 has no rule for importing the large ACLs that format 1 keeps in inodes.
+    let oldest = if format == 1 { Format::V4 } else { Format(format).max(Format::OLDEST) };
+    (oldest.0..=Format::NEWEST.0).map(Format)
+}
+
+async fn check_volume(format: u32) {
+    with_stopped_cluster(one_server(Format::NEWEST), TIMEOUT * 6, async |cluster| {
+        let sample = sample(format);
+        archive::unpack(&sample.volume(), &cluster.server(0).data_dir())?;
+        start(cluster).await?;
+        formats::wait_for(cluster, Format(format).max(Format::OLDEST)).await?;
+        compare_volume(cluster, &sample).await.context("after the first start")?;
+
+        cluster.server_mut(0).kill().await?;
+        start(cluster).await?;
+        compare_volume(cluster, &sample).await.context("after a crash")?;
+
+        formats::raise(cluster).await?;
+        cluster.server_mut(0).terminate(TIMEOUT).await?;
+        start(cluster).await?;
+        compare_volume(cluster, &sample).await.context("after the raise")?;
+
+        let answers = change_each_inode(cluster, &sample.answers()?).await?;
+        continue_backup(cluster, &sample, &answers).await.context("after changes")
+    })
+    .await;
+}
+
+async fn check_export(format: u32) {
+    for cluster_format in cluster_formats(format) {
+        with_cluster(one_server(cluster_format), TIMEOUT * 4, async |cluster| {
+            let sample = sample(format);
+            let (namespace, answers) = (sample.summary()?.namespace, sample.answers()?);
+            cluster.metactl_ok(["import", &sample.export().to_string_lossy()]).await?;
+            formats::wait_for(cluster, cluster_format).await?;
+            compare(cluster, &namespace, &answers).await?;
+            formats::raise(cluster).await?;
+            compare(cluster, &namespace, &answers).await.context("after the raise")
+        })
+        .await;
+    }
+}
+
+async fn check_backup(format: u32) {
+    let sample = sample(format);
+    for cluster_format in cluster_formats(format) {
+        let check = async {
+            let dir = tempfile::tempdir()?;
+            let emulator = TablestoreEmulator::start_from(&sample.backup(), dir.path()).await?;
+            let namespace = sample.summary()?.backed_up;
+            compare_restored(&emulator, cluster_format, namespace, &sample.answers()?).await
+        };
+        check.await.unwrap_or_else(|error| panic!("at {cluster_format:?}: {error:#}"));
+    }
+}
+
+async fn start(cluster: &mut Cluster) -> anyhow::Result<()> {
+    cluster.server_mut(0).start()?;
+    cluster.server_mut(0).wait_for_admin_api(TIMEOUT).await?;
+    cluster.wait_until_ready().await
+}
+
+/// Compares all paths, the counts and the checksum.
+async fn compare(cluster: &Cluster, namespace: &Value, answers: &Answers) -> anyhow::Result<()> {
+    answers::ensure_given_by(cluster.server(0), answers).await?;
+    ensure_kept("namespace", namespace, &json!(cluster.wait_until_converged().await?.namespace))
+}
+
+/// Also compares what only a volume has: settings and cached replies.
+async fn compare_volume(cluster: &Cluster, sample: &Sample) -> anyhow::Result<()> {
+    let (server, summary) = (cluster.server(0), sample.summary()?);
+    compare(cluster, &summary.namespace, &sample.answers()?).await?;
+    ensure_kept("settings", &summary.settings, &json!(server.admin().settings().await?))?;
+    if let Some(settings) = &summary.datanode_settings {
+        ensure_kept("DataNodes", settings, &json!(server.admin().datanodes().await?.settings))?;
+    }
+    for (root, replies) in ROOTS.into_iter().zip(&summary.replies) {
+        ensure_kept("replies", replies, &content::call_at_most_once(server, root).await?)?;
+    }
+    Ok(())
+}
+
+/// Lets the current programs write each old inode again. Returns the answers to expect then.
+async fn change_each_inode(cluster: &Cluster, before: &Answers) -> anyhow::Result<Answers> {
+    let mut client = cluster.client();
+    let mut writer = sessions::Client::new(&[cluster.server(0).rpc_address()]);
+    for root in ROOTS {
+        let error = client.mkdirs(&format!("{root}/quota/more")).await.err();
+        let error = error.context("the quota does not hold")?;
+        ensure!(error.exception() == Some("NSQuotaExceededException"), "{error}");
+
+        let src = format!("{root}/open");
+        let file_id = before[&src]["FileStatus"]["fileId"].as_u64();
+        let complete =
+            CompleteRequestProto { src, client_name: HOLDER.into(), last: None, file_id };
+        let CompleteResponseProto { result } = writer.call_active("complete", &complete).await?;
+        ensure!(result, "the holder cannot close {}", complete.src);
+    }
+    let mut answers = before.clone();
+    for (path, answer) in &mut answers {
+        client.call("PUT", path, "op=SETTIMES&modificationtime=77", b"").await?;
+        answer["FileStatus"]["modificationTime"] = 77.into();
+    }
+    Ok(answers)
+}
+
+/// Lets the cluster upload to the backup of the sample, and restores the result.
+async fn continue_backup(
+    cluster: &mut Cluster,
+    sample: &Sample,
+    answers: &Answers,
+) -> anyhow::Result<()> {
+    let dir = cluster.dir().context("there is no directory")?;
+    let emulator = TablestoreEmulator::start_from(&sample.backup(), dir).await?;
+    let admin = cluster.server(0).admin();
+    let mut settings = admin.settings().await?;
+    settings.generation += 1;
+    settings.tablestore.as_mut().context("there is no backup")?.endpoint = emulator.endpoint();
+    admin.put_settings(&settings).await?;
+    cluster.put_credentials(KEY_ID, KEY_SECRET)?;
+    cluster.wait_for_backup(TIMEOUT * 2).await?;
+    let namespace = json!(cluster.wait_until_converged().await?.namespace);
+    cluster.kill_all().await?;
+    compare_restored(&emulator, Format::NEWEST, namespace, answers).await
+}
+
+async fn compare_restored(
+    emulator: &TablestoreEmulator,
+    format: Format,
+    mut namespace: Value,
+    answers: &Answers,
+) -> anyhow::Result<()> {
+    let backup = restore_of(emulator.settings(TablestoreMode::AsyncUpload, TABLE_PREFIX));
+    let cluster = form_with_backup(backup, one_server(format)).await?;
+    // A restore finishes only with the checksum that the backup has recorded. That of the namespace
+    // is another one, because the open files get new leases.
+    cluster.wait_for_restore(RecoveryState::Finished, TIMEOUT * 2).await?;
+    namespace["checksum"] = cluster.wait_until_converged().await?.namespace.checksum.into();
+    formats::wait_for(&cluster, format).await?;
+    compare(&cluster, &namespace, answers).await?;
+    formats::raise(&cluster).await?;
+    compare(&cluster, &namespace, answers).await.context("after the raise")
+}
