@@ -72,10 +72,13 @@ pub enum Group {
     /// Failovers after kill -9 of the leader.
     Failover,
     /// Lag of the backup.
+    #[value(alias = "copy-lag")]
     BackupLag,
     /// CPU time and rate that the backup costs.
+    #[value(alias = "copy-cost")]
     BackupCost,
     /// Base backup and restore of a large tree.
+    #[value(alias = "copy-large")]
     BackupLarge,
 }
 

@@ -52,7 +52,7 @@ pub struct Args {
     #[arg(long, value_enum, value_delimiter = ',')]
     only: Vec<Group>,
     /// The only system to measure. The default is both.
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, visible_alias = "side")]
     system: Option<System>,
     /// Number of files in the large tree.
     #[arg(long, default_value_t = 1_000_000)]

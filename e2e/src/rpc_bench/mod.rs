@@ -64,7 +64,7 @@ pub struct LoadArgs {
     #[arg(long)]
     observer: Option<SocketAddr>,
     /// The operation that clients repeat.
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, visible_alias = "work")]
     operation: Operation,
     /// Number of clients. Each has its own connection.
     #[arg(long, default_value_t = 64)]
@@ -79,7 +79,7 @@ pub struct LoadArgs {
     #[arg(long, default_value_t = 10.0)]
     seconds: f64,
     /// Seconds of warm-up.
-    #[arg(long, default_value_t = 2.0)]
+    #[arg(long, default_value_t = 2.0, visible_alias = "warm")]
     warm_up: f64,
     /// Process ids of the servers, to measure their CPU time.
     #[arg(long, value_delimiter = ',')]
