@@ -1,0 +1,42 @@
+# shellcheck shell=bash
+# Prints the names that the programs in BIN show in their help and in their errors.
+
+names_in_programs() {
+  local program
+  for program in metaserver metactl metafs-operator tablestore-emulator tablestore-local \
+    metafs-tree metafs-bench metafs-rpc-bench metafs-soak; do
+    command_names "$program"
+  done
+  config_keys metaserver
+  config_keys tablestore-emulator
+}
+
+# command_names PROGRAM [COMMAND...]: prints a command with its flags, variables and subcommands.
+command_names() {
+  local help command
+  help=$("$BIN/$1" "${@:2}" -h 2>/dev/null) || return 0
+  echo "command $*"
+  {
+    grep -oP '^ {2,6}(-\w, )?--[\w-]+|\[alias(es)?: [^]]*' <<<"$help" | grep -oP ' \K-[\w-]+' |
+      grep -vxE -e '-h|--help' | sed "s/^/flag $* /"
+    grep -oP '\[env: \K\w+' <<<"$help" | sed "s/^/variable $1 /"
+    grep -oP '\[possible values: \K[^]]*' <<<"$help" | grep -oP '[\w-]+' | sed "s/^/choice $* /"
+  }
+  for command in $(sed -n '/^Commands:/,/^$/p' <<<"$help" |
+    grep -oP '^  \K[\w-]+|\[alias(es)?: \K[^]]*' | tr -d ,); do
+    if [[ $command != help ]]; then command_names "$@" "$command"; fi
+  done
+}
+
+# config_keys PROGRAM [KEY...]: prints the keys below a key. The error for an unknown key has them.
+config_keys() {
+  local key probe='"?": 0' depth
+  for ((depth = $#; depth > 1; depth--)); do probe="${!depth}: {$probe}"; done
+  # The second unknown key stops the program where a map accepts the first.
+  echo "{$probe, \"!\": 0}" >"$WORK/probe.yaml"
+  for key in $(timeout 10 "$BIN/$1" --config "$WORK/probe.yaml" 2>&1 |
+    grep -oP 'unknown field .\?., expected \K.*' | grep -oP '\x60\K\w+'); do
+    echo "config $* $key"
+    config_keys "$@" "$key"
+  done
+}
