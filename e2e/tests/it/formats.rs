@@ -56,6 +56,20 @@ async fn a_new_cluster_has_the_newest_format() {
 }
 
 #[tokio::test]
+async fn a_cluster_that_operator_0_1_0_forms_has_format_3_and_metactl_leaves_it_there() {
+    let mut options = one_server();
+    options.settings.roles_managed_by = Some("MetadataCluster default/demo".into());
+    with_cluster(options, TIMEOUT * 2, async |cluster| {
+        let error = metactl_error(cluster, &["format", "raise"]).await?;
+        ensure!(error.contains("spec.formatVersion of MetadataCluster default/demo"), "{error}");
+        formats::wait_for(cluster, Format::V3).await?;
+        cluster.metactl_ok(&["format", "raise", "--force"]).await?;
+        formats::wait_for(cluster, Format::NEWEST).await
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn an_absent_voter_prevents_the_raise() {
     with_cluster(at_format_3(3), TIMEOUT * 3, async |cluster| {
         let follower = cluster.follower().await?;

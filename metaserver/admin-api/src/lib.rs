@@ -69,7 +69,8 @@ pub struct InitRequest {
     pub members: BTreeMap<NodeId, Member>,
     /// The first replicated settings.
     pub settings: metafs_namespace::Settings,
-    /// The format version; `None`: the newest one that all members support.
+    /// The format version; `None`: the newest one that all members confirm, but 3 if the settings
+    /// name a resource that manages the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub format: Option<Format>,
 }

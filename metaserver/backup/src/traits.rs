@@ -150,7 +150,7 @@ pub struct Plan {
 form!(Plan { 1 => totals });
 
 /// The replicated state of a restore.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RestoreProgress {
     /// The plan of the last [`Sink::begin`].
     pub plan: Plan,

@@ -57,6 +57,9 @@ struct Record {
     format: Format,
     node_id: u64,
     cluster_id: Option<String>,
+    /// metafs 0.1.0 would lose data of format 1. It does not know this field, and so does not start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    had_format_1: bool,
 }
 
 /// Decoded before [`Record`], because a newer format may have other fields.
@@ -87,7 +90,8 @@ impl Identity {
             Some(record) if record.format >= Format::OLDEST => record,
             Some(record) => {
                 // From now on, an earlier version would misread the volume.
-                let record = Record { format: Format::OLDEST, ..record };
+                let had_format_1 = record.format == Format(1);
+                let record = Record { format: Format::OLDEST, had_format_1, ..record };
                 write(dir, &record)?;
                 tracing::info!(format = record.format.0, "upgraded the format of the volume");
                 record
@@ -96,8 +100,12 @@ impl Identity {
                 if dir.join("log").exists() || dir.join("state").exists() {
                     return Err(IdentityError::Missing(dir.to_owned()));
                 }
-                let record =
-                    Record { format: Format::OLDEST, node_id: new_node_id(), cluster_id: None };
+                let record = Record {
+                    format: Format::OLDEST,
+                    node_id: new_node_id(),
+                    cluster_id: None,
+                    had_format_1: false,
+                };
                 write(dir, &record)?;
                 tracing::info!(node_id = record.node_id, dir = %dir.display(), "new volume");
                 record
@@ -283,7 +291,12 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join(FILE), r#"{"format":1,"nodeId":7,"clusterId":"one"}"#).unwrap();
         assert_eq!(Identity::open(dir.path()).unwrap().node_id(), 7);
-        let upgraded = Record { format: Format::V3, node_id: 7, cluster_id: Some("one".into()) };
+        let upgraded = Record {
+            format: Format::V3,
+            node_id: 7,
+            cluster_id: Some("one".into()),
+            had_format_1: true,
+        };
         assert_eq!(read(dir.path()).unwrap(), Some(upgraded));
     }
 
@@ -293,6 +306,10 @@ mod tests {
         let open = || Identity::open(dir.path()).unwrap();
         assert_eq!(open().format(), Format::V3);
         assert_eq!(open().format(), Format::V3);
+        let record: serde_json::Value =
+            serde_json::from_slice(&fs::read(dir.path().join(FILE)).unwrap()).unwrap();
+        let node = open().node_id();
+        assert_eq!(record, serde_json::json!({"format": 3, "nodeId": node, "clusterId": null}));
         open().raise_format(Format::V4).unwrap();
         open().raise_format(Format::V3).unwrap();
         open().raise_format(Format(9)).unwrap_err();

@@ -1,5 +1,7 @@
 //! Implements [`Form`] for plain values, and for containers of forms.
 
+use std::collections::BTreeMap;
+
 use crate::form::{Form, FormError, tail::Nested};
 use crate::version::{Feature, Format};
 
@@ -46,5 +48,25 @@ impl<T: Form> Form for Vec<T> {
 
     fn reset_above(&mut self, format: Format, reset: &mut Vec<Feature>) {
         self.iter_mut().for_each(|item| item.reset_above(format, reset));
+    }
+}
+
+/// Like a list of the values.
+impl<T: Form> Form for BTreeMap<String, T> {
+    fn write_tail(&self, out: &mut Vec<u8>) -> Result<(), FormError> {
+        (1..).zip(self.values()).try_for_each(|(tag, value)| Nested.write(tag, value, out))
+    }
+
+    fn read_field(&mut self, tag: u32, bytes: &[u8]) -> Result<(), FormError> {
+        let value = (tag as usize).checked_sub(1).and_then(|index| self.values_mut().nth(index));
+        Nested.read(value.ok_or(FormError::UnknownField(tag))?, bytes)
+    }
+
+    fn needs(&self) -> Option<Feature> {
+        self.values().filter_map(Form::needs).max()
+    }
+
+    fn reset_above(&mut self, format: Format, reset: &mut Vec<Feature>) {
+        self.values_mut().for_each(|value| value.reset_above(format, reset));
     }
 }

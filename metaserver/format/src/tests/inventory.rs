@@ -103,11 +103,15 @@ fn describe_sources(path: &Path) -> Vec<String> {
     }
 }
 
+fn present() -> BTreeSet<String> {
+    // Cargo runs tests in the directory of their crate.
+
+    SOURCES.iter().flat_map(|dir| describe_sources(&Path::new("..").join(dir))).collect()
+}
+
 #[test]
 fn no_stored_or_sent_form_changes_without_a_format_version() {
-    // Cargo runs tests in the directory of their crate.
-    let present: BTreeSet<String> =
-        SOURCES.iter().flat_map(|dir| describe_sources(&Path::new("..").join(dir))).collect();
+    let present = present();
     let mut recorded = BTreeSet::new();
     for format in Format::V3.0..=Format::NEWEST.0 {
         let lines = fs::read_to_string(format!("forms/{format}.txt")).unwrap();
@@ -122,4 +126,38 @@ fn no_stored_or_sent_form_changes_without_a_format_version() {
         lost.join("\n"),
         new.join("\n"),
     );
+}
+
+/// The variants whose `impl Form` passes the tail of their content on.
+const VARIANTS_WITH_TAIL: [&str; 2] = ["Op 01 SetSettings", "Reply 02 Opened"];
+
+/// Finds the fields that compile, but would be lost: no tail lists them, or the value around them.
+fn lost_fields(lines: &BTreeSet<String>) -> Vec<String> {
+    let tails: Vec<_> = lines.iter().filter_map(|line| line.split_once(" tail ")).collect();
+    let grown: BTreeSet<&str> = (tails.iter().map(|(owner, _)| *owner))
+        .chain(VARIANTS_WITH_TAIL.iter().filter_map(|variant| variant.split(' ').next()))
+        .collect();
+    let has_tail =
+        |field: &&str| field.split(|c: char| !c.is_alphanumeric()).any(|name| grown.contains(name));
+    let is_listed = |owner: &str, field: &str| {
+        let name = field.split(':').next();
+        VARIANTS_WITH_TAIL.contains(&owner)
+            || tails.iter().any(|(of, entry)| *of == owner && entry.split(' ').nth(2) == name)
+    };
+    let heads = lines.iter().filter_map(|line| line.split_once(" ("));
+    let nested = heads.flat_map(|(owner, head)| {
+        head.trim_end_matches(')').split(", ").filter(has_tail).map(move |field| (owner, field))
+    });
+    (lines.iter().filter_map(|line| line.split_once(" + ")).chain(nested))
+        .filter(|(owner, field)| !is_listed(owner, field))
+        .map(|(owner, field)| format!("{owner}: {field}"))
+        .collect()
+}
+
+#[test]
+fn every_added_field_reaches_the_bytes_of_all_values_around_it() {
+    let mut lines = present();
+    assert_eq!(lost_fields(&lines), [""; 0], "list these in the tail of their type");
+    lines.extend(["Lease + note: u8", "Recovery tail 1 => note since NOTE"].map(str::to_owned));
+    assert_eq!(lost_fields(&lines), ["Lease: note: u8", "FileBlock: recovery: Option<Recovery>"]);
 }

@@ -2,6 +2,8 @@
 
 mod inventory;
 
+use std::collections::BTreeMap;
+
 use proptest::prelude::*;
 use serde::{Deserialize, Serialize};
 
@@ -90,6 +92,8 @@ proptest! {
         weights in prop::collection::vec(0..3_u32, 0..200),
     ) {
         let value = grown(note.as_deref(), &weights);
-        prop_assert_eq!(decode(&encode(&value).unwrap()), Ok(value));
+        let map = BTreeMap::from([("a".to_owned(), grown(None, &[])), ("b".to_owned(), value)]);
+        prop_assert_eq!(map.needs(), map["b"].needs());
+        prop_assert_eq!(decode(&encode(&map).unwrap()), Ok(map));
     }
 }

@@ -10,7 +10,7 @@ use metafs_admin_api::{
     VotersRequest,
 };
 use metafs_consensus::Peer;
-use metafs_format::Form as _;
+use metafs_format::{Form as _, Format};
 use metafs_namespace::Op;
 
 use super::{AdminError, AdminState, done, format, parse, settings};
@@ -27,6 +27,8 @@ pub async fn init(State(admin): State<AdminState>, body: Bytes) -> Result<Json<D
     let InitRequest { cluster_id, members, settings: first_settings, format: wanted } =
         parse(&body)?;
     settings::check(&first_settings)?;
+    // Only operator 0.1.0 manages a cluster and names no format. It knows no newer one.
+    let wanted = wanted.or(first_settings.roles_managed_by.as_ref().map(|_| Format::V3));
     if let Some(wanted) = wanted {
         format::check_known(wanted)?;
         let usable = wanted.require(first_settings.needs());
