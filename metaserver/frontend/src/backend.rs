@@ -83,7 +83,7 @@ pub trait Backend: Send + Sync + 'static {
     /// Returns the current HA state of this server.
     fn ha_state(&self) -> Role;
 
-    /// Returns the state id: the log index of the last applied entry.
+    /// Returns the state id: a replicated base plus the log index of the last applied entry.
     ///
     /// Earlier responses never show a later state.
     fn state_id(&self) -> u64;

@@ -45,7 +45,7 @@ pub struct InstanceOptions {
 pub struct BackupSelector {
     /// Id of the cluster that the backup is of, from `metactl backup list`.
     cluster_id: String,
-    /// Prefix of the names of its tables.
+    /// Prefix of the name of its table.
     #[arg(long)]
     table_prefix: String,
     /// Continue even if the cluster that owns the backup is alive.

@@ -1,7 +1,7 @@
 //! Writes log lines to standard error on a thread of its own, many lines at a time.
 //!
 //! With the audit log there is a line for each client operation. The thread of `tracing-appender`
-//! spins between lines, and took 19% of all CPU time under WebHDFS reads.
+//! spins between lines, which wastes CPU time under such a load.
 //!
 //! Threads that log never wait for the output, because they also run Raft. While the output is
 //! blocked (a full pipe, a stuck log collector), lines are dropped and counted, audit lines first.

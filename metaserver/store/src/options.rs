@@ -26,7 +26,7 @@ const MAX_WRITE_BUFFERS: i32 = 5;
 /// Maximum number of files that the state machine keeps open.
 pub const MAX_OPEN_FILES: i32 = 512;
 
-/// Sizes of the read caches in bytes. The defaults suffice for millions of inodes.
+/// Sizes of the read caches in bytes. The defaults hold about a million files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CacheSizes {
     /// RocksDB's block cache, which also holds indexes and filters.

@@ -41,7 +41,7 @@ pub enum Problem {
     Unreachable,
     /// Tablestore is overloaded.
     Throttled,
-    /// The tables with these names do not hold a backup.
+    /// The table with this name does not hold a backup.
     ForeignTables,
     /// There is no complete backup with this table prefix.
     NoCopy,

@@ -1,7 +1,7 @@
 //! Encodes the two most frequent responses directly from inodes. Pure.
 //!
 //! The generated messages own their strings, and compute each length once for every level of
-//! nesting. That took a quarter of the time of a listing. A test compares the bytes with theirs.
+//! nesting, which makes listings slow. A test compares the bytes with theirs.
 
 use metafs_namespace::inode::Inode;
 use metafs_namespace::{Format, Page};
