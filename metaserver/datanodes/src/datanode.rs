@@ -52,6 +52,8 @@ pub(crate) struct Datanode {
     pub last_report: Option<Instant>,
     /// Another DataNode has registered with its name and port. It is dead until its next heartbeat.
     pub is_replaced: bool,
+    /// This server has missed some of its events, so it has to register and report again.
+    pub must_register: bool,
     pub rack: Arc<str>,
     pub service: Service,
     dead_after: Duration,
@@ -81,6 +83,7 @@ impl Datanode {
             is_known: false,
             last_report: None,
             is_replaced: false,
+            must_register: false,
             rack: DEFAULT_RACK.into(),
             service: Service::InService,
             dead_after: Duration::MAX,
@@ -93,7 +96,7 @@ impl Datanode {
     pub fn register(&mut self, registration: Registration, now: Instant) {
         self.registration = registration;
         (self.last_seen, self.registered) = (now, now);
-        (self.is_reported, self.is_replaced) = (false, false);
+        (self.is_reported, self.is_replaced, self.must_register) = (false, false, false);
         self.orders.distrust();
     }
 

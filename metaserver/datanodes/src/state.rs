@@ -140,7 +140,7 @@ impl State {
         now: Instant,
     ) -> Result<Vec<StorageNumber>, NotRegistered> {
         let datanode = self.datanodes.get_mut(uuid).ok_or(NotRegistered)?;
-        if datanode.has_timed_out(now) {
+        if datanode.must_register || datanode.has_timed_out(now) {
             return Err(NotRegistered);
         }
         datanode.heartbeat(transfers, now);

@@ -1,7 +1,6 @@
 //! The context of a connection: its user and address.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Weak};
 
 use metafs_namespace::{Caller, Settings};
@@ -14,15 +13,13 @@ pub(crate) struct ConnectionContext {
     pub(crate) ip: IpAddr,
     /// The address at which the client has reached this server.
     pub(crate) local: SocketAddr,
-    /// An incremental report was too large since the last heartbeat on this connection.
-    pub(crate) has_rejected_report: AtomicBool,
     /// The last result of [`ConnectionContext::caller`], and the settings that it came from.
     caller: Mutex<Option<(Weak<Settings>, Arc<Caller>)>>,
 }
 
 impl ConnectionContext {
     pub(crate) fn new(user: Arc<str>, ip: IpAddr, local: SocketAddr) -> Self {
-        Self { user, ip, local, has_rejected_report: false.into(), caller: Mutex::default() }
+        Self { user, ip, local, caller: Mutex::default() }
     }
 
     /// Returns the user with the groups and privileges that `settings` give.

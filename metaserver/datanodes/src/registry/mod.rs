@@ -69,7 +69,7 @@ impl Datanodes {
     /// Updates the storages of a DataNode. One that is missing or has failed loses its replicas.
     ///
     /// # Errors
-    /// The DataNode is unknown or dead, and has to register first.
+    /// The DataNode has to register first, for example because it is unknown or dead.
     pub fn heartbeat(
         &self,
         uuid: &str,
@@ -86,6 +86,14 @@ impl Datanodes {
         drop(state);
         self.remove_replicas(&gone);
         Ok(HeartbeatReply { report_lease: lease.unwrap_or(0), commands })
+    }
+
+    /// Makes a DataNode register and send a full report, because some of its events are lost.
+    pub fn require_registration(&self, uuid: &str) {
+        if let Some(datanode) = self.state.write().datanodes.get_mut(uuid) {
+            (datanode.must_register, datanode.is_reported) = (true, false);
+            datanode.orders.distrust();
+        }
     }
 
     /// Removes the stale DataNodes whose name and port another one has taken. Call it regularly.

@@ -5,7 +5,6 @@
 
 use std::future::{Future, poll_fn};
 use std::io;
-use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
@@ -24,6 +23,7 @@ use super::in_progress::InProgress;
 use super::input::NextFrame;
 use super::transport::Transport;
 use crate::context::ConnectionContext;
+use crate::datanode_protocol::discard_incremental;
 use crate::dispatch::{self, Response};
 use crate::error::RpcError;
 use crate::proto::common::{RpcKindProto, RpcRequestHeaderProto};
@@ -53,7 +53,6 @@ struct CallLoop<'a, B, S, F> {
     transport: &'a mut Transport,
     server: &'a RpcServer<B>,
     client: &'a Client,
-    context: &'a ConnectionContext,
     /// Creates the future of a call.
     start: S,
     burst: Burst,
@@ -97,7 +96,6 @@ pub(super) async fn run<B: Backend + HaService>(
         transport,
         server,
         client,
-        context,
         start: |header, frame, received, memory| async move {
             (memory, dispatch::answer(server, context, header, frame, received).await)
         },
@@ -238,11 +236,12 @@ where
                 }
                 Ok(NextFrame::TooLong(length)) => {
                     let (input, limits) = (&mut self.transport.input, &self.server.limits);
-                    self.large_report = report_in(input.frame_head());
-                    let limit = self.large_report.map_or(limits.max_frame, |_| limits.max_report);
+                    let report = report_in(input.frame_head());
+                    let limit = report.map_or(limits.max_frame, |_| limits.max_report);
                     if length <= limit {
                         // This lasts until the frame is taken or rejected.
                         input.set_max_frame(limit);
+                        self.large_report = report;
                     } else {
                         self.reject_frame(RpcError::too_long(length, limit));
                     }
@@ -280,8 +279,7 @@ where
         };
         let memory = CALL_OVERHEAD + frame.len() * copies;
         if !self.reserve(memory) && frame.len() > MAX_WITHOUT_MEMORY {
-            self.note_rejection();
-            return self.send_error(header, &RpcError::busy());
+            return self.reject(header, &frame, &RpcError::busy());
         }
         self.call_memory += memory;
         self.in_progress.push((self.start)(header, frame, self.last_call, memory));
@@ -289,19 +287,18 @@ where
 
     /// Sends an error for a frame that is partly received, and skips the rest of it.
     fn reject_frame(&mut self, error: RpcError) {
-        self.note_rejection();
         self.transport.input.set_max_frame(self.server.limits.max_frame);
         match parse_header(self.transport.input.reject_frame()) {
-            Ok((header, _)) => self.send_error(header, &error),
+            Ok((header, head)) => self.reject(header, &head, &error),
             Err(invalid) => self.send_error_and_close(invalid.0, invalid.1),
         }
     }
 
-    /// Records that the current frame is rejected for its size.
-    fn note_rejection(&mut self) {
-        if self.large_report.take() == Some(Report::Incremental) {
-            self.context.has_rejected_report.store(true, Relaxed);
-        }
+    /// Answers a call that is too large to run. `head` is what follows its header.
+    fn reject(&mut self, header: RpcRequestHeaderProto, head: &[u8], error: &RpcError) {
+        let is_discarded = self.large_report.take() == Some(Report::Incremental)
+            && discard_incremental(self.server.backend.datanodes(), head).is_some();
+        self.send(header, if is_discarded { Ok(&[]) } else { Err(error) });
     }
 
     /// Reads available input. Returns false if there was none, or if no more calls are accepted.

@@ -12,7 +12,6 @@
 mod commands;
 mod reports;
 
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use metafs_datanodes::{Commands, Heartbeat, HeartbeatReply, NotRegistered};
@@ -34,6 +33,7 @@ use crate::proto::hdfs::{
     ExportedBlockKeysProto, NnhaStatusHeartbeatProto, StorageInfoProto, VersionResponseProto,
 };
 use commands::register_command;
+pub(crate) use reports::discard_incremental;
 
 method_table! {
     /// Runs a method of `DatanodeProtocol`.
@@ -109,16 +109,10 @@ async fn heartbeat<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallRe
     };
     let uuid = &request.registration.datanode_id.datanode_uuid;
     let (cmds, lease) = match backend.datanodes().heartbeat(uuid, heartbeat, Instant::now()) {
-        Ok(HeartbeatReply { report_lease, mut commands }) => {
+        Ok(HeartbeatReply { report_lease, commands }) => {
             if commands != Commands::default() {
                 // A leader that was frozen may not know yet that it was replaced.
                 backend.query(Freshness::Confirmed, |_| Ok(())).await?;
-            }
-            // The DataNode would repeat the report for ever. When it registers, it drops its events
-            // for a standby or an observer, and sends a full report.
-            if call.context.has_rejected_report.swap(false, Relaxed) {
-                tracing::warn!(uuid, "an incremental report exceeds the size limit or the memory");
-                commands.register = true;
             }
             (commands::to_protos(commands, &pool), report_lease)
         }

@@ -174,6 +174,21 @@ pub(super) async fn incremental<B: Backend>(call: &mut Call<'_, B>, request: &[u
     Ok(Vec::new())
 }
 
+/// Gives up an incremental report for which there is no memory, and asks for a full one.
+///
+/// The caller answers with success, because a DataNode repeats a rejected report for ever. `head`
+/// has the first bytes after the header of the call. `None`: they name no DataNode.
+pub(crate) fn discard_incremental(datanodes: &Datanodes, mut head: &[u8]) -> Option<()> {
+    let _method = wire::take_slice(&mut head).ok()?;
+    let bytes = prost::decode_length_delimiter(&mut head).ok()?;
+    let (1, registration) = wire::take_field(&mut head).ok()? else { return None };
+    let registration: DatanodeRegistrationProto = decode_nested(registration).ok()?;
+    let uuid = registration.datanode_id.datanode_uuid;
+    tracing::warn!(uuid, bytes, "no memory for an incremental report; asking for a full one");
+    datanodes.require_registration(&uuid);
+    Some(())
+}
+
 /// Returns how long the answer to an incremental report with `count` events waits.
 ///
 /// The DataNode collects its next events meanwhile, so a busy one sends far fewer reports. Its

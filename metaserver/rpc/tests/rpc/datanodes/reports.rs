@@ -87,20 +87,28 @@ fn incremental_reports_exceed_the_frame_limit_and_need_only_their_size_in_memory
 }
 
 #[test]
-fn datanode_registers_again_after_an_incremental_report_that_is_too_large() {
-    for (max_report, memory, error) in
-        [(256 << 10, 8 << 20, "IOException"), (8 << 20, 256 << 10, "RetriableException")]
-    {
-        let limits = Limits { max_frame: 64 << 10, max_report, ..Limits::default() };
-        let server = start_with_capacity(limits, Capacity { connections: 10, memory });
-        server.backend.apply(Op::SetSettings(Box::default())).unwrap();
-        let mut datanode = Datanode::start(&server, "a");
-        let request = events(&datanode, 50_000);
-        let response = datanode.client.call_protocol(DATANODE, "blockReceivedAndDeleted", &request);
-        assert_eq!(response.exception().0, error);
+fn incremental_report_without_memory_is_replaced_by_a_full_one() {
+    let limits = Limits { max_frame: 64 << 10, max_report: 1 << 20, ..Limits::default() };
+    let server = start_with_capacity(limits, Capacity { connections: 10, memory: 256 << 10 });
+    server.backend.apply(Op::SetSettings(Box::default())).unwrap();
+    let mut datanode = Datanode::start(&server, "a");
+    let mut send = |count| {
+        let request = events(&datanode, count);
+        datanode.client.call_protocol(DATANODE, "blockReceivedAndDeleted", &request)
+    };
+    let is_reported = || server.backend.datanodes().datanodes(Instant::now())[0].is_reported;
+    assert!(send(60_000).exception().1.ends_with("RPC length 1048576"));
+    send(50_000).message::<()>();
+    assert!(!is_reported());
+    // The connection and the first answer may be lost.
+    for _ in 0..2 {
+        datanode.client = Client::new(&server, "any-user");
         assert_eq!(datanode.heartbeat().cmds[0].cmd_type(), CommandType::RegisterCommand);
-        assert_eq!(datanode.heartbeat().cmds, []);
     }
+    datanode.register();
+    assert_eq!(datanode.heartbeat().cmds, []);
+    datanode.full_report(&[]);
+    assert!(is_reported());
 }
 
 #[test]
