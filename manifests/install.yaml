@@ -16,9 +16,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.1.0
+    helm.sh/chart: metafs-operator-0.2.0
 ---
 # Source: metafs-operator/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -115,6 +115,21 @@ spec:
       name: URI
       priority: 1
       type: string
+    - description: Commit that the servers were built from
+      jsonPath: .status.commit
+      name: Commit
+      priority: 1
+      type: string
+    - description: Format version in force
+      jsonPath: .status.formatVersion.current
+      name: Format
+      priority: 1
+      type: integer
+    - description: Newest format version that all servers support
+      jsonPath: .status.formatVersion.supported
+      name: Supported
+      priority: 1
+      type: integer
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -349,6 +364,9 @@ spec:
                     description: Whether the operator creates a NetworkPolicy. Without any NetworkPolicy, every port is open to everyone.
                     type: boolean
                 type: object
+              allowKeyInClear:
+                description: 'Whether the servers accept admin calls of programs from before 0.1.0, which send the cluster key unencrypted. Default: false. A change restarts the pods one by one.'
+                type: boolean
               auditLog:
                 default: true
                 description: Whether the servers write a line to the audit log for each client operation. A change restarts nothing.
@@ -1250,8 +1268,27 @@ spec:
                     minimum: 1
                     type: integer
                 type: object
+              formatVersion:
+                description: When the operator raises the format version after an upgrade. Until the raise, the upgrade can be rolled back, and features of the new format are not available.
+                properties:
+                  pin:
+                    description: 'Highest format version that the operator gives the cluster, also a new one. It never lowers the version. The pin stays in force if the field is removed: set it to 0 to lift it.'
+                    format: int64
+                    maximum: 1000
+                    minimum: 0
+                    type: integer
+                    x-kubernetes-validations:
+                    - message: spec.formatVersion.pin must be 0 (no pin) or at least 3, the format version of 0.1.0
+                      rule: self == 0 || self >= 3
+                  raiseAfterSeconds:
+                    description: 'Seconds for which all servers must have run a new image in good health before the raise. 0: as soon as all are ready. Default: 86400. A longer time stays in force if the field is removed.'
+                    format: int64
+                    maximum: 31536000
+                    minimum: 0
+                    type: integer
+                type: object
               image:
-                description: 'Image of the servers. Default: the image that the operator was installed with, so that an upgrade of the operator upgrades the servers. A change restarts the pods one by one.'
+                description: 'Image of the servers. Default: the image that the operator was installed with, so that an upgrade of the operator upgrades the servers. After a change, the operator checks that the image can run the cluster, and then restarts the pods one by one.'
                 maxLength: 512
                 minLength: 1
                 pattern: ^\S+$
@@ -1337,6 +1374,12 @@ spec:
                     description: Largest number of extended attributes of one file or directory (dfs.namenode.fs-limits.max-xattrs-per-inode).
                     format: int32
                     maximum: 1024
+                    minimum: 0
+                    type: integer
+                  minBlockSizeBytes:
+                    description: 'Smallest block size of a new file in bytes (dfs.namenode.fs-limits.min-block-size), at most defaults.blockSizeBytes. It needs format version 4. Default: no limit. The limit stays in force if the field is removed: set it to 0 to lift it.'
+                    format: int64
+                    maximum: 1099511627776
                     minimum: 0
                     type: integer
                 type: object
@@ -2480,8 +2523,12 @@ spec:
                 description: Id of the cluster, drawn when the cluster was formed. The Secret NAME-cluster keeps it.
                 maxLength: 4096
                 type: string
+              commit:
+                description: Commit that the servers of that version were built from. 0.1.0 does not report it.
+                maxLength: 4096
+                type: string
               conditions:
-                description: Ready, Available, Progressing, Stalled, ObserversReady and StorageReady. With spec.tablestore also Synced, Uploading, Recovered, ReadOnly and RemoteFenced. With DataNodes also DataNodesReady, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and BlocksFromFuture. Each has a reason, and a message that says what to do.
+                description: Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, ImageAccepted, FormatCurrent and FeaturesAvailable. From format version 4 also OldOperatorsLockedOut. With spec.tablestore also Synced, Uploading, Recovered, ReadOnly and RemoteFenced. With DataNodes also DataNodesReady, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and BlocksFromFuture. Each has a reason, and a message that says what to do.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -2673,6 +2720,36 @@ spec:
                 description: Number of files in the namespace.
                 format: int64
                 type: integer
+              formatVersion:
+                description: Format version of what the servers store and send.
+                properties:
+                  current:
+                    description: Format version in force. Only servers that support it can run the cluster.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  healthySince:
+                    description: Start of the wait for the raise. All servers have been healthy since then.
+                    format: date-time
+                    type: string
+                  pin:
+                    description: Pin in force, also if spec.formatVersion.pin was removed.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  raiseTime:
+                    description: When the operator raises the format version, if all servers stay healthy.
+                    format: date-time
+                    type: string
+                  supported:
+                    description: Newest format version that all servers support, of those that answer.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                required:
+                - current
+                - supported
+                type: object
               leader:
                 description: Name of the server that handles writes.
                 maxLength: 4096
@@ -3061,9 +3138,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.1.0
+    helm.sh/chart: metafs-operator-0.2.0
 rules:
   # The operator reads the resource, sets its finalizer and annotations, and writes its status.
   - apiGroups: [metafs.dev]
@@ -3096,10 +3173,11 @@ rules:
     resources: [secrets]
     verbs: [get, watch, create, patch, delete]
   # The operator deletes pods for rolling restarts and to replace lost volumes. It labels them with
-  # their role, and annotates them so that the kubelet mounts new credentials.
+  # their role, and annotates them so that the kubelet mounts new credentials. It creates one to ask a
+  # new image for its version.
   - apiGroups: [""]
     resources: [pods]
-    verbs: [get, list, watch, patch, delete]
+    verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get, list, watch, patch, delete]
@@ -3126,9 +3204,9 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.1.0
+    helm.sh/chart: metafs-operator-0.2.0
 rules:
   - apiGroups: [metafs.dev]
     resources: [metadataclusters, metadataclusters/scale]
@@ -3143,9 +3221,9 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.1.0
+    helm.sh/chart: metafs-operator-0.2.0
 rules:
   - apiGroups: [metafs.dev]
     resources: [metadataclusters, metadataclusters/status]
@@ -3159,9 +3237,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.1.0
+    helm.sh/chart: metafs-operator-0.2.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -3181,9 +3259,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.1.0
+    helm.sh/chart: metafs-operator-0.2.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -3198,9 +3276,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.1.0
+    helm.sh/chart: metafs-operator-0.2.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -3219,9 +3297,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.1.0
+    helm.sh/chart: metafs-operator-0.2.0
 spec:
   replicas: 1
   selector:
@@ -3233,9 +3311,9 @@ spec:
       labels:
         app.kubernetes.io/name: metafs-operator
         app.kubernetes.io/instance: metafs-operator
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: metafs-operator-0.1.0
+        helm.sh/chart: metafs-operator-0.2.0
     spec:
       serviceAccountName: metafs-operator
       securityContext:

@@ -13,16 +13,17 @@ pub mod reference;
 pub mod spec;
 pub mod status;
 
+pub use copy::{CopyOwner, UploadPhase};
 pub use spec::{
-    Access, CredentialsSecret, DataNodeStorage, DataNodes, Defaults, ExistingBackup,
+    Access, CredentialsSecret, DataNodeStorage, DataNodes, Defaults, ExistingBackup, FormatVersion,
     ImagePullPolicy, Leases, Limits, MetadataCluster, MetadataClusterSpec, ObserverReads,
     OnRecovered, Permissions, Raft, Scheduling, Storage, Tablestore, TablestoreMode, User,
     VolumeRetention,
 };
 pub use status::{
     BackfillStatus, BackupOwner, BackupSummary, DataNodeStatus, DataNodesStatus, ForcedRole,
-    MemberRole, MemberStatus, MetadataClusterStatus, RecoveryState, RecoveryStatus,
-    TablestoreStatus, condition,
+    FormatVersionStatus, MemberRole, MemberStatus, MetadataClusterStatus, RecoveryState,
+    RecoveryStatus, TablestoreStatus, condition,
 };
 
 /// API group of all resources, and prefix of the project's own labels and annotations.
@@ -38,3 +39,28 @@ pub const OPERATOR_ANNOTATION: &str = "metafs.dev/operator";
 /// Annotation that resets forced roles: the operator gives all members the roles that the resource
 /// declares, and removes the annotation. Its value does not matter.
 pub const RESTORE_ROLES_ANNOTATION: &str = "metafs.dev/restore-roles";
+
+/// Former name of [`RESTORE_ROLES_ANNOTATION`].
+pub const RESTORE_ROLES: &str = RESTORE_ROLES_ANNOTATION;
+
+/// Former paths of types in [`spec`].
+pub mod cluster {
+    pub use crate::spec::{
+        Defaults, ImagePullPolicy, Leases, Limits, MetadataCluster, MetadataClusterSpec,
+        ObserverReads, Permissions, Raft, Scheduling, Storage, User, VolumeRetention,
+    };
+}
+
+/// Former paths of the types of `spec.tablestore`.
+pub mod tablestore {
+    pub use crate::spec::{CredentialsSecret, OnRecovered, Tablestore, TablestoreMode};
+}
+
+/// Former paths of the types of `status.tablestore` and `status.recovery`.
+pub mod copy {
+    pub use metafs_types::UploadPhase;
+
+    pub use crate::status::{
+        BackfillStatus, BackupOwner as CopyOwner, RecoveryState, RecoveryStatus, TablestoreStatus,
+    };
+}

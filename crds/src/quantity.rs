@@ -70,6 +70,9 @@ pub fn from_bytes(bytes: u64) -> Quantity {
     Quantity(format!("{}{unit}", bytes >> (10 * power)))
 }
 
+// Former names.
+pub use self::{InvalidQuantity as BadQuantity, value as units};
+
 #[cfg(test)]
 mod tests {
     use super::*;

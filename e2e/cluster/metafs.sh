@@ -16,7 +16,7 @@ tablestore_image() {
 }
 project_image() { echo "${METAFS_IMAGE:-$(image_tag "$PROJECT_IMAGE" metafs)}"; }
 
-# install_operator [HELM ARGUMENT...]
+# install_operator [HELM ARGUMENT...]: CHART may name another chart.
 install_operator() {
   local image tag=latest
   image=$(project_image)
@@ -25,7 +25,7 @@ install_operator() {
     tag=${image##*:}
     image=${image%:*}
   fi
-  helm upgrade --install "$OPERATOR" "$REPO/charts/metafs-operator" \
+  helm upgrade --install "$OPERATOR" "${CHART:-$REPO/charts/metafs-operator}" \
     --namespace "$OPERATOR_NAMESPACE" --create-namespace \
     --set image.repository="$image" --set-string image.tag="$tag" \
     --wait --timeout 120s "$@"
@@ -54,6 +54,9 @@ mdc_field() { mdc -o jsonpath="{$1}"; }
 member_field() { mdc_field ".status.members[?(@.name==\"$1\")].$2"; }
 # condition_field TYPE FIELD: of a condition in the status.
 condition_field() { mdc_field ".status.conditions[?(@.type==\"$1\")].$2"; }
+# wait_reason CONDITION REASON SECONDS
+wait_reason() { wait_for "$3" "the reason $2" prints "$2" condition_field "$1" reason; }
+format_version() { mdc_field .status.formatVersion.current; }
 leader() { mdc_field .status.leader; }
 members() { mdc_field '.status.members[*].name' | wc -w; }
 

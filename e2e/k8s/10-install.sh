@@ -16,6 +16,8 @@ must "the API server accepts the sample cluster" apply_sample
 must "the cluster becomes ready" wait_ready 240
 check "the leader is one of the members" leader_is_a_member
 check "the status belongs to the current generation" status_is_current
+check "the cluster has the newest format version" prints True condition_field FormatCurrent status
+check "the status shows it" at_least "$(format_version)" 4
 check "the pods pass the restricted Pod Security level" pods_are_restricted
 check "the Hadoop client starts with the discovery ConfigMap" start_client
 check "the client reads what it wrote" round_trip

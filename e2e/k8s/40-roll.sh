@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Rolls out a change of the pods while clients write and the operator is killed. Then rolls out an
-# image that does not exist, which must stop after one pod.
+# Rolls out a change of the pods while clients write and the operator is killed. Then declares
+# images that cannot work, which must reach no server.
 set -euo pipefail
 # shellcheck source=SCRIPTDIR/../cluster/metafs.sh
 source "$(dirname "$(readlink -f "$0")")/../cluster/metafs.sh"
@@ -14,7 +14,6 @@ pods_with() {
 }
 CPU='.spec.containers[0].resources.requests.cpu'
 rolled_at_least() { at_least "$(pods_with "$CPU" 50m)" "$1"; }
-waiting_pods() { pods_with '.status.containerStatuses[0].ready' false; }
 kill_operator() {
   kubectl -n "$OPERATOR_NAMESPACE" delete pods -l "app.kubernetes.io/name=$OPERATOR" \
     --force --grace-period=0
@@ -38,11 +37,15 @@ must "the clients stop" stop_writers
 log_writers
 check "no acknowledged write is lost" nothing_lost
 
+pods=$(pod_uids)
 check "an image that does not exist is accepted" \
   patch_cluster '{"spec":{"image":"localhost/metafs:does-not-exist"}}'
-check "the rollout stops with the condition Stalled" \
+check "the condition Stalled reports it" \
   wait_for 240 "the condition" prints True condition_field Stalled status
-check "only one pod waits for the image" prints 1 waiting_pods
+check "an image without a server is accepted" \
+  patch_cluster "{\"spec\":{\"image\":\"$(client_image)\"}}"
+check "the operator refuses it" wait_reason Stalled ImageRefused 120
 check "the cluster serves clients meanwhile" round_trip
 check "the old image is accepted again" patch_cluster '{"spec":{"image":null}}'
 check "the cluster becomes ready again" wait_ready 240
+check "no pod has restarted for these images" prints "$pods" pod_uids

@@ -7,7 +7,6 @@ use clap::{Parser, ValueEnum};
 
 /// Manages MetadataClusters on Kubernetes.
 #[derive(Clone, Debug, Parser)]
-#[command(version)]
 pub struct Options {
     /// Default image of the servers, for clusters without `spec.image`.
     #[arg(long, env = "METAFS_IMAGE")]

@@ -31,6 +31,11 @@ pub enum Error {
         of = names::CLUSTER
     )]
     ForeignClaim { claim: String, cluster: String },
+    #[error(
+        "This cluster is from before 0.1.0, and its servers cannot be upgraded one by one. They \
+         keep running. Stop them all, as docs/upgrades.md describes"
+    )]
+    ClusterTooOld,
     /// An object lacks a field that is always set.
     #[error("{object} has no {field}")]
     MissingField { object: String, field: &'static str },
@@ -69,9 +74,9 @@ impl Error {
         }
     }
 
-    /// Returns the leader's message if it rejected the settings themselves. A lost quorum or
+    /// Returns the leader's message if it rejected the request itself. A lost quorum or
     /// leadership does not count.
-    pub fn rejected_settings(&self) -> Option<String> {
+    pub fn rejection(&self) -> Option<String> {
         let Error::Admin(error) = self else { return None };
         let error = error.api_error()?;
         match error.code {
@@ -94,6 +99,11 @@ impl Error {
         }
     }
 
+    /// Whether the API server rejected a patch because its schema lacks one of the fields.
+    pub fn is_unknown_field(&self) -> bool {
+        self.api_status().is_some_and(|status| status.message.contains("not declared in schema"))
+    }
+
     /// Whether a retry fails too until a person changes something.
     pub fn is_permanent(&self) -> bool {
         let rejected = self.api_status().is_some_and(|status| {
@@ -103,7 +113,11 @@ impl Error {
                 // An admission webhook that does not answer has no status code of its own.
                 || (status.code == 500 && status.message.contains("failed calling webhook"))
         });
-        rejected || matches!(self, Error::ForeignObject { .. } | Error::ForeignClaim { .. })
+        rejected
+            || matches!(
+                self,
+                Error::ForeignObject { .. } | Error::ForeignClaim { .. } | Error::ClusterTooOld
+            )
     }
 }
 

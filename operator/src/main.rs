@@ -1,8 +1,10 @@
 //! The program `metafs-operator`.
 
-use clap::Parser as _;
+use clap::{CommandFactory as _, FromArgMatches as _};
 use metafs_operator::config::Options;
 
 fn main() -> std::process::ExitCode {
-    metafs_operator::process::start(Options::parse())
+    let matches = Options::command().version(metafs_version::LONG).get_matches();
+    let options = Options::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    metafs_operator::process::start(options)
 }

@@ -29,6 +29,14 @@ pub fn is_managed(metadata: &ObjectMeta, cluster: &str) -> bool {
     labelled || owned
 }
 
+/// Whether an object has the labels that operators before 0.1.0 gave those of this cluster.
+pub fn is_from_before_0_1_0(metadata: &ObjectMeta, cluster: &str) -> bool {
+    let label = |name: &str| metadata.labels.as_ref()?.get(name).map(String::as_str);
+    label(names::MANAGED_BY) == Some(names::FIELD_MANAGER)
+        && label("app.kubernetes.io/instance") == Some(cluster)
+        && label(names::CLUSTER).is_none()
+}
+
 /// Deletes an object if it exists and the operator made it.
 ///
 /// # Errors

@@ -30,10 +30,11 @@
   resources: [secrets]
   verbs: [get, watch, create, patch, delete]
 # The operator deletes pods for rolling restarts and to replace lost volumes. It labels them with
-# their role, and annotates them so that the kubelet mounts new credentials.
+# their role, and annotates them so that the kubelet mounts new credentials. It creates one to ask a
+# new image for its version.
 - apiGroups: [""]
   resources: [pods]
-  verbs: [get, list, watch, patch, delete]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [get, list, watch, patch, delete]

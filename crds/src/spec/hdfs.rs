@@ -75,6 +75,13 @@ pub struct Limits {
     #[serde(default = "default_max_xattr_size")]
     #[schemars(range(min = 1, max = 32768))]
     pub max_xattr_size_bytes: u32,
+
+    /// Smallest block size of a new file in bytes (dfs.namenode.fs-limits.min-block-size), at most
+    /// defaults.blockSizeBytes. It needs format version 4. Default: no limit. The limit stays in
+    /// force if the field is removed: set it to 0 to lift it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 1099511627776_i64))]
+    pub min_block_size_bytes: Option<u64>,
 }
 
 /// Attributes of files whose creator sets none.
@@ -195,6 +202,7 @@ impl Default for Limits {
             max_directory_items: default_max_directory_items(),
             max_xattrs_per_inode: default_max_xattrs(),
             max_xattr_size_bytes: default_max_xattr_size(),
+            min_block_size_bytes: None,
         }
     }
 }

@@ -5,6 +5,7 @@
 //! because CEL's `has()` counts `null` as present.
 
 mod datanodes;
+mod format;
 mod hdfs;
 mod kubernetes;
 mod tablestore;
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use crate::status::MetadataClusterStatus;
 
 pub use datanodes::{DataNodeStorage, DataNodes};
+pub use format::FormatVersion;
 pub use hdfs::{Defaults, Leases, Limits, ObserverReads, Permissions, User};
 pub use kubernetes::{Access, ImagePullPolicy, Scheduling, Storage, VolumeRetention};
 pub use metafs_namespace::settings::{ExistingBackup, OnRecovered, TablestoreMode};
@@ -145,6 +147,27 @@ pub use tablestore::{CredentialsSecret, Tablestore};
         json_path = ".status.uri",
         priority = 1,
         description = "Value of fs.defaultFS for clients"
+    ),
+    printcolumn(
+        name = "Commit",
+        type_ = "string",
+        json_path = ".status.commit",
+        priority = 1,
+        description = "Commit that the servers were built from"
+    ),
+    printcolumn(
+        name = "Format",
+        type_ = "integer",
+        json_path = ".status.formatVersion.current",
+        priority = 1,
+        description = "Format version in force"
+    ),
+    printcolumn(
+        name = "Supported",
+        type_ = "integer",
+        json_path = ".status.formatVersion.supported",
+        priority = 1,
+        description = "Newest format version that all servers support"
     ),
     validation = Rule::new(
         "size(self.metadata.name) <= 40 && \
@@ -287,7 +310,8 @@ pub struct MetadataClusterSpec {
     pub nameservice: Option<String>,
 
     /// Image of the servers. Default: the image that the operator was installed with, so that an
-    /// upgrade of the operator upgrades the servers. A change restarts the pods one by one.
+    /// upgrade of the operator upgrades the servers. After a change, the operator checks that the
+    /// image can run the cluster, and then restarts the pods one by one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512), regex(pattern = r"^\S+$"))]
     pub image: Option<String>,
@@ -301,6 +325,11 @@ pub struct MetadataClusterSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8))]
     pub image_pull_secrets: Vec<LocalObjectReference>,
+
+    /// When the operator raises the format version after an upgrade. Until the raise, the upgrade
+    /// can be rolled back, and features of the new format are not available.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format_version: Option<FormatVersion>,
 
     /// Size and storage class of the servers' volumes.
     #[serde(default)]
@@ -332,6 +361,11 @@ pub struct MetadataClusterSpec {
     /// change restarts nothing.
     #[serde(default)]
     pub access: Access,
+
+    /// Whether the servers accept admin calls of programs from before 0.1.0, which send the cluster
+    /// key unencrypted. Default: false. A change restarts the pods one by one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub allow_key_in_clear: Option<bool>,
 
     /// Permission checks, superusers, and the groups of users. Clients name their own user (simple
     /// authentication). A change restarts nothing.
@@ -469,12 +503,14 @@ impl Default for MetadataClusterSpec {
             image: None,
             image_pull_policy: ImagePullPolicy::default(),
             image_pull_secrets: Vec::new(),
+            format_version: None,
             storage: Storage::default(),
             volume_retention: VolumeRetention::default(),
             resources: default_resources(),
             scheduling: Scheduling::default(),
             paused: false,
             access: Access::default(),
+            allow_key_in_clear: None,
             permissions: Permissions::default(),
             limits: Limits::default(),
             defaults: Defaults::default(),

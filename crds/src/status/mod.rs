@@ -5,6 +5,7 @@
 
 mod backup;
 mod datanodes;
+mod format;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::KubeSchema;
@@ -15,6 +16,7 @@ pub use backup::{
     BackfillStatus, BackupOwner, BackupSummary, RecoveryState, RecoveryStatus, TablestoreStatus,
 };
 pub use datanodes::{DataNodeStatus, DataNodesStatus, MAX_LISTED_DATANODES};
+pub use format::FormatVersionStatus;
 
 /// Types of the conditions in the status.
 pub mod condition {
@@ -31,6 +33,14 @@ pub mod condition {
     pub const OBSERVERS_READY: &str = "ObserversReady";
     /// Every volume exists and has the declared size.
     pub const STORAGE_READY: &str = "StorageReady";
+    /// The declared image is in the pod template.
+    pub const IMAGE_ACCEPTED: &str = "ImageAccepted";
+    /// The cluster has the newest format version that its servers support.
+    pub const FORMAT_CURRENT: &str = "FormatCurrent";
+    /// The format version allows all that the spec declares.
+    pub const FEATURES_AVAILABLE: &str = "FeaturesAvailable";
+    /// Operators that do not know the format version leave the cluster alone.
+    pub const OLD_OPERATORS_LOCKED_OUT: &str = "OldOperatorsLockedOut";
     /// Everything that was acknowledged until 5 seconds ago is in Tablestore.
     pub const SYNCED: &str = "Synced";
     /// The leader writes the backup in Tablestore.
@@ -61,7 +71,8 @@ pub struct MetadataClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
-    /// Ready, Available, Progressing, Stalled, ObserversReady and StorageReady. With
+    /// Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, ImageAccepted,
+    /// FormatCurrent and FeaturesAvailable. From format version 4 also OldOperatorsLockedOut. With
     /// spec.tablestore also Synced, Uploading, Recovered, ReadOnly and RemoteFenced. With DataNodes
     /// also DataNodesReady, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and
     /// BlocksFromFuture. Each has a reason, and a message that says what to do.
@@ -124,6 +135,14 @@ pub struct MetadataClusterStatus {
     /// Version of the servers. While they differ, the lowest one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
+
+    /// Commit that the servers of that version were built from. 0.1.0 does not report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit: Option<String>,
+
+    /// Format version of what the servers store and send.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format_version: Option<FormatVersionStatus>,
 
     /// Number of files in the namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -3,11 +3,12 @@
 //! So objects that a user deletes or changes come back. Objects that others made are left alone
 //! ([`crate::ownership`]).
 
+mod image_check;
 pub mod resize;
 pub mod server_side;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, Secret};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
@@ -22,7 +23,7 @@ use crate::cluster_secret;
 use crate::error::{Error, ErrorContext};
 use crate::fetch::FetchedObjects;
 use crate::names::{self, Group};
-use crate::ownership::{delete, delete_if_managed, is_managed};
+use crate::ownership::{delete, delete_if_managed, is_from_before_0_1_0, is_managed};
 use crate::validate::ValidatedCluster;
 
 /// The objects after this step, and permanent errors.
@@ -34,6 +35,8 @@ pub struct AppliedObjects {
     pub read_replica_set: Option<StatefulSet>,
     /// StatefulSet of the DataNodes. `None` while it cannot be applied, or if there are none.
     pub datanode_set: Option<StatefulSet>,
+    /// The pod that checks the declared image.
+    pub image_check: Option<Pod>,
     /// A StatefulSet is being replaced. Until it exists again, the present pod template is unknown.
     pub replacing_set: bool,
     /// Why Kubernetes rejects larger volumes.
@@ -89,6 +92,8 @@ pub async fn apply(
         service_account,
         config,
         discovery,
+        upgrade_record,
+        image_check,
         members,
         client: client_service,
         active,
@@ -101,6 +106,7 @@ pub async fn apply(
     } = objects;
     let client = &applier.client;
     let mut applied = AppliedObjects::default();
+    applied.record(applier.ensure(upgrade_record).await)?;
     // No pod may run with an account or a configuration that others made.
     let pod_objects = [applier.ensure(service_account).await, applier.ensure(config).await];
     let has_foreign =
@@ -120,6 +126,10 @@ pub async fn apply(
         return Ok(applied);
     }
 
+    match image_check::apply(client, fetched.image_check.as_ref(), image_check.as_ref()).await {
+        Ok(pod) => applied.image_check = pod,
+        Err(error) => applied.record(Err(error))?,
+    }
     for group in [Group::Voters, Group::ReadReplicas] {
         if fetched.stateful_set(group).is_none() {
             resize::delete_unused_claims(client, cluster, fetched, group).await?;
@@ -346,6 +356,11 @@ pub async fn ensure_secret(
             if let Err(kube::Error::Api(status)) = &created
                 && status.is_already_exists()
             {
+                let live = secrets.get_metadata(&name).await;
+                let live = live.context(|| format!("reading Secret {name}"))?;
+                if is_from_before_0_1_0(&live.metadata, &cluster.name) {
+                    return Err(Error::ClusterTooOld);
+                }
                 return Err(Error::ForeignObject { object: format!("Secret {name}") });
             }
             created.context(|| format!("creating Secret {name}"))

@@ -14,9 +14,10 @@ pub mod service_account;
 pub mod services;
 pub mod stateful_set;
 pub mod tablestore_secret;
+pub mod upgrade;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{ConfigMap, Service, ServiceAccount};
+use k8s_openapi::api::core::v1::{ConfigMap, Pod, Service, ServiceAccount};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 
@@ -36,6 +37,10 @@ pub struct Objects {
     pub config: ConfigMap,
     /// Configuration for Hadoop clients.
     pub discovery: ConfigMap,
+    /// The accepted image and the kept fields.
+    pub upgrade_record: ConfigMap,
+    /// `None` if the declared image is accepted.
+    pub image_check: Option<Pod>,
     /// DNS names of the pods.
     pub members: Service,
     /// Address of any ready voter.
@@ -75,6 +80,8 @@ pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Result<Objects, E
     Ok(Objects {
         service_account: service_account::build(cluster),
         discovery: discovery::build(cluster, pods),
+        upgrade_record: upgrade::record(cluster, &cluster.image),
+        image_check: upgrade::image_check(cluster),
         members: services::members(cluster),
         client: services::client(cluster),
         active: services::active(cluster),

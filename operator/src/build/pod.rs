@@ -109,11 +109,18 @@ pub(super) fn restricted_pod(
 }
 
 fn container(cluster: &ValidatedCluster) -> Container {
+    let mut env = vec![pod_name_variable("METAFS_NAME")];
+    // Servers of 0.1.0 ignore an unknown variable, but reject an unknown key in their file.
+    env.extend(cluster.allow_key_in_clear.then(|| EnvVar {
+        name: "METAFS_ALLOW_KEY_IN_CLEAR".into(),
+        value: Some("true".into()),
+        value_from: None,
+    }));
     Container {
         name: names::CONTAINER.into(),
         image: Some(cluster.image.clone()),
         command: Some(vec!["metaserver".into(), "--config".into(), format!("{CONFIG_DIR}/{FILE}")]),
-        env: Some(vec![pod_name_variable("METAFS_NAME")]),
+        env: Some(env),
         volume_mounts: Some(vec![
             mount(names::VOLUME, DATA_DIR, false),
             mount("config", CONFIG_DIR, true),
@@ -291,6 +298,16 @@ mod tests {
         }
         for volume in pod.volumes.unwrap() {
             assert!(volume.host_path.is_none());
+        }
+    }
+
+    #[test]
+    fn servers_accept_the_key_in_clear_only_if_the_spec_allows_it() {
+        for allow_key_in_clear in [None, Some(false), Some(true)] {
+            let cluster = valid(MetadataClusterSpec { allow_key_in_clear, ..Default::default() });
+            let env = container(&cluster).env.unwrap();
+            let is_set = env.iter().any(|variable| variable.name == "METAFS_ALLOW_KEY_IN_CLEAR");
+            assert_eq!(is_set, allow_key_in_clear == Some(true));
         }
     }
 

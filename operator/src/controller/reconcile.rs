@@ -15,7 +15,7 @@ use super::context::Context;
 use super::status_writer::{StatusWriter, untyped_resources};
 use crate::apply::{self, AppliedObjects, resize};
 use crate::build::PodCounts;
-use crate::decide::{Decision, Housekeeping, Reason, decide};
+use crate::decide::{Decision, Housekeeping, Reason, decide, format};
 use crate::error::{Error, ErrorContext};
 use crate::execute::{StepContext, execute, execute_housekeeping};
 use crate::fetch::{self, FetchedObjects, fetch};
@@ -117,7 +117,8 @@ async fn reconcile_cluster(
     let reference = resource.object_ref(&());
     let writer = StatusWriter { context, labels, reference, previous };
 
-    let mut cluster = match validate(resource, &context.settings) {
+    let record = fetch::upgrade::record(client, &labels.namespace, &labels.name).await?;
+    let mut cluster = match validate(resource, &context.settings, record.clone()) {
         Ok(cluster) => cluster,
         Err(error) => {
             let generation = resource.meta().generation.unwrap_or_default();
@@ -133,9 +134,19 @@ async fn reconcile_cluster(
 
     let mut fetched =
         fetch(client, &cluster.namespace, &cluster.name, cluster.credentials_secret()).await?;
+    if let Some(Decision { reason, message, .. }) = format::too_new(fetched.lock) {
+        let (generation, now) = (cluster.generation, Timestamp::now());
+        writer.write(&status::stalled(generation, reason.as_str(), message, previous, now)).await?;
+        context.triggers.forget(labels);
+        return Ok(Action::requeue(context.settings.poll));
+    }
     fetched.datanodes = fetch::datanodes::fetch(client, &cluster).await?;
     add_existing_state(&mut cluster, &fetched);
     let applied = if cluster.paused {
+        // A pin must outlast a rollback during the pause too.
+        if cluster.upgrade_record != record {
+            context.applier.ensure(&build::upgrade::record(&cluster, &cluster.image)).await?;
+        }
         AppliedObjects::unchanged(&cluster, &fetched)
     } else {
         match apply::ensure_secret(client, &cluster, &fetched).await {
@@ -154,7 +165,8 @@ async fn reconcile_cluster(
     };
 
     let admin = AdminClients::new(&fetched.pods, fetched.key().unwrap_or_default());
-    let view = observe(client, &cluster, &fetched, &applied, &admin).await?;
+    let last_format = previous.and_then(|status| status.format_version.as_ref());
+    let view = observe(client, &cluster, &fetched, &applied, &admin, last_format).await?;
     let decision = decide(&view);
     debug!(cluster = cluster.name, namespace = cluster.namespace, ?decision, "decided");
     let step_context =
@@ -173,6 +185,7 @@ async fn reconcile_cluster(
 
 /// Completes the validated spec with values that depend on existing objects.
 fn add_existing_state(cluster: &mut ValidatedCluster, fetched: &FetchedObjects) {
+    cluster.image = build::upgrade::template_image(cluster, fetched);
     cluster.new_volume_size = resize::new_volume_size(cluster, &fetched.claims);
     if let Some(tablestore) = &mut cluster.settings.tablestore {
         tablestore.stands_in_for = fetched.record().stands_in_for;
@@ -201,8 +214,8 @@ async fn execute_decision(
     if applied.replacing_set || applied.voter_set.is_none() {
         return blockers;
     }
-    // If an object is rejected, the pod template may be wrong. So no healthy server is restarted.
-    if blockers.object_error.is_some() && decision.interrupts_healthy_server(view) {
+    // If an object is rejected, the pod template may be wrong.
+    if blockers.object_error.is_some() && decision.relies_on_templates(view) {
         return blockers;
     }
     let ValidatedCluster { name, namespace, .. } = cluster;
@@ -233,11 +246,7 @@ fn requeue_delay(
         _ if cluster.paused => poll,
         _ if fetched.voter_set.is_none() && is_rejected => poll,
         _ if fetched.voter_set.is_none() => AFTER_STEP,
-        Decision { step: Some(_), .. }
-            if is_rejected && decision.interrupts_healthy_server(view) =>
-        {
-            poll
-        }
+        Decision { step: Some(_), .. } if is_rejected && decision.relies_on_templates(view) => poll,
         Decision { step: Some(_), .. } if blockers.step_error.is_none() => AFTER_STEP,
         _ if blockers.settings_error.is_some() => WHILE_UNREADY.min(poll),
         // Some conditions are Unknown until the leader has applied the settings.

@@ -3,14 +3,17 @@
 use std::time::Instant;
 
 use k8s_openapi::api::core::v1::ObjectReference;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::{Api, DynamicObject, Patch, PatchParams};
 use kube::core::ApiResource;
 use metafs_crds::{MetadataCluster, MetadataClusterStatus, condition};
-use tracing::info;
+use serde_json::{Value, json};
+use tracing::{info, warn};
 
 use super::context::Context;
 use crate::error::{Error, ErrorContext};
 use crate::metrics::ClusterLabels;
+use crate::status::condition::find_condition;
 use crate::triggers::COUNT_INTERVAL;
 use crate::{events, names, status};
 
@@ -35,7 +38,8 @@ impl StatusWriter<'_> {
         if !status::must_write(self.previous, status, numbers_due) {
             return Ok(false);
         }
-        self.patch(status).await?;
+        self.keep_lock_condition(status).await?;
+        self.patch_known_fields(status).await?;
         context.with_history(labels, |history| history.status_written = Some(Instant::now()));
         let events = status::events::changes(self.previous, status);
         for event in &events {
@@ -51,16 +55,49 @@ impl StatusWriter<'_> {
         Ok(true)
     }
 
-    async fn patch(&self, status: &MetadataClusterStatus) -> Result<(), Error> {
+    /// Gives the condition about the lock a second owner. So it stays when a locked-out operator
+    /// writes the status, and explains that operator's error.
+    async fn keep_lock_condition(&self, status: &MetadataClusterStatus) -> Result<(), Error> {
+        let of = |status| {
+            let lock = find_condition(status, condition::OLD_OPERATORS_LOCKED_OUT)?;
+            Some(Condition { observed_generation: None, ..lock.clone() })
+        };
+        let lock = of(status);
+        if lock == self.previous.and_then(of) {
+            return Ok(());
+        }
+        self.patch(names::LOCK_MANAGER, json!({ "conditions": lock.as_slice() })).await
+    }
+
+    /// Writes the status, or the part of it that the definition of 0.1.0 has. The API server
+    /// rejects a patch with unknown fields.
+    async fn patch_known_fields(&self, status: &MetadataClusterStatus) -> Result<(), Error> {
+        match self.patch(names::STATUS_MANAGER, json!(status)).await {
+            Err(error) if error.is_unknown_field() => {
+                warn!(
+                    cluster = self.labels.name,
+                    namespace = self.labels.namespace,
+                    "the definition of MetadataCluster is older than the operator, so the format \
+                     version is neither shown nor raised"
+                );
+                let known =
+                    MetadataClusterStatus { commit: None, format_version: None, ..status.clone() };
+                self.patch(names::STATUS_MANAGER, json!(known)).await
+            }
+            other => other,
+        }
+    }
+
+    async fn patch(&self, manager: &str, status: Value) -> Result<(), Error> {
         let name = &self.labels.name;
         let kind = ApiResource::erase::<MetadataCluster>(&());
-        let patch = serde_json::json!({
+        let patch = json!({
             "apiVersion": kind.api_version,
             "kind": kind.kind,
             "metadata": { "name": name },
             "status": status,
         });
-        let params = PatchParams::apply(names::STATUS_MANAGER).force();
+        let params = PatchParams::apply(manager).force();
         untyped_resources(self.context, &self.labels.namespace)
             .patch_status(name, &params, &Patch::Apply(&patch))
             .await

@@ -87,6 +87,8 @@ where
 /// Maps a pod or a volume claim to the cluster in its label.
 fn by_label<K: ResourceExt>(object: &K) -> Option<ObjectRef<GuardedCluster>> {
     let labels = object.labels();
-    let cluster = labels.get(names::CLUSTER).or(labels.get(names::datanodes::CLUSTER))?;
+    let cluster = [names::CLUSTER, names::datanodes::CLUSTER, names::IMAGE_CHECK]
+        .into_iter()
+        .find_map(|label| labels.get(label))?;
     Some(ObjectRef::new(cluster).within(&object.namespace()?))
 }

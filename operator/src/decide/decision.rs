@@ -34,6 +34,12 @@ pub enum Reason {
     VolumesLost,
     /// A server has lost its node or volume, and cannot be replaced.
     NodeLost,
+    /// A new image is asked for its version.
+    CheckingImage,
+    /// The declared image cannot run the cluster.
+    ImageRefused,
+    /// The operator does not know the format version of the cluster.
+    OperatorTooOld,
 }
 
 impl Reason {
@@ -53,6 +59,9 @@ impl Reason {
             Reason::RestoredVolume => "RestoredVolume",
             Reason::VolumesLost => "VolumesLost",
             Reason::NodeLost => "NodeLost",
+            Reason::CheckingImage => "CheckingImage",
+            Reason::ImageRefused => "ImageRefused",
+            Reason::OperatorTooOld => "OperatorTooOld",
         }
     }
 
@@ -65,6 +74,8 @@ impl Reason {
                 | Reason::RestoredVolume
                 | Reason::VolumesLost
                 | Reason::NodeLost
+                | Reason::ImageRefused
+                | Reason::OperatorTooOld
         )
     }
 
@@ -76,7 +87,8 @@ impl Reason {
             | Reason::Replacing
             | Reason::Rolling
             | Reason::Electing
-            | Reason::Starting => true,
+            | Reason::Starting
+            | Reason::CheckingImage => true,
             Reason::Ready
             | Reason::Degraded
             | Reason::QuorumLost
@@ -84,7 +96,9 @@ impl Reason {
             | Reason::ForeignVolume
             | Reason::RestoredVolume
             | Reason::VolumesLost
-            | Reason::NodeLost => false,
+            | Reason::NodeLost
+            | Reason::ImageRefused
+            | Reason::OperatorTooOld => false,
         }
     }
 }
@@ -107,6 +121,11 @@ impl Decision {
 
     pub(crate) fn wait(reason: Reason, message: impl Into<String>) -> Self {
         Self { step: None, housekeeping: Vec::new(), reason, message: message.into() }
+    }
+
+    /// Whether the step is right only if the pod templates are as declared.
+    pub fn relies_on_templates(&self, view: &View) -> bool {
+        self.interrupts_healthy_server(view) || matches!(self.step, Some(Step::RaiseFormat { .. }))
     }
 
     /// Whether the step interrupts a healthy server or a DataNode only for a new pod template.

@@ -19,9 +19,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use metafs_admin_api::{Member, NodeId, Phase, Status};
 
 use super::decision::{Decision, Reason};
-use super::rolling;
 use super::step::Step;
 use super::unready::why_all_unready;
+use super::{format, rolling};
 use crate::names::{self, Group};
 use crate::view::{MemberView, View};
 
@@ -130,8 +130,12 @@ fn form_recorded(
     if !members.is_empty() && members.len() == formed_of.len() {
         let (via, _) = pristine.iter().find(|(_, server)| formed_of.contains(&server.node_id))?;
         let message = format!("Forming a cluster of {} servers.", members.len());
-        let step =
-            Step::FormCluster { via: via.name.clone(), cluster_id: cluster_id.to_owned(), members };
+        let step = Step::FormCluster {
+            via: via.name.clone(),
+            cluster_id: cluster_id.to_owned(),
+            members,
+            format: format::first(view),
+        };
         return Some(Decision::take(step, Reason::Forming, message));
     }
     if view.voter_group().any(|member| view.expects_pod(member) && member.server.is_none()) {

@@ -5,8 +5,10 @@
 
 pub mod datanodes;
 mod decision;
+pub mod format;
 pub mod formation;
 pub mod housekeeping;
+pub mod image;
 pub mod membership;
 pub mod rolling;
 mod step;
@@ -16,7 +18,7 @@ pub mod volumes;
 #[cfg(test)]
 pub(crate) mod simulator;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use self::unready::why_all_unready;
 use crate::names::Group;
@@ -28,12 +30,15 @@ pub use unready::why_unready;
 
 /// Decides what to do next.
 pub fn decide(view: &View) -> Decision {
+    if let Some(decision) = format::too_new(view.format()) {
+        return decision;
+    }
     let mut decision = next(view);
     decision.housekeeping.extend(housekeeping::pod_tasks(view));
-    match &view.datanodes {
-        Some(datanodes) => datanodes::combine(view, datanodes, decision),
-        None => decision,
+    if let Some(datanodes) = &view.datanodes {
+        decision = datanodes::combine(view, datanodes, decision);
     }
+    format::combine(view, image::combine(view, decision))
 }
 
 fn next(view: &View) -> Decision {

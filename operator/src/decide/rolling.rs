@@ -10,10 +10,13 @@
 //! 5. While any server is not ready, or not a member yet, the rollout waits.
 //! 6. The read replicas follow, because no quorum depends on them, and then the voters. The pod
 //!    with the highest ordinal comes first, and the leader last.
-//! 7. The leader transfers leadership to the most advanced standby, or to an observer if there is
-//!    no standby. Then it is restarted like the others. A single server is just restarted.
+//! 7. The leader transfers leadership to the standby that clients try next, or to an observer if
+//!    there is no standby. It waits until clients can know the new address of that server. Then it
+//!    is restarted like the others. A single server is just restarted.
 
 use std::time::Duration;
+
+use metafs_admin_api::Role;
 
 use super::decision::{Decision, Reason};
 use super::membership::successor;
@@ -24,6 +27,9 @@ use crate::view::{Leader, MemberView, PodView, View};
 
 /// Time for a running pod to become ready. After that, a newer template is tried on it.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
+/// Seconds after which clients know the address of a restarted pod. Java caches a name for 30, and
+/// CoreDNS by default for 5.
+const DNS_SECONDS: u64 = 35;
 
 /// Returns the next step of a rollout. `None`: all pods have the present template.
 pub fn next(leader: Leader<'_>) -> Option<Decision> {
@@ -82,21 +88,29 @@ pub fn next(leader: Leader<'_>) -> Option<Decision> {
     if view.voters_wanted == 1 {
         return Some(restart(view, member, pod, "it is the only server"));
     }
-    let name = &member.name;
-    Some(match successor(leader, &leader.voter_ids()) {
-        Some((to, successor)) => {
-            let message = format!(
-                "Only the leader {name} has an older template. Transferring leadership to \
-                 {successor}."
-            );
-            let step = Step::TransferLeader { to, name: successor };
-            Decision::take(step, Reason::Rolling, message)
-        }
-        None => {
-            let message = format!("Waiting until a server has caught up with the leader {name}.");
-            Decision::wait(Reason::Rolling, message)
-        }
-    })
+    Some(transfer(leader))
+}
+
+/// Transfers the leadership, so that the leader can be restarted.
+fn transfer(leader: Leader<'_>) -> Decision {
+    let (view, name) = (leader.view, &leader.member.name);
+    // Clients try the servers in the order of their ordinals, and lose time at each new address.
+    let after_leader = view.voter_group().filter(|member| member.ordinal > leader.member.ordinal);
+    let next_standby = after_leader
+        .chain(view.voter_group())
+        .filter(|member| member.role() == Some(Role::Standby))
+        .find_map(|member| successor(leader, &[member.node_id()?].into()));
+    let Some((to, next)) = next_standby.or_else(|| successor(leader, &leader.voter_ids())) else {
+        let message = format!("Waiting until a server has caught up with the leader {name}.");
+        return Decision::wait(Reason::Rolling, message);
+    };
+    let only = format!("Only the leader {name} has an older template.");
+    if view.servers().any(|server| server.node_id == to && server.uptime_seconds < DNS_SECONDS) {
+        let message = format!("{only} Waiting until clients know the new address of {next}.");
+        return Decision::wait(Reason::Rolling, message);
+    }
+    let message = format!("{only} Transferring leadership to {next}.");
+    Decision::take(Step::TransferLeader { to, name: next }, Reason::Rolling, message)
 }
 
 /// Whether the member's present volume is part of the Raft group, with a vote if it is a voter.

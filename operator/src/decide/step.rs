@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use metafs_admin_api::{Member, NodeId};
+use metafs_admin_api::{Format, Member, NodeId};
 use metafs_namespace::settings::DatanodeSettings;
 
 use crate::names::Group;
@@ -30,7 +30,10 @@ pub enum Step {
         via: String,
         cluster_id: String,
         members: BTreeMap<NodeId, Member>,
+        format: Format,
     },
+    /// Lock out older operators, and raise the format version.
+    RaiseFormat { to: Format },
     /// Add a learner, which receives the log.
     AddLearner {
         node: NodeId,
@@ -108,6 +111,10 @@ pub enum Housekeeping {
     /// Annotate the pod of a DataNode with the number of servers. This makes the kubelet update its
     /// configuration.
     AnnotateServers { pod: String, uid: String, servers: String },
+    /// Record that the declared image has passed its check. The next reconcile applies it.
+    AcceptImage,
+    /// Admit only operators that know this format version.
+    Lock { format: Format },
 }
 
 impl Housekeeping {
@@ -115,9 +122,10 @@ impl Housekeeping {
     /// paused.
     pub fn runs_while_paused(&self) -> bool {
         match self {
-            Housekeeping::LabelRole { .. } => true,
+            Housekeeping::LabelRole { .. } | Housekeeping::Lock { .. } => true,
             Housekeeping::PutSettings
             | Housekeeping::SetLogLevel { .. }
+            | Housekeeping::AcceptImage
             | Housekeeping::RestoreRoles
             | Housekeeping::RecordClaims { .. }
             | Housekeeping::AnnotateCredentials { .. }

@@ -9,11 +9,13 @@ use serde_json::{Value, json};
 use tracing::warn;
 
 use super::context::{StepContext, leader, member, record};
-use crate::cluster_secret;
+use super::format::lock;
+use crate::apply::server_side::apply_once;
 use crate::decide::Housekeeping;
 use crate::error::{Error, ErrorContext};
 use crate::names::{self, datanodes::SERVERS};
 use crate::validate::ValidatedCluster;
+use crate::{build, cluster_secret};
 
 /// Executes housekeeping. Errors are logged, and the next reconcile tries again. Returns why the
 /// servers reject the settings, if they do.
@@ -27,6 +29,8 @@ pub async fn execute_housekeeping(
         let result = match task {
             Housekeeping::PutSettings => put_settings(context).await,
             Housekeeping::SetLogLevel { pod } => set_log_level(context, pod).await,
+            Housekeeping::AcceptImage => accept_image(context).await,
+            Housekeeping::Lock { format } => lock(context, *format).await,
             Housekeeping::RestoreRoles => restore_roles(context).await,
             Housekeeping::RecordClaims { claims } => {
                 record(context, &[(cluster_secret::CLAIMS, &cluster_secret::format_claims(claims))])
@@ -51,7 +55,7 @@ pub async fn execute_housekeeping(
         };
         if let Err(error) = result {
             if *task == Housekeeping::PutSettings {
-                settings_error = error.rejected_settings();
+                settings_error = error.rejection();
             }
             let ValidatedCluster { name, namespace, .. } = context.cluster;
             warn!(cluster = name, namespace, ?task, %error, "housekeeping failed; retrying");
@@ -61,8 +65,14 @@ pub async fn execute_housekeeping(
 }
 
 async fn put_settings(context: StepContext<'_>) -> Result<(), Error> {
-    leader(context)?.put_settings(&context.cluster.settings).await?;
+    let (settings, _) = context.cluster.settings_at(context.view.format());
+    leader(context)?.put_settings(&settings).await?;
     Ok(())
+}
+
+async fn accept_image(context: StepContext<'_>) -> Result<(), Error> {
+    let record = build::upgrade::record(context.cluster, &context.cluster.declared_image);
+    apply_once(context.client, &record).await.map(drop)
 }
 
 async fn put_datanode_settings(

@@ -5,13 +5,16 @@
 
 mod context;
 mod datanodes;
+mod format;
 mod housekeeping;
 
 use std::collections::BTreeSet;
 
 use kube::api::DeleteParams;
 use kube::{Client, ResourceExt};
-use metafs_admin_api::{InitRequest, LearnerRequest, NodeId, TransferRequest, VotersRequest};
+use metafs_admin_api::{
+    Format, InitRequest, LearnerRequest, NodeId, TransferRequest, VotersRequest,
+};
 
 use self::context::{delete_pod, leader, member, record};
 use crate::apply::server_side::apply_once;
@@ -61,16 +64,27 @@ pub async fn execute(context: StepContext<'_>, step: &Step) -> Result<Vec<Cluste
             let message = format!("The volumes belong to cluster {cluster_id}.");
             ClusterEvent::normal("ClusterFound", "Adopt", message)
         }
-        Step::FormCluster { via, cluster_id, members } => {
+        Step::FormCluster { via, cluster_id, members, format } => {
+            // Servers of 0.1.0 reject the field, and have no other format version to choose.
+            let server = context.view.member(via).and_then(|member| member.server.as_ref());
+            let has_choice = server.is_some_and(|via| via.supported_formats.newest > Format::V3);
             let request = InitRequest {
-                format: None,
                 cluster_id: cluster_id.clone(),
                 members: members.clone(),
-                settings: cluster.settings.clone(),
+                settings: cluster.settings_at(*format).0,
+                format: has_choice.then_some(*format),
             };
+            format::lock(context, *format).await?;
             member(context, via)?.init(&request).await?;
-            let message = format!("Formed cluster {cluster_id} with {} voters.", members.len());
+            let message = format!(
+                "Formed cluster {cluster_id} with {} voters. Its format version is {format}.",
+                members.len()
+            );
             ClusterEvent::normal("Formed", "Form", message)
+        }
+        Step::RaiseFormat { to } => {
+            format::raise(context, *to).await?;
+            return Ok(Vec::new());
         }
         Step::AddLearner { node, member, replaces } => {
             let request = LearnerRequest { node_id: *node, member: member.clone() };

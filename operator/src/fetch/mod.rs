@@ -2,16 +2,19 @@
 
 pub mod datanodes;
 mod replicas;
+pub mod upgrade;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, Secret};
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, PodSpec, Secret};
 use kube::api::{Api, ListParams};
 use kube::{Client, ResourceExt};
+use metafs_admin_api::Format;
 
 use self::datanodes::FetchedDataNodes;
 use self::replicas::live_replicas;
 use crate::cluster_secret;
 use crate::error::{Error, ErrorContext};
+use crate::format_lock;
 use crate::names::{self, Group};
 use crate::ownership::is_managed;
 use crate::view::FormationRecord;
@@ -31,6 +34,10 @@ pub struct FetchedObjects {
     pub foreign_claims: Vec<PersistentVolumeClaim>,
     /// Secret with the cluster's key and id.
     pub secret: Option<Secret>,
+    /// The format version that an operator must know to manage the cluster ([`format_lock`]).
+    pub lock: Format,
+    /// The pod that checks a new image.
+    pub image_check: Option<Pod>,
     /// Secret with the credentials for Tablestore that the pods mount. Others may have made it.
     pub tablestore_secret: Option<Secret>,
     /// The user's Secret with the credentials.
@@ -97,13 +104,16 @@ pub async fn fetch(
             None => {}
         }
     }
+    let lock = secret.as_ref().and_then(|secret| format_lock::read(&secret.metadata, name));
     Ok(FetchedObjects {
         voter_set: voter_set.filter(|set| is_managed(&set.metadata, name)),
         read_replica_set: read_replica_set.filter(|set| is_managed(&set.metadata, name)),
         pods,
         claims,
         foreign_claims,
-        secret: secret.filter(|secret| is_managed(&secret.metadata, name)),
+        secret: secret.filter(|secret| lock.is_some() || is_managed(&secret.metadata, name)),
+        lock: lock.unwrap_or(Format::V3),
+        image_check: upgrade::image_check(client, namespace, name).await?,
         tablestore_secret: tablestore_secret
             .context(|| format!("reading Secret {tablestore_secret_name}"))?,
         user_credentials: user_credentials
@@ -123,6 +133,11 @@ impl FetchedObjects {
     /// The number of pods in the StatefulSet of a group, unless it is being deleted.
     pub fn live_replicas(&self, group: Group) -> Option<u32> {
         self.stateful_set(group).and_then(live_replicas)
+    }
+
+    /// The present pod template of the voters.
+    pub fn voter_template(&self) -> Option<&PodSpec> {
+        self.voter_set.as_ref()?.spec.as_ref()?.template.spec.as_ref()
     }
 
     /// The volume claim that a pod uses. Others may have made it.

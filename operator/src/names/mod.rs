@@ -11,6 +11,8 @@ use std::collections::BTreeMap;
 pub const FIELD_MANAGER: &str = "metafs-operator";
 /// Field manager of the status.
 pub const STATUS_MANAGER: &str = "metafs-operator-status";
+/// Field manager of the condition that must stay when an older operator writes the status.
+pub const LOCK_MANAGER: &str = "metafs-operator-lock";
 /// Finalizer of a resource whose volumes are deleted with it.
 pub const FINALIZER: &str = "metafs.dev/volumes";
 /// Pod annotation with the hash of the configuration. It covers only what requires a restart.
@@ -60,6 +62,8 @@ pub mod role {
 /// `app.kubernetes.io/instance` is not used, because other tools claim it: Argo CD deletes objects
 /// that have its application's name there.
 pub const CLUSTER: &str = "metafs.dev/cluster";
+/// Replaces [`CLUSTER`] on the pod that checks an image, which must not count as a server.
+pub const IMAGE_CHECK: &str = "metafs.dev/image-check";
 /// Label with the kind of pods that an object belongs to.
 pub const COMPONENT: &str = "app.kubernetes.io/component";
 /// Label of all objects that the operator made.
@@ -162,6 +166,16 @@ pub fn config(cluster: &str) -> String {
 /// ConfigMap with the configuration for Hadoop clients.
 pub fn discovery(cluster: &str) -> String {
     format!("{cluster}-discovery")
+}
+
+/// ConfigMap with the [`crate::upgrade_record`].
+pub fn upgrade_record(cluster: &str) -> String {
+    format!("{cluster}-upgrade")
+}
+
+/// Pod that checks a new image.
+pub fn image_check(cluster: &str) -> String {
+    format!("{cluster}-image-check")
 }
 
 /// Secret with the cluster's key and id.

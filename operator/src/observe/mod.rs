@@ -5,6 +5,7 @@ mod admin;
 pub mod datanodes;
 mod local_volumes;
 mod pods;
+mod upgrade;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,7 +14,8 @@ use futures::future::join_all;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use k8s_openapi::jiff::Timestamp;
 use kube::{Client, ResourceExt};
-use metafs_admin_api::Status;
+use metafs_admin_api::{Format, Status};
+use metafs_crds::FormatVersionStatus;
 use tracing::debug;
 
 use self::admin::STATUS_TIMEOUT;
@@ -26,6 +28,7 @@ use crate::fetch::FetchedObjects;
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
 use crate::validate::backup::ValidatedTablestore;
+use crate::view::upgrade::{NextImage, UpgradeView};
 use crate::view::{MemberView, View, VolumeView};
 
 pub use self::admin::AdminClients;
@@ -40,6 +43,7 @@ pub async fn observe(
     fetched: &FetchedObjects,
     applied: &AppliedObjects,
     admin: &AdminClients,
+    last: Option<&FormatVersionStatus>,
 ) -> Result<View, Error> {
     let now = Timestamp::now();
     let voter_set = StatefulSetView::new(applied.voter_set.as_ref());
@@ -104,6 +108,17 @@ pub async fn observe(
     .into_iter()
     .collect::<Result<Vec<_>, Error>>()?;
 
+    let upgrade = UpgradeView {
+        raise_after: cluster.raise_after,
+        pin: cluster.pin,
+        lock: fetched.lock,
+        last_format: last.map_or(Format::V3, |last| Format(last.current)),
+        healthy_for: last.and_then(|last| upgrade::healthy_for(last, &members, now)),
+        next_image: (cluster.image != cluster.declared_image).then(|| NextImage {
+            name: cluster.declared_image.clone(),
+            answer: upgrade::image_answer(applied.image_check.as_ref(), now),
+        }),
+    };
     let view = View {
         cluster: name.clone(),
         voters_wanted: cluster.replicas,
@@ -124,11 +139,13 @@ pub async fn observe(
         node_loss_grace: cluster.node_loss_grace,
         credentials_version: applied.credentials_version.clone(),
         datanodes: None,
+        upgrade,
     };
     let set = applied.datanode_set.as_ref();
     let datanodes =
         datanodes::observe(client, cluster, &fetched.datanodes, set, admin, &view).await?;
-    Ok(View { datanodes, ..view })
+    let (settings, _) = cluster.settings_at(view.format());
+    Ok(View { datanodes, settings_generation: settings.generation, ..view })
 }
 
 /// What a server answered.

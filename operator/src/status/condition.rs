@@ -1,5 +1,8 @@
 //! Status, reason and message of a condition.
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use metafs_crds::MetadataClusterStatus;
+
 use crate::convert::sentence;
 
 /// Status of a condition.
@@ -56,4 +59,9 @@ impl ConditionValue {
     pub fn unknown(reason: impl Into<String>, message: impl Into<String>) -> Self {
         Self::new(ConditionStatus::Unknown, reason, message)
     }
+}
+
+/// Finds a condition by its type.
+pub fn find_condition<'a>(status: &'a MetadataClusterStatus, type_: &str) -> Option<&'a Condition> {
+    status.conditions.iter().find(|condition| condition.type_ == type_)
 }

@@ -1,9 +1,9 @@
 //! Events from the differences of two statuses.
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use metafs_crds::{ForcedRole, MetadataClusterStatus, condition};
 
-use super::{backup, datanodes, observers, storage};
+use super::condition::find_condition;
+use super::{backup, datanodes, observers, storage, upgrade};
 use crate::decide::Reason;
 use crate::events::ClusterEvent;
 
@@ -19,6 +19,7 @@ pub fn changes(
     events.extend(forced_roles_event(previous, current));
     events.extend(backup::events::changes(previous, current));
     events.extend(datanodes::events::changes(previous, current));
+    events.extend(upgrade::events::changes(previous, current));
     events.extend(rollout_event(previous, current));
     events.extend(stalled_event(previous, current));
     events
@@ -133,8 +134,4 @@ fn stalled_event(
         }
         _ => None,
     }
-}
-
-fn find_condition<'a>(status: &'a MetadataClusterStatus, type_: &str) -> Option<&'a Condition> {
-    status.conditions.iter().find(|condition| condition.type_ == type_)
 }

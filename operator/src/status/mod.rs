@@ -9,9 +9,11 @@ mod storage;
 mod summary;
 #[cfg(test)]
 pub(crate) mod tests;
+mod upgrade;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use k8s_openapi::jiff::Timestamp;
+use metafs_admin_api::Status;
 use metafs_crds::{
     ForcedRole, MemberRole, MemberStatus, MetadataClusterStatus, condition as condition_type,
 };
@@ -61,6 +63,7 @@ pub fn status(
         (condition_type::OBSERVERS_READY, observers.condition.clone()),
         (condition_type::STORAGE_READY, storage::condition(cluster, view, blockers)),
     ]);
+    values.extend(upgrade::conditions(cluster, view));
     values.extend(backup.iter().flat_map(|(_, conditions)| conditions.clone()));
     values.extend(view.datanodes.iter().flat_map(datanodes::conditions));
 
@@ -76,6 +79,8 @@ pub fn status(
         .map(|member| member_status(view, member, previous))
         .collect();
     let ready_count = view.wanted_voters().filter(|member| member.ready()).count();
+    let oldest = oldest_server(view);
+    let last_format = previous.and_then(|last| last.format_version.as_ref());
 
     // While there is no leader, the numbers keep their last values.
     let namespace = leader.map(|leader| &leader.status.namespace);
@@ -100,8 +105,9 @@ pub fn status(
         rpc_uri: Some(discovery::rpc_uri(&cluster.nameservice)),
         leader: leader.map(|leader| leader.member.name.clone()),
         term: or_last(leader.map(|leader| leader.status.term), |last| last.term),
-        version: lowest_version(view)
-            .or_else(|| previous.and_then(|previous| previous.version.clone())),
+        version: oldest.map(|server| server.version.clone()).or_else(|| previous?.version.clone()),
+        commit: oldest.map_or_else(|| previous?.commit.clone(), |server| server.commit.clone()),
+        format_version: upgrade::format_version(view, last_format, now),
         files: or_last(namespace.map(|n| n.files), |last| last.files),
         directories: or_last(namespace.map(|n| n.directories), |last| last.directories),
         bytes: or_last(namespace.map(|n| n.bytes), |last| last.bytes),
@@ -175,7 +181,7 @@ pub fn secret_rejected(
 
 /// Returns the status after a reconcile that ended early. The servers keep working, so most of the
 /// previous status stays.
-fn stalled(
+pub fn stalled(
     generation: i64,
     reason: &'static str,
     message: String,
@@ -198,6 +204,10 @@ fn stalled(
         (condition_type::AVAILABLE, Some(ConditionStatus::False), false),
         (condition_type::OBSERVERS_READY, Some(ConditionStatus::False), false),
         (condition_type::STORAGE_READY, Some(ConditionStatus::Unknown), false),
+        (condition_type::IMAGE_ACCEPTED, None, true),
+        (condition_type::FORMAT_CURRENT, None, true),
+        (condition_type::FEATURES_AVAILABLE, None, true),
+        (condition_type::OLD_OPERATORS_LOCKED_OUT, None, false),
         (condition_type::SYNCED, None, true),
         (condition_type::UPLOADING, None, true),
         (condition_type::RECOVERED, None, false),
@@ -310,12 +320,11 @@ fn role_list(members: &[MemberStatus]) -> String {
     members.iter().map(role).collect::<Vec<_>>().join(",")
 }
 
-/// The lowest version of the servers that answer.
-fn lowest_version(view: &View) -> Option<String> {
-    let key = |version: &String| -> Vec<u64> {
-        version.split(['.', '-']).map(|part| part.parse().unwrap_or(0)).collect()
-    };
-    view.members.iter().filter_map(|m| m.server.as_ref()).map(|s| s.version.clone()).min_by_key(key)
+/// The server with the lowest version, of those that answer.
+fn oldest_server(view: &View) -> Option<&Status> {
+    view.servers().min_by_key(|server| -> Vec<u64> {
+        server.version.split(['.', '-']).map(|part| part.parse().unwrap_or(0)).collect()
+    })
 }
 
 /// Returns the status without the numbers that change all the time in a healthy cluster.

@@ -6,6 +6,7 @@
 pub mod backup;
 pub mod datanodes;
 pub mod invalid;
+mod kept;
 mod settings;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -16,16 +17,18 @@ use k8s_openapi::api::core::v1::{LocalObjectReference, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource, ResourceExt};
+use metafs_admin_api::{Feature, Format};
 use metafs_crds::quantity;
 use metafs_crds::{
-    Access, ImagePullPolicy, MetadataCluster, MetadataClusterSpec, ObserverReads, Raft, Scheduling,
-    Storage, VolumeRetention,
+    Access, FormatVersion, ImagePullPolicy, MetadataCluster, MetadataClusterSpec, ObserverReads,
+    Raft, Scheduling, Storage, VolumeRetention,
 };
 use metafs_namespace::Settings;
 
 use self::backup::ValidatedTablestore;
 use self::datanodes::ValidatedDataNodes;
 use self::invalid::Invalid;
+use crate::upgrade_record::UpgradeRecord;
 use crate::{config, names};
 
 /// Endings of the names of Services and StatefulSets.
@@ -51,9 +54,17 @@ pub struct ValidatedCluster {
     /// server; -1: never.
     pub auto_msync_period_ms: i64,
     pub nameservice: String,
+    /// The image of the pod template. It differs from the declared one until that is accepted.
     pub image: String,
+    pub declared_image: String,
     pub image_pull_policy: ImagePullPolicy,
     pub image_pull_secrets: Vec<LocalObjectReference>,
+    /// How long all servers must be healthy before the format version is raised.
+    pub raise_after: Duration,
+    /// The highest format version that the operator gives the cluster.
+    pub pin: Option<Format>,
+    /// The record, with the kept fields of this spec.
+    pub upgrade_record: UpgradeRecord,
     pub storage: Storage,
     /// The declared size of the volumes in bytes.
     pub storage_bytes: u64,
@@ -68,13 +79,14 @@ pub struct ValidatedCluster {
     pub log_level: String,
     pub node_loss_grace: Duration,
     pub access: Access,
+    pub allow_key_in_clear: bool,
     /// The namespace that the operator runs in.
     pub operator_namespace: String,
     /// The installation of the operator ([`crate::installation`]).
     pub installation: String,
     /// DNS domain of the Kubernetes cluster.
     pub cluster_domain: String,
-    /// The settings that Raft replicates to all servers.
+    /// The declared settings. Servers get [`Self::settings_at`].
     pub settings: Settings,
     pub tablestore: Option<ValidatedTablestore>,
     /// The user asked to reset forced roles ([`metafs_crds::RESTORE_ROLES_ANNOTATION`]).
@@ -82,6 +94,14 @@ pub struct ValidatedCluster {
 }
 
 impl ValidatedCluster {
+    /// The settings for servers at a format version, and the features that are held back.
+    pub fn settings_at(&self, format: Format) -> (Settings, Vec<Feature>) {
+        let mut limited = self.settings.clone();
+        limited.generation = settings::generation_at(limited.generation, format);
+        let held_back = limited.limit_to(format);
+        (limited, held_back)
+    }
+
     /// Name of the user's Secret with credentials for Tablestore.
     pub fn credentials_secret(&self) -> Option<&str> {
         Some(&self.tablestore.as_ref()?.credentials.secret)
@@ -95,6 +115,7 @@ impl ValidatedCluster {
 pub fn validate(
     cluster: &MetadataCluster,
     config: &config::Settings,
+    mut upgrade_record: UpgradeRecord,
 ) -> Result<ValidatedCluster, Invalid> {
     let metadata = &cluster.metadata;
     let name = metadata.name.clone().ok_or(Invalid::Metadata("name"))?;
@@ -117,12 +138,14 @@ pub fn validate(
         image,
         image_pull_policy,
         image_pull_secrets,
+        format_version,
         storage,
         volume_retention,
         resources,
         scheduling,
         paused,
         access,
+        allow_key_in_clear,
         permissions,
         limits,
         defaults,
@@ -133,7 +156,7 @@ pub fn validate(
         log_level,
         raft,
         node_loss_grace_seconds,
-    } = cluster.spec.clone();
+    } = kept::complete(&cluster.spec, &mut upgrade_record.fields)?;
 
     let (replicas, observers, read_replicas) = check_counts(replicas, observers, read_replicas)?;
     let ObserverReads { max_wait_milliseconds, auto_msync_period_milliseconds } = observer_reads;
@@ -144,6 +167,8 @@ pub fn validate(
         ));
     }
     check_raft(&raft)?;
+    let (raise_after, pin) = check_format_version(format_version.unwrap_or_default())?;
+    let image = image.unwrap_or_else(|| config.image.clone());
     if let Err(error) = tracing_subscriber::EnvFilter::builder().parse(&log_level) {
         return Err(Invalid::field(
             "spec.logLevel",
@@ -189,9 +214,13 @@ pub fn validate(
         datanodes: data_nodes.map(ValidatedDataNodes::new).transpose()?,
         auto_msync_period_ms: auto_msync_period_milliseconds,
         nameservice,
-        image: image.unwrap_or_else(|| config.image.clone()),
+        declared_image: image.clone(),
+        image,
         image_pull_policy,
         image_pull_secrets,
+        raise_after,
+        pin,
+        upgrade_record,
         new_volume_size: storage.size.clone(),
         storage,
         storage_bytes,
@@ -203,6 +232,7 @@ pub fn validate(
         log_level,
         node_loss_grace: Duration::from_secs(node_loss_grace_seconds.into()),
         access,
+        allow_key_in_clear: allow_key_in_clear.unwrap_or(false),
         operator_namespace: config.namespace.clone(),
         installation: config.installation.clone(),
         cluster_domain: config.cluster_domain.clone(),
@@ -257,6 +287,17 @@ fn check_counts(
         }
     };
     Ok((voters, observers, read_replicas))
+}
+
+fn check_format_version(spec: FormatVersion) -> Result<(Duration, Option<Format>), Invalid> {
+    let FormatVersion { raise_after_seconds, pin } = spec;
+    let pin = pin.filter(|pin| *pin != 0).map(Format);
+    if pin.is_some_and(|pin| pin < Format::OLDEST) {
+        let message = format!("must be 0 (no pin) or at least {}", Format::OLDEST);
+        return Err(Invalid::field("spec.formatVersion.pin", message));
+    }
+    let seconds = raise_after_seconds.unwrap_or(FormatVersion::DEFAULT_RAISE_AFTER_SECONDS);
+    Ok((Duration::from_secs(seconds.into()), pin))
 }
 
 fn check_raft(raft: &Raft) -> Result<(), Invalid> {

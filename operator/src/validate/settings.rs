@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use metafs_admin_api::Format;
 use metafs_crds::{Defaults, Leases, Limits, Permissions, User};
 use metafs_namespace::Settings;
 use metafs_namespace::principal::check_name;
@@ -38,6 +39,7 @@ impl SettingsSpec<'_> {
             max_directory_items,
             max_xattrs_per_inode,
             max_xattr_size_bytes,
+            min_block_size_bytes,
         } = self.limits;
         let Defaults { replication, block_size_bytes } = self.defaults;
         let Leases { soft_limit_seconds, hard_limit_seconds } = self.leases;
@@ -51,6 +53,10 @@ impl SettingsSpec<'_> {
         }
         let block_size = u64::try_from(block_size_bytes)
             .map_err(|_| Invalid::field("spec.defaults.blockSizeBytes", "must be positive"))?;
+        if let Some(min) = min_block_size_bytes.filter(|min| *min > block_size) {
+            let message = format!("must be at most spec.defaults.blockSizeBytes, not {min}");
+            return Err(Invalid::field("spec.limits.minBlockSizeBytes", message));
+        }
         let user_names = users.iter().flat_map(|user| [&user.name].into_iter().chain(&user.groups));
         for name in [&superuser, &supergroup].into_iter().chain(user_names) {
             // The schema limits the number of characters, and the servers the number of bytes.
@@ -78,7 +84,7 @@ impl SettingsSpec<'_> {
             roles_managed_by: Some(self.managed_by),
             // Only haadmin forces roles. Settings with a newer generation reset them.
             forced_roles: BTreeMap::new(),
-            min_block_size: None,
+            min_block_size: min_block_size_bytes.filter(|bytes| *bytes != 0),
             tablestore: self.tablestore,
         };
         // The servers check the settings too. An error here reaches the user sooner.
@@ -111,6 +117,13 @@ pub fn generation(created_seconds: i64, generation: i64) -> u64 {
     let created = u64::try_from(created_seconds).unwrap_or(0);
     let generation = u64::try_from(generation).unwrap_or(0);
     (created << 20).saturating_add(generation)
+}
+
+/// Puts the format version above all else in a [`generation`]. So the operator sends the settings
+/// again after a raise, and the servers ignore those of an operator that lacks the new ones.
+pub fn generation_at(generation: u64, format: Format) -> u64 {
+    let raises = u64::from(format.0.saturating_sub(Format::V3.0));
+    generation.saturating_add(raises << 52)
 }
 
 /// Names of the observers: the voters with the highest ordinals, and all read replicas. Names

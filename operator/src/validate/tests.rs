@@ -24,7 +24,7 @@ pub(crate) fn resource(spec: MetadataClusterSpec) -> MetadataCluster {
 }
 
 pub(crate) fn valid(spec: MetadataClusterSpec) -> ValidatedCluster {
-    validate(&resource(spec), &config()).unwrap()
+    validate(&resource(spec), &config(), UpgradeRecord::default()).unwrap()
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn violations_of_the_schema_are_rejected() {
     let bad = |change: fn(&mut MetadataClusterSpec)| {
         let mut spec = MetadataClusterSpec::default();
         change(&mut spec);
-        validate(&resource(spec), &config()).unwrap_err().to_string()
+        validate(&resource(spec), &config(), UpgradeRecord::default()).unwrap_err().to_string()
     };
     assert!(bad(|s| s.replicas = 2).contains("spec.replicas"));
     assert!(bad(|s| s.replicas = -1).contains("spec.replicas"));
@@ -105,9 +105,32 @@ fn violations_of_the_schema_are_rejected() {
     );
     let mut part = resource(MetadataClusterSpec::default());
     part.metadata.name = Some("demo-read".into());
-    assert!(validate(&part, &config()).unwrap_err().to_string().contains("must not end in"));
+    assert!(
+        validate(&part, &config(), UpgradeRecord::default())
+            .unwrap_err()
+            .to_string()
+            .contains("must not end in")
+    );
     let twice = || User { name: "a".into(), groups: vec!["g".into()] };
     let mut spec = MetadataClusterSpec::default();
     spec.permissions.users = vec![twice(), twice()];
-    assert!(validate(&resource(spec), &config()).unwrap_err().to_string().contains("twice"));
+    assert!(
+        validate(&resource(spec), &config(), UpgradeRecord::default())
+            .unwrap_err()
+            .to_string()
+            .contains("twice")
+    );
+}
+
+#[test]
+fn a_newer_setting_is_held_back_and_gets_a_higher_generation_with_its_format() {
+    let mut spec = MetadataClusterSpec::default();
+    let of_0_1_0 = valid(spec.clone()).settings;
+    spec.limits.min_block_size_bytes = Some(512);
+    let cluster = valid(spec);
+    let (before, held_back) = cluster.settings_at(Format::V3);
+    assert_eq!((before, held_back.len()), (of_0_1_0, 1));
+    let (after, held_back) = cluster.settings_at(Format::V4);
+    assert_eq!((after.min_block_size, held_back.len()), (Some(512), 0));
+    assert!(after.generation > settings::generation(u32::MAX.into(), 1_000_000));
 }

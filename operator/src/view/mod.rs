@@ -5,14 +5,16 @@
 pub mod backup;
 pub mod datanodes;
 mod pod;
+pub mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use metafs_admin_api::{MemberProgress, NodeId, Role, Status};
+use metafs_admin_api::{Format, MemberProgress, NodeId, Role, Status};
 use metafs_namespace::settings::DeclaredRole;
 
 use self::datanodes::DataNodesView;
+use self::upgrade::UpgradeView;
 use crate::names::Group;
 
 pub use self::pod::PodView;
@@ -71,6 +73,7 @@ pub struct View {
     pub credentials_version: Option<String>,
     /// `None`: the cluster has no DataNodes.
     pub datanodes: Option<DataNodesView>,
+    pub upgrade: UpgradeView,
 }
 
 /// The observed state of one ordinal.
@@ -172,6 +175,23 @@ impl View {
             servers.max_by_key(|server| server.applied_index)
         };
         self.leader().map(|leader| leader.status).or_else(most_applied)
+    }
+
+    /// The status of each server that answers.
+    pub fn servers(&self) -> impl Iterator<Item = &Status> {
+        self.members.iter().filter_map(|member| member.server.as_ref())
+    }
+
+    /// The format version of the cluster. Without a leader, the servers that answer may be behind,
+    /// so what was recorded counts too.
+    pub fn format(&self) -> Format {
+        let known = match self.leader() {
+            Some(leader) => leader.status.format_version,
+            None => self.upgrade.lock.max(self.upgrade.last_format),
+        };
+        let id = &self.record.cluster_id;
+        let members = self.servers().filter(|server| id.is_some() && server.cluster_id == *id);
+        members.map(|server| server.format_version).fold(known, Format::max)
     }
 
     /// Forced roles by member name. `None`: no server answers.

@@ -18,9 +18,11 @@ use kube::{Client, ResourceExt};
 use serde_json::json;
 use tokio::task::JoinHandle;
 
-use crate::servers::Servers;
+use crate::servers::{OLD_IMAGE, Servers, build_of};
 
-/// Pods never start if the name of their image contains this.
+/// An image that no pod can pull.
+pub const MISSING: &str = "missing:1";
+/// If the name of an image contains this, it passes its check, but no server can pull it.
 pub const BROKEN: &str = "broken";
 /// Pods that request this much memory fit on no node.
 pub const TOO_MUCH_MEMORY: &str = "512Gi";
@@ -147,6 +149,9 @@ impl Loop {
         for pod in list {
             let node = pod.spec.as_ref().and_then(|spec| spec.node_name.clone());
             match node {
+                None if pod.labels().contains_key("metafs.dev/image-check") => {
+                    answer_check(&pods, &pod).await?;
+                }
                 None => self.bind(&pods, &pod, &lost).await?,
                 Some(node) if lost.contains(&node) => {
                     self.servers.stop(&pod.name_any());
@@ -359,13 +364,31 @@ impl Loop {
             let yaml: serde_yaml::Value =
                 serde_yaml::from_str(&config.data.unwrap()["server.yaml"]).unwrap();
             let filter = yaml["log"]["filter"].as_str().unwrap().to_owned();
-            self.servers
-                .start(&cluster, &name, &claim.uid().unwrap(), ip, key.unwrap(), filter)
-                .await;
+            self.servers.start(pod, &claim.uid().unwrap(), ip, key.unwrap(), filter).await;
         }
         self.running.insert(name, Running { uid: pod.uid().unwrap_or_default(), ip, ready: None });
         Ok(true)
     }
+}
+
+/// Reports the result of a pod that checks an image.
+async fn answer_check(pods: &Api<Pod>, pod: &Pod) -> Result<(), kube::Error> {
+    if pod.status.as_ref().is_some_and(|status| status.container_statuses.is_some()) {
+        return Ok(());
+    }
+    let image = pod.spec.as_ref().unwrap().containers[0].image.as_deref().unwrap();
+    let mut status = pod_status(image, true, false, new_address());
+    if image != MISSING {
+        let message = match image {
+            OLD_IMAGE => "--threads <THREADS> [env: METAFS_THREADS=]".to_owned(),
+            _ => json!(build_of(image)).to_string(),
+        };
+        status["phase"] = json!("Succeeded");
+        status["containerStatuses"][0]["state"] =
+            json!({ "terminated": { "exitCode": 0, "message": message } });
+    }
+    let patch = Patch::Strategic(json!({ "status": status }));
+    pods.patch_status(&pod.name_any(), &PatchParams::default(), &patch).await.map(drop)
 }
 
 /// Returns the name of a pod's first volume claim. Only this one gets a volume.

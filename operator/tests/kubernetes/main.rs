@@ -19,4 +19,5 @@ mod rolling;
 mod scaling;
 mod servers;
 mod tablestore;
+mod upgrades;
 mod volumes;

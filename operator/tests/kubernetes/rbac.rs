@@ -27,7 +27,9 @@ async fn chart_grants_only_the_needed_permissions() {
         ("", "secrets", "watch", true),
         ("", "pods", "delete", true),
         ("", "pods", "patch", true),
-        ("", "pods", "create", false),
+        // The operator creates the pod that checks an image.
+        ("", "pods", "create", true),
+        ("", "pods/log", "get", false),
         ("", "pods/status", "patch", false),
         ("", "pods/exec", "create", false),
         ("", "nodes", "get", true),

@@ -20,7 +20,7 @@ impl Simulator {
     /// Interrupts the formation: the server writes the cluster id to its volume, and dies before it
     /// has a log.
     pub fn interrupt_formation(&mut self, step: &Step) {
-        let Step::FormCluster { via, cluster_id, members: _ } = step else { return };
+        let Step::FormCluster { via, cluster_id, .. } = step else { return };
         if let Some(volume) = ordinal(via).and_then(|ordinal| self.volumes.get_mut(&ordinal)) {
             volume.cluster = Some(cluster_id.clone());
         }
@@ -49,7 +49,7 @@ impl Simulator {
             Step::AdoptClusterId { cluster_id } => {
                 self.record.cluster_id = Some(cluster_id.clone());
             }
-            Step::FormCluster { via, cluster_id, members } => {
+            Step::FormCluster { via, cluster_id, members, format: _ } => {
                 let Some(ordinal) = ordinal(via) else { return false };
                 if !self.is_up(ordinal) || self.membership.is_some() {
                     return false;
@@ -129,7 +129,7 @@ impl Simulator {
                 let Some(ordinal) = ordinal(pod) else { return false };
                 self.volumes.remove(&ordinal);
             }
-            Step::DataNodes(_) => return false,
+            Step::DataNodes(_) | Step::RaiseFormat { .. } => return false,
             Step::Shrink { group, to } => {
                 match group {
                     Group::Voters => self.voter_pods = *to,

@@ -11,6 +11,7 @@ use super::{
     GRACE, READ, SETTINGS_GENERATION, SimulatedPod, SimulatedVolume, Simulator, TICK, name,
 };
 use crate::names::Group;
+use crate::view::upgrade::UpgradeView;
 use crate::view::{MemberView, PodView, View, VolumeView};
 
 /// Log entries of a write. A member that lacks two writes still counts as caught up.
@@ -38,6 +39,7 @@ impl Simulator {
             node_loss_grace: GRACE,
             credentials_version: None,
             datanodes: None,
+            upgrade: UpgradeView::default(),
         }
     }
 
@@ -172,7 +174,7 @@ impl Simulator {
             },
             disk_used_bytes: 0,
             disk_free_bytes: 0,
-            uptime_seconds: 1,
+            uptime_seconds: 60,
         }
     }
 }

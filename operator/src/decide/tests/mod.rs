@@ -5,6 +5,7 @@ mod housekeeping;
 mod membership;
 mod properties;
 mod rolling;
+pub(crate) mod upgrade;
 mod volumes;
 
 use super::simulator::Simulator;
@@ -68,6 +69,7 @@ fn step_names(steps: &[Step]) -> Vec<&'static str> {
             Step::RecordRestore { .. } => "record restore",
             Step::AdoptClusterId { .. } => "adopt",
             Step::FormCluster { .. } => "form",
+            Step::RaiseFormat { .. } => "raise",
             Step::AddLearner { .. } => "learner",
             Step::SetVoters { .. } => "voters",
             Step::RemoveLearner { .. } => "remove learner",

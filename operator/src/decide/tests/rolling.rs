@@ -130,3 +130,17 @@ fn only_rollout_steps_interrupt_healthy_servers() {
     assert!(matches!(&broken.step, Some(Step::Restart { pod, .. }) if pod == "demo-1"));
     assert!(!broken.interrupts_healthy_server(&simulator.view()));
 }
+
+#[test]
+fn leadership_goes_to_the_next_ordinal_when_clients_know_its_address() {
+    for (leader, next) in [(2, 3), (4, 0)] {
+        let mut simulator = formed(5);
+        simulator.leader = simulator.volumes.get(&leader).map(|volume| volume.node);
+        let mut view = simulator.view();
+        view.members[leader as usize].pod.as_mut().unwrap().outdated = true;
+        let (to, name) = (view.members[next].node_id().unwrap(), format!("demo-{next}"));
+        assert_eq!(decide(&view).step, Some(Step::TransferLeader { to, name }));
+        view.members[next].server.as_mut().unwrap().uptime_seconds = 29;
+        assert_eq!(decide(&view).step, None);
+    }
+}

@@ -9,8 +9,9 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post, put};
 use axum::{Json, Router};
 use metafs_admin_api::{
-    ApiError, DatanodesStatus, Done, ErrorCode, Guard, InitRequest, LearnerRequest, LogLevel,
-    NodeId, Status, TransferRequest, VERSION, VERSION_HEADER, VotersRequest, authenticate,
+    ApiError, DatanodesStatus, Done, ErrorCode, Format, FormatRequest, Guard, InitRequest,
+    LearnerRequest, LogLevel, NodeId, Status, TransferRequest, VERSION, VERSION_HEADER,
+    VotersRequest, authenticate,
 };
 use metafs_namespace::Settings;
 use metafs_namespace::settings::DatanodeSettings;
@@ -52,6 +53,7 @@ pub fn routes(servers: Servers, pod: &str) -> Router {
     Router::new()
         .route("/v1/status", get(status))
         .route("/v1/init", post(init))
+        .route("/v1/format", put(raise_format))
         .route("/v1/learners", post(add_learner))
         .route("/v1/voters", put(set_voters))
         .route("/v1/members/{node}", delete(remove_member))
@@ -115,6 +117,10 @@ async fn init(
     server.handle(&headers, |shared, own| {
         let (claim, name) =
             (shared.servers[&own.pod].claim.clone(), shared.servers[&own.pod].cluster.clone());
+        let newest = shared.servers[&own.pod].build.formats.newest;
+        if newest == Format::V3 && request.format.is_some() {
+            return error(ErrorCode::BadRequest, "unknown field `format`");
+        }
         let volume = shared.volumes.get_mut(&claim).unwrap();
         if volume.cluster_id.is_some() {
             return error(ErrorCode::Conflict, "not pristine");
@@ -122,6 +128,7 @@ async fn init(
         volume.cluster_id = Some(request.cluster_id.clone());
         let cluster = shared.clusters.entry(name.clone()).or_default();
         cluster.id = request.cluster_id;
+        cluster.format = request.format.unwrap_or(newest);
         cluster.voters = request.members;
         cluster.first_settings = Some(request.settings.clone());
         cluster.settings = Some(request.settings);
@@ -129,6 +136,20 @@ async fn init(
         cluster.formed += 1;
         shared.elect(&name);
         Ok(Json(Done { applied_index: Some(1) }))
+    })
+}
+
+async fn raise_format(
+    State(server): State<Server>,
+    headers: HeaderMap,
+    Json(request): Json<FormatRequest>,
+) -> Answer<Done> {
+    server.handle_as_leader(&headers, |cluster| {
+        if let Some(message) = cluster.raise_error {
+            return error(ErrorCode::Conflict, message);
+        }
+        cluster.format = cluster.format.max(request.version);
+        Ok(Json(Done::default()))
     })
 }
 

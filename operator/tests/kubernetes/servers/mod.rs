@@ -10,13 +10,26 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt;
 use metafs_admin_api::{
-    BackupStatus, Health, Leader, Member, MemberProgress, NamespaceStats, NodeId, Phase, Role,
-    Status,
+    BackupStatus, Build, Format, FormatRange, Health, Leader, Member, MemberProgress,
+    NamespaceStats, NodeId, Phase, Role, Status,
 };
 use metafs_namespace::Settings;
 use metafs_namespace::settings::DeclaredRole;
 use tokio::task::JoinHandle;
+
+/// The image of 0.1.0. All others have the present release.
+pub const OLD_IMAGE: &str = "metafs:0.1.0";
+
+pub fn build_of(image: &str) -> Build {
+    let (version, commit, formats) = match image {
+        OLD_IMAGE => ("0.1.0", None, FormatRange::default()),
+        _ => ("0.2.0", Some("abc1234".into()), FormatRange::SUPPORTED),
+    };
+    Build { version: version.into(), commit, formats }
+}
 
 /// The identity that a server stores on its volume.
 #[derive(Clone, Debug)]
@@ -46,6 +59,9 @@ pub struct Cluster {
     pub backup: Option<BackupStatus>,
     /// The error that answers every change of the settings.
     pub settings_error: Option<&'static str>,
+    pub format: Format,
+    /// The error that answers every raise of the format version.
+    pub raise_error: Option<&'static str>,
 }
 
 impl Cluster {
@@ -57,6 +73,7 @@ impl Cluster {
 }
 
 struct Server {
+    build: Build,
     claim: String,
     cluster: String,
     member: Member,
@@ -91,15 +108,9 @@ impl Servers {
     }
 
     /// Starts the server of a pod on its volume.
-    pub async fn start(
-        &self,
-        cluster: &str,
-        pod: &str,
-        claim: &str,
-        ip: IpAddr,
-        key: String,
-        filter: String,
-    ) {
+    pub async fn start(&self, pod: &Pod, claim: &str, ip: IpAddr, key: String, filter: String) {
+        let build = build_of(pod.spec.as_ref().unwrap().containers[0].image.as_ref().unwrap());
+        let (cluster, pod) = (&pod.labels()["metafs.dev/cluster"], &pod.name_any());
         let listener = tokio::net::TcpListener::bind((ip, 8031)).await.unwrap();
         let routes = api::routes(self.clone(), pod);
         let task = tokio::spawn(async move {
@@ -119,6 +130,7 @@ impl Servers {
             shared.volumes.insert(claim.to_owned(), volume);
         }
         let server = Server {
+            build,
             claim: claim.to_owned(),
             cluster: cluster.to_owned(),
             member,
@@ -239,6 +251,11 @@ impl Servers {
         self.lock().clusters.entry(cluster.to_owned()).or_default().settings_error = error;
     }
 
+    /// Changes the replicated state of a cluster.
+    pub fn change(&self, cluster: &str, change: impl FnOnce(&mut Cluster)) {
+        change(self.lock().clusters.get_mut(cluster).unwrap());
+    }
+
     /// Makes another member the leader, as Raft may at any time.
     pub fn replace_leader(&self, cluster: &str) {
         let mut shared = self.lock();
@@ -347,11 +364,11 @@ impl Shared {
             cluster.learners.iter().map(|(node, member)| (*node, progress(node, member, false))),
         );
         Status {
-            version: "0.1.0".into(),
-            commit: None,
-            format_version: Default::default(),
-            supported_formats: Default::default(),
-            raft_protocol: 1,
+            version: server.build.version.clone(),
+            commit: server.build.commit.clone(),
+            format_version: cluster.format,
+            supported_formats: server.build.formats,
+            raft_protocol: 5,
             node_id: volume.node,
             own: server.member.clone(),
             cluster_id: volume.cluster_id.clone(),
@@ -396,7 +413,7 @@ impl Shared {
             },
             disk_used_bytes: 4096,
             disk_free_bytes: 1 << 30,
-            uptime_seconds: 1,
+            uptime_seconds: 60,
         }
     }
 }

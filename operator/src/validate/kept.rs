@@ -1,0 +1,100 @@
+//! Fields that keep their last value when they disappear from the resource.
+//!
+//! A rollback brings back an older definition of the resource, and the API server then drops the
+//! fields that it does not know. This looks like a removal by the user. So a field that protects
+//! something changes only when the user gives it another value.
+
+use std::collections::BTreeMap;
+
+use metafs_crds::{FormatVersion, MetadataClusterSpec};
+use serde_json::{Value, json};
+
+use super::invalid::Invalid;
+
+/// Whether a value protects more than the absence of its field does.
+type Protects = fn(&Value) -> bool;
+
+/// The kept fields. Each needs a value that switches it off, and has no default in the schema.
+const KEPT: &[(&str, Protects)] = &[
+    ("spec.formatVersion.pin", |pin| *pin != 0),
+    ("spec.formatVersion.raiseAfterSeconds", |seconds| {
+        seconds.as_u64() > Some(FormatVersion::DEFAULT_RAISE_AFTER_SECONDS.into())
+    }),
+    ("spec.limits.minBlockSizeBytes", |bytes| *bytes != 0),
+];
+
+/// Returns the spec with the recorded values of its absent fields, and updates `recorded` with the
+/// present ones.
+///
+/// # Errors
+/// A recorded value does not fit its field.
+pub fn complete(
+    spec: &MetadataClusterSpec,
+    recorded: &mut BTreeMap<String, String>,
+) -> Result<MetadataClusterSpec, Invalid> {
+    let mut spec = spec.clone();
+    for &(path, protects) in KEPT {
+        let unreadable = |error| {
+            Invalid::field(path, format!("its kept value is unreadable ({error}): set the field"))
+        };
+        let mut resource = json!({ "spec": spec });
+        let field = path.split('.').fold(&mut resource, |parent, name| &mut parent[name]);
+        if field.is_null() {
+            let Some(value) = recorded.get(path) else { continue };
+            *field = serde_json::from_str(value).map_err(unreadable)?;
+            spec = serde_json::from_value(resource["spec"].take()).map_err(unreadable)?;
+        } else if protects(field) {
+            recorded.insert(path.to_owned(), field.to_string());
+        } else {
+            recorded.remove(path);
+        }
+    }
+    Ok(spec)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn spec(pin: u32, seconds: u32, bytes: u64) -> MetadataClusterSpec {
+        serde_json::from_value(json!({
+            "formatVersion": { "pin": pin, "raiseAfterSeconds": seconds },
+            "limits": { "minBlockSizeBytes": bytes },
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn a_field_that_disappears_keeps_its_value_until_it_gets_another() {
+        let of_newer_operator = BTreeMap::from([("spec.future".to_owned(), "true".to_owned())]);
+        let mut recorded = of_newer_operator.clone();
+        let pruned = MetadataClusterSpec::default();
+        let (strict, lifted) = (spec(3, 604_800, 512), spec(0, 0, 0));
+        assert_eq!(complete(&strict, &mut recorded).unwrap(), strict);
+        assert_eq!(complete(&pruned, &mut recorded).unwrap(), strict);
+        assert_eq!(complete(&lifted, &mut recorded).unwrap(), lifted);
+        // A wait of 0 is not kept for the next upgrade.
+        assert_eq!(complete(&pruned, &mut recorded).unwrap(), pruned);
+        assert_eq!(recorded, of_newer_operator);
+    }
+
+    #[test]
+    fn an_unreadable_record_lifts_no_pin() {
+        for value in ["three", "-3"] {
+            let mut recorded = [("spec.formatVersion.pin".to_owned(), value.to_owned())].into();
+            let error = complete(&MetadataClusterSpec::default(), &mut recorded).unwrap_err();
+            assert!(error.to_string().starts_with("spec.formatVersion.pin: its kept"), "{error}");
+            assert_eq!(complete(&spec(3, 0, 0), &mut recorded).unwrap(), spec(3, 0, 0));
+        }
+    }
+
+    #[test]
+    fn every_kept_field_is_in_the_schema_without_a_default() {
+        let crd = metafs_crds::definition::metadatacluster().unwrap();
+        let root = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
+        for (path, _) in KEPT {
+            let field = path.split('.').fold(root, |parent, name| &parent["properties"][name]);
+            assert!(field.is_object() && field["default"].is_null(), "{path}: {field}");
+        }
+    }
+}
