@@ -17,6 +17,10 @@ const OBSERVER_READS: &str = "org.apache.hadoop.hdfs.server.namenode.ha.Observer
 const ACTIVE_ONLY: &str =
     "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider";
 
+/// Neither a lost node nor the former address of a restarted pod rejects connections. A client may
+/// try several of them in one call.
+const CONNECT_TIMEOUT_MS: u32 = 400;
+
 /// Value of `fs.defaultFS` for clients.
 pub fn uri(cluster: &ValidatedCluster) -> String {
     match cluster.datanodes {
@@ -61,8 +65,7 @@ pub(super) fn core(cluster: &ValidatedCluster) -> Vec<Line> {
         Line::Comment("hdfs:// works for everything, but needs DataNodes to write contents"),
         property("fs.defaultFS", uri(cluster)),
         property("fs.trash.interval", cluster.settings.trash_interval_minutes.to_string()),
-        // A lost node does not reject connections. Clients try the next server after 5 s.
-        property("ipc.client.connect.timeout", "5000"),
+        property("ipc.client.connect.timeout", CONNECT_TIMEOUT_MS.to_string()),
         // A server that hangs does not answer. The timeout must be longer than an observer delays a
         // read and than the leader waits for a quorum, or clients leave healthy servers.
         property(
@@ -124,16 +127,9 @@ pub(super) fn hdfs(cluster: &ValidatedCluster, pods: PodCounts) -> Vec<Line> {
             format!("hdfs://{active}"),
         ),
         property("dfs.client.failover.random.order", "false"),
-        // An election takes seconds. Clients retry quickly at first, then every 5 s, for about a
-        // minute in total.
-        property("dfs.client.failover.max.attempts", "20"),
-        property("dfs.client.failover.sleep.base.millis", "200"),
-        property("dfs.client.failover.sleep.max.millis", "5000"),
-        property("dfs.http.client.failover.max.attempts", "20"),
-        property("dfs.http.client.failover.sleep.base.millis", "200"),
-        property("dfs.http.client.failover.sleep.max.millis", "5000"),
-        // A lost node does not reject connections. Clients try the next server after 5 s.
-        property("dfs.webhdfs.socket.connect-timeout", "5s"),
+        // A client looks a name up again only after a timeout. The retry uses the new address.
+        property("dfs.client.failover.connection.retries.on.timeouts", "1"),
+        property("dfs.webhdfs.socket.connect-timeout", format!("{CONNECT_TIMEOUT_MS}ms")),
         property("dfs.webhdfs.socket.read-timeout", "60s"),
         Line::Comment(
             "for haadmin -failover: Raft prevents writes by an old leader, so no fencing is needed",
@@ -142,6 +138,16 @@ pub(super) fn hdfs(cluster: &ValidatedCluster, pods: PodCounts) -> Vec<Line> {
         property("dfs.replication", cluster.settings.default_replication.to_string()),
         property("dfs.blocksize", cluster.settings.default_block_size.to_string()),
     ]);
+    // The pause doubles with each server that a client tries. So it starts small enough for a
+    // transfer of the leadership, and all attempts together take about a minute.
+    for client in ["dfs.client", "dfs.http.client"] {
+        lines.extend([
+            property(format!("{client}.failover.max.attempts"), "40"),
+            property(format!("{client}.retry.max.attempts"), "40"),
+            property(format!("{client}.failover.sleep.base.millis"), "4"),
+            property(format!("{client}.failover.sleep.max.millis"), "2000"),
+        ]);
+    }
     // If no spare DataNode can replace one that restarts, a write continues with the others.
     let replication = u32::from(cluster.settings.default_replication);
     if cluster.datanodes.as_ref().is_some_and(|datanodes| datanodes.replicas <= replication) {
