@@ -40,7 +40,7 @@ async fn new_cluster_is_formed_once_and_reports_its_status() {
     assert_eq!(status.cluster_id, Some(replicated.id));
     assert_eq!(status.uri.as_deref(), Some("webhdfs://demo"));
     assert_eq!(status.leader, harness.servers().leader("demo"));
-    assert_eq!(status.version.as_deref(), Some("0.1.0"));
+    assert_eq!(status.version.as_deref(), Some("0.2.0"));
     assert_eq!(status.members.iter().filter(|member| member.role == MemberRole::Leader).count(), 1);
     assert!(status.members.iter().all(|member| member.ready && member.node_id.is_some()));
     for (type_, want) in [("Available", "True"), ("Progressing", "False"), ("Stalled", "False")] {
