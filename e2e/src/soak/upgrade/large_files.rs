@@ -51,7 +51,8 @@ impl LargeFiles {
     pub async fn verify_new(&mut self) -> anyhow::Result<()> {
         let failed = std::mem::take(&mut self.failed);
         ensure!(self.checked < self.acknowledged.len(), "no file was written: {failed:?}");
-        for (number, _) in failed {
+        for (number, error) in failed {
+            eprintln!("           {} was not written: {}", path(number), error.root_cause());
             self.servers.delete(&path(number)).await?;
         }
         while let Some(&number) = self.acknowledged.get(self.checked) {
@@ -72,7 +73,8 @@ impl LargeFiles {
     async fn write(&mut self, number: u64) -> anyhow::Result<()> {
         let query = format!("op=CREATE&replication=2&blocksize={BLOCK_SIZE}");
         let location = self.locate("PUT", number, &query).await?;
-        self.datanodes.put(location).body(content(number)).send().await?.error_for_status()?;
+        let response = self.datanodes.put(location).body(content(number)).send().await?;
+        ensure!(response.status().is_success(), "{:.300}", response.text().await?);
         Ok(())
     }
 
