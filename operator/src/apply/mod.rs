@@ -37,6 +37,8 @@ pub struct AppliedObjects {
     pub datanode_set: Option<StatefulSet>,
     /// The pod that checks the declared image.
     pub image_check: Option<Pod>,
+    /// Why that pod cannot be created.
+    pub image_check_error: Option<String>,
     /// A StatefulSet is being replaced. Until it exists again, the present pod template is unknown.
     pub replacing_set: bool,
     /// Why Kubernetes rejects larger volumes.
@@ -128,7 +130,10 @@ pub async fn apply(
 
     match image_check::apply(client, fetched.image_check.as_ref(), image_check.as_ref()).await {
         Ok(pod) => applied.image_check = pod,
-        Err(error) => applied.record(Err(error))?,
+        Err(error) if error.is_permanent() => {
+            applied.image_check_error = Some(error.user_message())
+        }
+        Err(error) => return Err(error),
     }
     for group in [Group::Voters, Group::ReadReplicas] {
         if fetched.stateful_set(group).is_none() {

@@ -129,7 +129,8 @@ pub(super) fn hdfs(cluster: &ValidatedCluster, pods: PodCounts) -> Vec<Line> {
         property("dfs.client.failover.random.order", "false"),
         // A client looks a name up again only after a timeout. The retry uses the new address.
         property("dfs.client.failover.connection.retries.on.timeouts", "1"),
-        property("dfs.webhdfs.socket.connect-timeout", format!("{CONNECT_TIMEOUT_MS}ms")),
+        // WebHDFS does not retry every connection, so TCP must have time to repeat a lost packet.
+        property("dfs.webhdfs.socket.connect-timeout", "1200ms"),
         property("dfs.webhdfs.socket.read-timeout", "60s"),
         Line::Comment(
             "for haadmin -failover: Raft prevents writes by an old leader, so no fencing is needed",
@@ -139,7 +140,7 @@ pub(super) fn hdfs(cluster: &ValidatedCluster, pods: PodCounts) -> Vec<Line> {
         property("dfs.blocksize", cluster.settings.default_block_size.to_string()),
     ]);
     // The pause doubles with each server that a client tries. So it starts small enough for a
-    // transfer of the leadership, and all attempts together take about a minute.
+    // transfer of the leadership, and all attempts over hdfs:// take about a minute.
     for client in ["dfs.client", "dfs.http.client"] {
         lines.extend([
             property(format!("{client}.failover.max.attempts"), "40"),

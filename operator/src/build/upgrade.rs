@@ -25,26 +25,35 @@ const ASK_VERSION: &str =
 /// Builds the ConfigMap of the record, with this image as the accepted one.
 pub fn record(cluster: &ValidatedCluster, image: &str) -> ConfigMap {
     let record = UpgradeRecord { image: Some(image.to_owned()), ..cluster.upgrade_record.clone() };
-    ConfigMap {
-        metadata: metadata(cluster, names::upgrade_record(&cluster.name)),
-        data: Some(record.to_data()),
-        ..ConfigMap::default()
-    }
+    let mut metadata = metadata(cluster, names::upgrade_record(&cluster.name));
+    // Kubernetes deletes an object with its last owner, so the record stays with kept volumes.
+    metadata.owner_references.get_or_insert_default().extend(cluster.secret_owner.clone());
+    ConfigMap { metadata, data: Some(record.to_data()), ..ConfigMap::default() }
 }
 
 /// The image for the pod template: the present one, until the declared one is accepted. A cluster
-/// that was never formed has nothing to lose, and gets the declared one at once.
+/// that was never formed has nothing to lose, and gets the declared one at once. So does a
+/// cluster in which a ready server runs it.
 pub fn template_image(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> String {
     let (declared, accepted) = (&cluster.declared_image, cluster.upgrade_record.image.as_ref());
-    let any_ready =
-        fetched.voter_set.as_ref().and_then(|set| set.status.as_ref()?.ready_replicas) > Some(0);
+    let is_ready = |pod: &&Pod| {
+        let mut conditions =
+            pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
+        conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
+    };
+    let ready = fetched.pods.iter().filter(is_ready);
+    let proven: Vec<_> = ready.filter_map(|pod| server_image(pod.spec.as_ref()?)).collect();
     // The Secret lacks the id for a while after a user has deleted it.
-    let is_formed = fetched.record().cluster_id.is_some() || any_ready;
-    if !is_formed || accepted == Some(declared) {
+    let is_formed = fetched.record().cluster_id.is_some() || !proven.is_empty();
+    if !is_formed || accepted == Some(declared) || proven.contains(&declared) {
         return declared.clone();
     }
-    let present = fetched.voter_template().and_then(|pod| pod.containers.first()?.image.as_ref());
+    let present = fetched.voter_template().and_then(server_image);
     present.or(accepted).unwrap_or(declared).clone()
+}
+
+fn server_image(pod: &PodSpec) -> Option<&String> {
+    pod.containers.iter().find(|container| container.name == names::CONTAINER)?.image.as_ref()
 }
 
 /// Builds the pod that checks the declared image. `None`: the image is accepted.
@@ -85,4 +94,27 @@ pub fn image_check(cluster: &ValidatedCluster) -> Option<Pod> {
         ..metadata(cluster, names::image_check(&cluster.name))
     };
     Some(Pod { metadata, spec: Some(spec), status: None })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::validate::tests::valid;
+    use metafs_crds::MetadataClusterSpec;
+
+    #[test]
+    fn an_image_that_a_ready_server_runs_needs_no_check() {
+        let mut cluster = valid(MetadataClusterSpec::default());
+        cluster.upgrade_record.image = Some("present".into());
+        let pod = |image: &str, ready: &str| {
+            let spec = json!({ "containers": [{ "name": names::CONTAINER, "image": image }] });
+            let status = json!({ "conditions": [{ "type": "Ready", "status": ready }] });
+            serde_json::from_value(json!({ "spec": spec, "status": status })).unwrap()
+        };
+        for (ready, expected) in [("True", "metafs:test"), ("False", "present")] {
+            let pods = vec![pod("present", "True"), pod("metafs:test", ready)];
+            let fetched = FetchedObjects { pods, ..FetchedObjects::default() };
+            assert_eq!(template_image(&cluster, &fetched), expected);
+        }
+    }
 }

@@ -186,6 +186,7 @@ async fn reconcile_cluster(
 /// Completes the validated spec with values that depend on existing objects.
 fn add_existing_state(cluster: &mut ValidatedCluster, fetched: &FetchedObjects) {
     cluster.image = build::upgrade::template_image(cluster, fetched);
+    cluster.secret_owner = fetched.secret.as_ref().and_then(|secret| secret.owner_ref(&()));
     cluster.new_volume_size = resize::new_volume_size(cluster, &fetched.claims);
     if let Some(tablestore) = &mut cluster.settings.tablestore {
         tablestore.stands_in_for = fetched.record().stands_in_for;

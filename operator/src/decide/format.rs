@@ -1,7 +1,7 @@
 //! Raises the format version, which ends the time in which an upgrade can be rolled back.
 //!
 //! 1. The wait starts when every member is ready, has the declared image and supports the version.
-//!    Whatever ends this state also ends the wait.
+//!    It ends when a pod is not ready, or is to be replaced.
 //! 2. The status of the resource has the start of the wait, and there is no raise without it. A
 //!    rollback removes it, both by the older operator and by the older definition of the resource.
 //! 3. The step locks out older operators first, and then raises the version.
@@ -46,9 +46,19 @@ pub fn plan(leader: Leader<'_>) -> Plan {
     }
 }
 
-/// The format version of a new cluster.
+/// The format version of a new cluster. One that replaces a lost cluster gets the version of that
+/// one, which its backup has too.
 pub fn first(view: &View) -> Format {
-    view.servers().map(|server| server.supported_formats.newest).fold(limit(view), Format::min)
+    let limit = if view.record.stands_in_for.is_some() { view.upgrade.lock } else { limit(view) };
+    view.servers().map(|server| server.supported_formats.newest).fold(limit, Format::min)
+}
+
+/// Whether a wait goes on although the operator misses an answer or sees an election.
+pub fn wait_continues(view: &View) -> bool {
+    let stays_ready = |member: &MemberView| {
+        member.pod.as_ref().is_some_and(|pod| pod.ready && !pod.outdated && !pod.terminating)
+    };
+    view.upgrade.next_image.is_none() && view.all_wanted().all(stays_ready)
 }
 
 fn limit(view: &View) -> Format {

@@ -7,6 +7,7 @@ use metafs_admin_api::{Build, FormatRange};
 
 use super::decision::{Decision, Reason};
 use super::step::Housekeeping;
+use crate::convert::sentence;
 use crate::names;
 use crate::view::View;
 use crate::view::upgrade::{ImageAnswer, NextImage};
@@ -35,7 +36,10 @@ pub fn check(view: &View) -> Option<Decision> {
         }
         ImageAnswer::Stuck(error) => {
             let message = format!(
-                "The servers keep their image, because {name} cannot be checked. {pod}: {error}"
+                "The servers keep their image, because {name} cannot be checked. {pod}: {} To \
+                 skip the check, write the image into the key `image` of ConfigMap {}.",
+                sentence(error),
+                names::upgrade_record(&view.cluster)
             );
             return Some(Decision::wait(Reason::PodStuck, message));
         }

@@ -28,7 +28,7 @@ use crate::fetch::FetchedObjects;
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
 use crate::validate::backup::ValidatedTablestore;
-use crate::view::upgrade::{NextImage, UpgradeView};
+use crate::view::upgrade::{ImageAnswer, NextImage, UpgradeView};
 use crate::view::{MemberView, View, VolumeView};
 
 pub use self::admin::AdminClients;
@@ -116,7 +116,10 @@ pub async fn observe(
         healthy_for: last.and_then(|last| upgrade::healthy_for(last, &members, now)),
         next_image: (cluster.image != cluster.declared_image).then(|| NextImage {
             name: cluster.declared_image.clone(),
-            answer: upgrade::image_answer(applied.image_check.as_ref(), now),
+            answer: match &applied.image_check_error {
+                Some(error) => ImageAnswer::Stuck(error.clone()),
+                None => upgrade::image_answer(applied.image_check.as_ref(), now),
+            },
         }),
     };
     let view = View {

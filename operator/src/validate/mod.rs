@@ -44,6 +44,8 @@ pub struct ValidatedCluster {
     pub generation: i64,
     /// The owner of the cluster's objects: this resource.
     pub owner: OwnerReference,
+    /// The second owner of what stays with the volumes: the cluster's Secret, if it exists.
+    pub secret_owner: Option<OwnerReference>,
     /// Declared number of voters; odd.
     pub replicas: u32,
     /// How many of the voters are observers.
@@ -208,6 +210,7 @@ pub fn validate(
         uid,
         generation,
         owner,
+        secret_owner: None,
         replicas,
         observers,
         read_replicas,

@@ -81,6 +81,16 @@ async fn neither_a_removed_pin_nor_a_rejected_raise_prevents_a_rollback() {
     harness.change("demo", json!({ "formatVersion": { "pin": null } })).await;
     until_reason(&harness, "FormatCurrent", "Pinned").await;
 
+    // The pin also stays with the kept volumes.
+    harness.api::<MetadataCluster>().delete("demo", &DeleteParams::default()).await.unwrap();
+    until("the pods to end", || async {
+        let pods = pod_uids(&harness, "demo").await;
+        if pods.is_empty() { Ok(()) } else { Err(pods) }
+    })
+    .await;
+    create(&harness, json!({ "replicas": 1, "formatVersion": { "raiseAfterSeconds": 0 } })).await;
+    until_reason(&harness, "FormatCurrent", "Pinned").await;
+
     harness.servers().change("demo", |cluster| cluster.raise_error = Some("demo-7 is absent"));
     harness.change("demo", json!({ "formatVersion": { "pin": 0 } })).await;
     harness.until_status("demo", "the error", |c| message(c, "Ready").contains("demo-7")).await;

@@ -76,6 +76,15 @@ fn a_new_cluster_gets_the_newest_format_that_operator_servers_and_pin_allow() {
 }
 
 #[test]
+fn the_replacement_of_a_lost_cluster_gets_its_format() {
+    let mut view = upgraded();
+    view.record.stands_in_for = Some("lost".into());
+    assert_eq!(format::first(&view), Format::V3);
+    (view.upgrade.lock, view.upgrade.pin) = (Format::V4, Some(Format::V3));
+    assert_eq!(format::first(&view), Format::V4);
+}
+
+#[test]
 fn an_interrupted_formation_gets_its_format_before_its_settings() {
     let mut view = upgraded();
     servers(&mut view).for_each(|server| server.settings_generation = None);

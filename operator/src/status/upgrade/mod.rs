@@ -25,12 +25,13 @@ pub fn format_version(
     if leader.is_none() && last.is_none() {
         return None;
     }
+    let running = view.upgrade.healthy_for.and_then(|_| last?.healthy_since.clone());
     let healthy_since = match leader.map(format::plan) {
         Some(Plan::Waiting(_) | Plan::Due(_)) => {
-            let running = view.upgrade.healthy_for.and_then(|_| last?.healthy_since.clone());
             running.or_else(|| convert::time(now.as_millisecond()))
         }
-        Some(Plan::Current | Plan::Pinned(_) | Plan::Blocked(..)) | None => None,
+        Some(Plan::Blocked(..)) | None => running.filter(|_| format::wait_continues(view)),
+        Some(Plan::Current | Plan::Pinned(_)) => None,
     };
     let end = |since: &Time| since.0.checked_add(view.upgrade.raise_after).ok().map(Time);
     let supported = view.servers().map(|server| server.supported_formats.newest.0).min();
@@ -77,7 +78,7 @@ fn format_current(view: &View) -> ConditionValue {
             ("Pinned", format!("To allow version {to}, set spec.formatVersion.pin to 0."))
         }
         Plan::Blocked(to, why) => {
-            ("WaitingForServers", format!("The wait for version {to} has not started: {why}"))
+            ("WaitingForServers", format!("Version {to} needs all servers: {why}"))
         }
         Plan::Waiting(to) => {
             let message = format!(

@@ -26,9 +26,12 @@ fn the_time_of_the_raise_stays_until_a_server_fails() {
     let first = status_at(&view, None, 100);
     assert_eq!(raise_time(&first), Some(86_500));
     assert_eq!(raise_time(&status_at(&view, Some(&first), 200)), Some(86_500));
-    view.upgrade.healthy_for = None;
-    assert_eq!(raise_time(&status_at(&view, Some(&first), 200)), Some(86_600));
+    let mut restarted = view.clone();
+    restarted.upgrade.healthy_for = None;
+    assert_eq!(raise_time(&status_at(&restarted, Some(&first), 200)), Some(86_600));
     view.members[3].server = None;
+    assert_eq!(raise_time(&status_at(&view, Some(&first), 200)), Some(86_500), "a missed answer");
+    view.members[3].pod.as_mut().unwrap().ready = false;
     let failed = status_at(&view, Some(&first), 200);
     assert_eq!(raise_time(&failed), None);
     assert!(condition_of(&failed, "FormatCurrent").message.contains("demo-read-0 does not answer"));
