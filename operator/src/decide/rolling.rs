@@ -16,7 +16,7 @@
 
 use std::time::Duration;
 
-use metafs_admin_api::Role;
+use metafs_admin_api::{Format, Role};
 
 use super::decision::{Decision, Reason};
 use super::membership::successor;
@@ -30,6 +30,9 @@ const READY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Seconds after which clients know the address of a restarted pod. Java caches a name for 30, and
 /// CoreDNS by default for 5.
 const DNS_SECONDS: u64 = 35;
+/// Time for which a leader of 0.1.0 may try to send its log to the former address of a pod,
+/// although its heartbeats arrive and the pod is ready.
+const RECONNECT: Duration = Duration::from_secs(10);
 
 /// Returns the next step of a rollout. `None`: all pods have the present template.
 pub fn next(leader: Leader<'_>) -> Option<Decision> {
@@ -75,7 +78,7 @@ pub fn next(leader: Leader<'_>) -> Option<Decision> {
     }
     let follower = outdated.iter().rev().find(|(member, _)| member.name != leader.member.name);
     if let Some((member, pod)) = follower {
-        if !leader.quorum_without(&member.name) {
+        if !leader.quorum_without(&member.name) || may_be_reconnecting(leader) {
             let message = format!(
                 "Rollout in progress: {progress}. Waiting, because {} is needed for a quorum.",
                 member.name
@@ -89,6 +92,13 @@ pub fn next(leader: Leader<'_>) -> Option<Decision> {
         return Some(restart(view, member, pod, "it is the only server"));
     }
     Some(transfer(leader))
+}
+
+/// Whether the log may not reach a restarted voter yet.
+fn may_be_reconnecting(leader: Leader<'_>) -> bool {
+    let mut pods = leader.view.wanted_voters().filter_map(|member| member.pod.as_ref());
+    leader.status.supported_formats.newest == Format::V3
+        && pods.any(|pod| !pod.outdated && pod.ready_for < RECONNECT)
 }
 
 /// Transfers the leadership, so that the leader can be restarted.

@@ -1,5 +1,7 @@
 //! Tests of rollouts.
 
+use std::time::Duration;
+
 use super::{formed, run_until_ready, step_names, steps_until_ready};
 use crate::decide::{Reason, Step, decide};
 
@@ -142,5 +144,17 @@ fn leadership_goes_to_the_next_ordinal_when_clients_know_its_address() {
         assert_eq!(decide(&view).step, Some(Step::TransferLeader { to, name }));
         view.members[next].server.as_mut().unwrap().uptime_seconds = 29;
         assert_eq!(decide(&view).step, None);
+    }
+}
+
+#[test]
+fn a_leader_of_0_1_0_gets_time_to_reconnect_before_the_next_restart() {
+    let mut simulator = formed(3);
+    simulator.template += 1;
+    let mut view = simulator.view();
+    for (seconds, restarts) in [(9, false), (10, true)] {
+        let pod = view.members[2].pod.as_mut().unwrap();
+        (pod.outdated, pod.ready_for) = (false, Duration::from_secs(seconds));
+        assert_eq!(decide(&view).step.is_some(), restarts);
     }
 }
