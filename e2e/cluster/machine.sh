@@ -55,6 +55,8 @@ start_network() {
   for node in "${NODES[@]}"; do
     ip address replace "$(node_address "$node")/32" dev "$BRIDGE"
   done
+  # Otherwise packets for the former address of a pod leave the machine by its default route.
+  ip route replace unreachable "$CLUSTER_CIDR"
   echo 1 >/proc/sys/net/ipv4/ip_forward
   # A firewall that forwards nothing by default, such as Docker's, needs rules for pods.
   if [[ $(nft list chain ip filter FORWARD 2>/dev/null) == *'policy drop'* ]]; then
@@ -71,6 +73,7 @@ stop_network() {
     iptables -D FORWARD -s "$CLUSTER_CIDR" -j ACCEPT || true
     iptables -D FORWARD -d "$CLUSTER_CIDR" -j ACCEPT || true
   fi
+  ip route delete unreachable "$CLUSTER_CIDR" 2>/dev/null || true
   ip link delete "$BRIDGE" 2>/dev/null || true
   for family in ip ip6; do
     nft delete table "$family" kube-proxy 2>/dev/null || true
