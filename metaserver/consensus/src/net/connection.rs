@@ -10,6 +10,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
@@ -30,6 +32,9 @@ const WRITE_BUFFER: usize = 256 << 10;
 
 /// First backoff between attempts to connect. It doubles up to [`Context::max_backoff`].
 const MIN_BACKOFF: Duration = Duration::from_millis(20);
+
+/// Time without an answer after which another attempt to connect starts.
+const CONNECT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Minimum time between two log lines about the same connection error.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
@@ -224,12 +229,24 @@ pub async fn write_frames(
 pub async fn dial(context: &Context, to: u64, addr: &str) -> Result<TcpStream, HandshakeError> {
     let timeout = |_| io::Error::from(io::ErrorKind::TimedOut);
     let attempt = async {
-        let mut stream = TcpStream::connect(addr).await?;
+        let mut stream = first_answer(|| TcpStream::connect(addr)).await?;
         stream.set_nodelay(true)?;
         handshake::connect(context, &mut stream, to).await?;
         Ok(stream)
     };
     tokio::time::timeout(context.request_timeout, attempt).await.map_err(timeout)?
+}
+
+/// Starts attempts until one of them ends. The former address of a restarted member may never
+/// answer, and each attempt looks the name up again. Earlier ones go on, for slow networks.
+async fn first_answer<F: Future>(mut attempt: impl FnMut() -> F) -> F::Output {
+    let mut attempts = FuturesUnordered::new();
+    loop {
+        attempts.push(attempt());
+        if let Ok(Some(answer)) = tokio::time::timeout(CONNECT_INTERVAL, attempts.next()).await {
+            return answer;
+        }
+    }
 }
 
 /// Keeps a connection to a member and reconnects when needed.
@@ -351,5 +368,19 @@ mod tests {
             assert!(failure.retry_at <= Instant::now() + member.context.max_backoff);
             failure.retry_at = Instant::now();
         }
+    }
+
+    #[tokio::test]
+    async fn an_attempt_without_an_answer_does_not_delay_the_next() {
+        let mut answers = [None, Some("new address")].into_iter();
+        let attempt = || {
+            let answer = answers.next().flatten();
+            async move {
+                let Some(answer) = answer else { return std::future::pending().await };
+                answer
+            }
+        };
+        let answer = tokio::time::timeout(Duration::from_secs(30), first_answer(attempt)).await;
+        assert_eq!(answer, Ok("new address"));
     }
 }
