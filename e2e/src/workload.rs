@@ -87,6 +87,11 @@ pub struct Endpoints {
 }
 
 impl Endpoints {
+    /// Servers of which clients use only WebHDFS.
+    pub fn webhdfs(addresses: Vec<SocketAddr>) -> Self {
+        Self { webhdfs: addresses, rpc: Vec::new(), observers: Vec::new() }
+    }
+
     pub fn of(cluster: &Cluster) -> Self {
         let declared = &cluster.settings().observers;
         let all = cluster.servers().iter().enumerate();
