@@ -1,0 +1,1 @@
+//! Block tokens, and the protection of data transfer.

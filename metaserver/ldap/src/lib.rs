@@ -1,0 +1,1 @@
+//! Users' groups from an LDAP server.

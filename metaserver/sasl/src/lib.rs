@@ -1,0 +1,1 @@
+//! The mechanisms of SASL that Hadoop uses, and the rules for principals' names.
