@@ -72,6 +72,8 @@ pub(crate) struct Datanode {
     pub highest: Counters,
     /// A hash of the UUID.
     pub seed: u64,
+    /// The term, the version and the time of the last command with block keys.
+    pub keys_sent: Option<(u64, u64, Instant)>,
     /// Empty unless this server leads.
     pub orders: Orders,
 }
@@ -100,6 +102,7 @@ impl Datanode {
             service: Service::InService,
             dead_after: Duration::MAX,
             scheduled: Mutex::default(),
+            keys_sent: None,
             orders: Orders::default(),
         }
     }
@@ -112,6 +115,7 @@ impl Datanode {
         (self.last_seen, self.registered) = (now, now);
         (self.is_reported, self.is_replaced, self.must_register) = (false, false, false);
         self.has_failed = false;
+        self.keys_sent = None;
         self.highest = Counters::default();
         self.orders.distrust();
     }

@@ -7,9 +7,12 @@ use metafs_datanodes::{
     AdminState, DatanodeInfo, Location, Registration, StorageKind, StorageReport,
 };
 use metafs_frontend::Backend;
+use metafs_namespace::access::Access;
 use metafs_namespace::blocks::Block;
+use metafs_namespace::{ErrorKind, Failure};
 
 use crate::call::{Call, CallResult, decode_nested};
+use crate::file_rights::{self, Subject};
 use crate::proto::hdfs::datanode_info_proto::AdminState as AdminStateProto;
 use crate::proto::hdfs::{
     BlockProto, DatanodeIdProto, DatanodeInfoProto, DatanodeStorageProto, ExtendedBlockProto,
@@ -187,7 +190,7 @@ pub(crate) fn add_locations(block: &mut LocatedBlockProto, locations: Vec<Locati
     }
 }
 
-/// Marks the replicas that a client or a DataNode has found damaged. Both send the same request.
+/// Marks the replicas that a client has found damaged. In a secure cluster it must be a reader.
 ///
 /// Only the active server accepts it, as in HDFS.
 pub(crate) async fn report_bad_blocks<B: Backend>(
@@ -196,15 +199,35 @@ pub(crate) async fn report_bad_blocks<B: Backend>(
 ) -> CallResult {
     let ReportBadBlocksRequestProto { blocks } = decode_nested(request)?;
     call.read_active(|_, _| Ok(())).await?;
-    for LocatedBlockProto { b, locs, .. } in blocks {
-        let (block, reporter) = (block(&b), call.context.ip);
-        for datanode in locs.iter().map(|location| &location.id.datanode_uuid) {
-            if call.backend().datanodes().mark_damaged(datanode, &block, Instant::now()) {
-                tracing::warn!(%reporter, %block, datanode, "a replica is corrupt");
+    if call.backend().security().is_on() {
+        for located in &blocks {
+            let subject = Subject::Block(located.b.block_id);
+            let check = call.read_active(|view, caller| {
+                match file_rights::check(view, caller, subject, Access::READ) {
+                    // The file was deleted during the read.
+                    Err(Failure::Fs(error)) if error.kind == ErrorKind::FileNotFound => Ok(false),
+                    result => result.map(|()| true),
+                }
+            });
+            if check.await? {
+                mark_damaged(call, located);
             }
+            tokio::task::yield_now().await;
         }
+    } else {
+        blocks.iter().for_each(|located| mark_damaged(call, located));
     }
     Ok(Vec::new())
+}
+
+/// Marks the replicas of a block at its locations.
+pub(crate) fn mark_damaged<B: Backend>(call: &Call<'_, B>, located: &LocatedBlockProto) {
+    let (block, reporter) = (block(&located.b), call.context.ip);
+    for datanode in located.locs.iter().map(|location| &location.id.datanode_uuid) {
+        if call.backend().datanodes().mark_damaged(datanode, &block, Instant::now()) {
+            tracing::warn!(%reporter, %block, datanode, "a replica is corrupt");
+        }
+    }
 }
 
 /// Returns the time in milliseconds since the epoch.

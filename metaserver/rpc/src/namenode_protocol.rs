@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use metafs_datanodes::Location;
 use metafs_frontend::Backend;
+use metafs_frontend::data_transfer::BlockAccess;
 use metafs_namespace::blocks::{Block, FileBlock};
 
 use crate::call::{Call, CallResult, decode, encode};
@@ -16,9 +17,7 @@ use crate::proto::hdfs::namenode::{
     GetBlockKeysResponseProto, GetBlocksRequestProto, GetBlocksResponseProto,
     IsRollingUpgradeResponseProto, IsUpgradeFinalizedResponseProto,
 };
-use crate::proto::hdfs::{
-    BlockWithLocationsProto, BlocksWithLocationsProto, ExportedBlockKeysProto, VersionResponseProto,
-};
+use crate::proto::hdfs::{BlockWithLocationsProto, BlocksWithLocationsProto, VersionResponseProto};
 
 /// Limit of blocks in one answer to the Balancer. It asks again for more.
 const MAX_BLOCKS: usize = 500;
@@ -82,10 +81,14 @@ fn with_locations(block: Block, locations: Vec<Location>) -> BlockWithLocationsP
     proto
 }
 
-/// Returns that block tokens are off.
+/// Returns the keys with which the Balancer makes its tokens, or that block tokens are off.
 async fn block_keys<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
-    encode(&GetBlockKeysResponseProto { keys: Some(ExportedBlockKeysProto::default()) })
+    if call.backend().security().is_on() {
+        // Another server may have old keys, or old settings about who is a superuser.
+        call.read_active(|_, _| Ok(())).await?;
+    }
+    encode(&GetBlockKeysResponseProto { keys: Some(BlockAccess::of(call.backend())?.export()) })
 }
 
 async fn is_upgrade_finalized<B: Backend>(_call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {

@@ -90,6 +90,28 @@ impl Datanodes {
         Ok(HeartbeatReply { report_lease: lease.unwrap_or(0), commands })
     }
 
+    /// Returns whether a DataNode is due to get this version of the block keys, and records that.
+    ///
+    /// It does not confirm them. So it gets them again in each term, and after the time `repeat`.
+    pub fn take_key_update(
+        &self,
+        uuid: &str,
+        term: u64,
+        version: u64,
+        repeat: Duration,
+        now: Instant,
+    ) -> bool {
+        let mut state = self.state.write();
+        let Some(datanode) = state.datanodes.get_mut(uuid) else { return false };
+        let is_due = datanode.keys_sent.is_none_or(|(sent_term, sent_version, time)| {
+            (sent_term, sent_version) != (term, version) || now >= time + repeat
+        });
+        if is_due {
+            datanode.keys_sent = Some((term, version, now));
+        }
+        is_due
+    }
+
     /// Makes a DataNode register and send a full report, because some of its events are lost.
     pub fn require_registration(&self, uuid: &str) {
         if let Some(datanode) = self.state.write().datanodes.get_mut(uuid) {

@@ -17,6 +17,7 @@ use metafs_namespace::{Caller, ErrorKind, Failure, FsError, Mutation, Reply, pat
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
+use super::access::BlockAccess;
 use super::writer::write_replica;
 use crate::backend::{Backend, CommittedView, Freshness};
 use crate::checksum::is_valid_block_size;
@@ -229,8 +230,9 @@ impl<B: Backend> Move<B> {
         };
         let block = Block { length: data.len() as u64, ..added.block };
         let pool = &self.backend.block_pool().await?.pool_id;
+        let access = &BlockAccess::of(&*self.backend)?;
         let writes = locations.into_iter().map(|location| async move {
-            timeout(WRITE_TIMEOUT, write_replica(&location, pool, block, data)).await?
+            timeout(WRITE_TIMEOUT, write_replica(access, &location, pool, block, data)).await?
         });
         let results: Vec<io::Result<()>> = join_all(writes).await;
         let written = results.iter().flatten().count();

@@ -747,6 +747,57 @@ pub struct StorageUuidsProto {
     #[prost(string, repeated, tag = "1")]
     pub storage_uuids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DataEncryptionKeyProto {
+    #[prost(uint32, required, tag = "1")]
+    pub key_id: u32,
+    #[prost(string, required, tag = "2")]
+    pub block_pool_id: ::prost::alloc::string::String,
+    #[prost(bytes = "vec", required, tag = "3")]
+    pub nonce: ::prost::alloc::vec::Vec<u8>,
+    #[prost(bytes = "vec", required, tag = "4")]
+    pub encryption_key: ::prost::alloc::vec::Vec<u8>,
+    #[prost(uint64, required, tag = "5")]
+    pub expiry_date: u64,
+    #[prost(string, optional, tag = "6")]
+    pub encryption_algorithm: ::core::option::Option<::prost::alloc::string::String>,
+}
+/// "in" and "out" are the directions at the DataNode.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CipherOptionProto {
+    #[prost(enumeration = "CipherSuiteProto", required, tag = "1")]
+    pub suite: i32,
+    #[prost(bytes = "vec", optional, tag = "2")]
+    pub in_key: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
+    #[prost(bytes = "vec", optional, tag = "3")]
+    pub in_iv: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
+    #[prost(bytes = "vec", optional, tag = "4")]
+    pub out_key: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
+    #[prost(bytes = "vec", optional, tag = "5")]
+    pub out_iv: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
+}
+/// The identifier of a block token.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BlockTokenSecretProto {
+    #[prost(uint64, optional, tag = "1")]
+    pub expiry_date: ::core::option::Option<u64>,
+    #[prost(uint32, optional, tag = "2")]
+    pub key_id: ::core::option::Option<u32>,
+    #[prost(string, optional, tag = "3")]
+    pub user_id: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, optional, tag = "4")]
+    pub block_pool_id: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(uint64, optional, tag = "5")]
+    pub block_id: ::core::option::Option<u64>,
+    #[prost(enumeration = "AccessModeProto", repeated, packed = "false", tag = "6")]
+    pub modes: ::prost::alloc::vec::Vec<i32>,
+    #[prost(enumeration = "StorageTypeProto", repeated, packed = "false", tag = "7")]
+    pub storage_types: ::prost::alloc::vec::Vec<i32>,
+    #[prost(string, repeated, tag = "8")]
+    pub storage_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(bytes = "vec", optional, tag = "9")]
+    pub handshake_secret: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
+}
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum StorageTypeProto {
@@ -923,6 +974,48 @@ impl ChecksumTypeProto {
             _ => None,
         }
     }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum AccessModeProto {
+    Read = 1,
+    Write = 2,
+    Copy = 3,
+    Replace = 4,
+}
+impl AccessModeProto {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Read => "READ",
+            Self::Write => "WRITE",
+            Self::Copy => "COPY",
+            Self::Replace => "REPLACE",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "READ" => Some(Self::Read),
+            "WRITE" => Some(Self::Write),
+            "COPY" => Some(Self::Copy),
+            "REPLACE" => Some(Self::Replace),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetReplicaVisibleLengthRequestProto {
+    #[prost(message, required, tag = "1")]
+    pub block: ExtendedBlockProto,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetReplicaVisibleLengthResponseProto {
+    #[prost(uint64, required, tag = "1")]
+    pub length: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetBlockLocationsRequestProto {
@@ -1669,6 +1762,11 @@ pub struct CheckAccessRequestProto {
 pub struct HaServiceStateResponseProto {
     #[prost(enumeration = "super::common::HaServiceStateProto", required, tag = "1")]
     pub state: i32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetDataEncryptionKeyResponseProto {
+    #[prost(message, optional, tag = "1")]
+    pub data_encryption_key: ::core::option::Option<DataEncryptionKeyProto>,
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -2435,6 +2533,66 @@ pub struct OpBlockChecksumResponseProto {
     pub crc_type: ::core::option::Option<i32>,
     #[prost(message, optional, tag = "5")]
     pub block_checksum_options: ::core::option::Option<BlockChecksumOptionsProto>,
+}
+/// A step of the SASL handshake.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DataTransferEncryptorMessageProto {
+    #[prost(
+        enumeration = "data_transfer_encryptor_message_proto::DataTransferEncryptorStatus",
+        required,
+        tag = "1"
+    )]
+    pub status: i32,
+    #[prost(bytes = "vec", optional, tag = "2")]
+    pub payload: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
+    #[prost(string, optional, tag = "3")]
+    pub message: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(message, repeated, tag = "4")]
+    pub cipher_option: ::prost::alloc::vec::Vec<CipherOptionProto>,
+    #[prost(bool, optional, tag = "6")]
+    pub access_token_error: ::core::option::Option<bool>,
+}
+/// Nested message and enum types in `DataTransferEncryptorMessageProto`.
+pub mod data_transfer_encryptor_message_proto {
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
+    #[repr(i32)]
+    pub enum DataTransferEncryptorStatus {
+        Success = 0,
+        ErrorUnknownKey = 1,
+        Error = 2,
+    }
+    impl DataTransferEncryptorStatus {
+        /// String value of the enum field names used in the ProtoBuf definition.
+        ///
+        /// The values are not transformed in any way and thus are considered stable
+        /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+        pub fn as_str_name(&self) -> &'static str {
+            match self {
+                Self::Success => "SUCCESS",
+                Self::ErrorUnknownKey => "ERROR_UNKNOWN_KEY",
+                Self::Error => "ERROR",
+            }
+        }
+        /// Creates an enum from field names used in the ProtoBuf definition.
+        pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+            match value {
+                "SUCCESS" => Some(Self::Success),
+                "ERROR_UNKNOWN_KEY" => Some(Self::ErrorUnknownKey),
+                "ERROR" => Some(Self::Error),
+                _ => None,
+            }
+        }
+    }
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

@@ -7,7 +7,9 @@ use std::net::IpAddr;
 use std::time::Instant;
 
 use metafs_datanodes::{Datanodes, Location, placement};
+use metafs_frontend::data_transfer::{BlockAccess, Mode};
 use metafs_frontend::{Backend, CommittedView};
+use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, LAST_RESERVED_BLOCK, Target};
 use metafs_namespace::command::Mutation;
 use metafs_namespace::reply::FileEnd;
@@ -16,6 +18,7 @@ use metafs_namespace::{ErrorKind, FsError, Reply, path};
 use crate::call::{Call, CallResult, decode, encode};
 use crate::datanodes::{REPORT_TIMEOUT, add_locations, block, located_block};
 use crate::error::RpcError;
+use crate::file_rights::{self, Subject};
 use crate::proto::hdfs::{
     AbandonBlockRequestProto, AddBlockFlagProto, AddBlockRequestProto, AddBlockResponseProto,
     DatanodeInfoProto, ExtendedBlockProto, GetAdditionalDatanodeRequestProto,
@@ -24,18 +27,37 @@ use crate::proto::hdfs::{
     UpdatePipelineRequestProto,
 };
 
-/// Returns the inode that a client has opened, from the id in its request.
+/// Returns the inode that a client has opened, from the id in its request. Checks its right.
 pub(super) async fn opened_inode<B: Backend>(
     call: &Call<'_, B>,
     path: &str,
     file_id: Option<u64>,
 ) -> Result<u64, RpcError> {
-    if let Some(inode) = file_id.filter(|id| *id != 0) {
-        return Ok(inode);
+    let inode = match file_id.filter(|id| *id != 0) {
+        Some(inode) => inode,
+        // Clients before Hadoop 2.1 send no id and mean the file at the path.
+        None => {
+            let found = call.read_active(|view, caller| view.file_status(caller, path)).await?;
+            found.ok_or_else(|| no_file(path))?.inode
+        }
+    };
+    file_rights::require(call, Subject::File { path, inode }, Access::WRITE).await?;
+    Ok(inode)
+}
+
+/// Adds a token to a block, in a secure cluster. The caller's right must have been checked.
+pub(super) async fn add_token<B: Backend>(
+    call: &Call<'_, B>,
+    block: &mut LocatedBlockProto,
+    mode: Mode,
+) -> Result<(), RpcError> {
+    if call.backend().security().is_on() {
+        // The pool of `block` may come from the request.
+        let pool = Box::pin(call.backend().block_pool()).await?.pool_id;
+        let (access, user) = (BlockAccess::of(call.backend())?, &call.context.identity.user);
+        block.block_token = access.token(user, &pool, block.b.block_id, mode);
     }
-    // Clients before Hadoop 2.1 send no id and mean the file at the path.
-    let found = call.read_active(|view, caller| view.file_status(caller, path)).await?;
-    found.map(|status| status.inode).ok_or_else(|| no_file(path).into())
+    Ok(())
 }
 
 fn no_file(path: &str) -> FsError {
@@ -138,7 +160,8 @@ pub(super) async fn add_block<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
     // A repeated call gets the block and the pipeline of the first one.
     let locations = datanodes.pipeline(&added.pipeline, Instant::now());
     let pool = call.backend().block_pool().await?.pool_id;
-    let block = located_block(&pool, added.offset, added.block, locations);
+    let mut block = located_block(&pool, added.offset, added.block, locations);
+    add_token(call, &mut block, Mode::Write).await?;
     encode(&AddBlockResponseProto { block })
 }
 
@@ -206,11 +229,17 @@ pub(super) async fn additional_datanode<B: Backend>(
     } = decode(request)?;
     let path = path::normalize(src)?;
     let inode = opened_inode(call, &path, file_id).await?;
-    let FileEnd { file, .. } = file_end(call, &path, inode).await?;
+    let FileEnd { file, last, .. } = file_end(call, &path, inode).await?;
     if file.lease.as_ref().is_none_or(|lease| *lease.holder != *client_name) {
         let message = format!("Client (={client_name:.256}) is not the lease owner of {path}");
         return Err(FsError::new(ErrorKind::LeaseExpired, message).into());
     }
+    if call.backend().security().is_on() && last.is_none_or(|last| last.block.id != blk.block_id) {
+        let message = format!("blk_{} is not the last block of {path}", blk.block_id);
+        return Err(FsError::new(ErrorKind::AccessControl, message).into());
+    }
+    // A token to copy a block also lets the client read it.
+    file_rights::require(call, Subject::File { path: &path, inode }, Access::READ).await?;
     check_storages(existings.len(), existing_storage_uuids.len())?;
     let placement = placement::Request {
         replicas: usize::try_from(num_additional_nodes).unwrap_or(usize::MAX),
@@ -229,6 +258,7 @@ pub(super) async fn additional_datanode<B: Backend>(
         ..LocatedBlockProto::default()
     };
     add_locations(&mut block, call.backend().datanodes().choose(&placement, Instant::now()));
+    add_token(call, &mut block, Mode::Copy).await?;
     encode(&GetAdditionalDatanodeResponseProto { block })
 }
 
@@ -249,13 +279,15 @@ pub(super) async fn update_block_for_pipeline<B: Backend>(
     request: &[u8],
 ) -> CallResult {
     let UpdateBlockForPipelineRequestProto { block, client_name: holder } = decode(request)?;
+    file_rights::require(call, Subject::Block(block.block_id), Access::WRITE).await?;
     let mutation = Mutation::NewGenerationStamp { holder, block: block.block_id };
     let Reply::GenerationStamp(generation_stamp) = call.write(mutation).await? else {
         return Err(RpcError::io("The generation stamp was not returned"));
     };
     // The client knows the DataNodes and the offset, for which HDFS sends -1.
     let b = ExtendedBlockProto { generation_stamp, ..block };
-    let block = LocatedBlockProto { b, offset: u64::MAX, ..LocatedBlockProto::default() };
+    let mut block = LocatedBlockProto { b, offset: u64::MAX, ..LocatedBlockProto::default() };
+    add_token(call, &mut block, Mode::Write).await?;
     encode(&UpdateBlockForPipelineResponseProto { block })
 }
 
@@ -267,6 +299,7 @@ pub(super) async fn update_pipeline<B: Backend>(
     let UpdatePipelineRequestProto { client_name, old_block, new_block, new_nodes, storage_ids } =
         decode(request)?;
     check_storages(new_nodes.len(), storage_ids.len())?;
+    file_rights::require(call, Subject::Block(old_block.block_id), Access::WRITE).await?;
     let pipeline = new_nodes
         .into_iter()
         .zip(storage_ids)

@@ -3,7 +3,9 @@
 use std::time::Instant;
 
 use metafs_datanodes::{AdminState, BlocksStatus, DatanodeInfo};
+use metafs_frontend::data_transfer::BlockAccess;
 use metafs_frontend::{Backend, SafeMode, Space, storage_policy};
+use metafs_namespace::blocks::INLINE_POOL;
 
 use super::convert;
 use crate::call::{Call, CallResult, decode, encode};
@@ -12,11 +14,12 @@ use crate::error::RpcError;
 use crate::ha_protocol::role_to_proto;
 use crate::proto::hdfs::{
     ChecksumTypeProto, DatanodeReportTypeProto, DatanodeStorageReportProto, FsServerDefaultsProto,
-    GetDatanodeReportRequestProto, GetDatanodeReportResponseProto,
-    GetDatanodeStorageReportRequestProto, GetDatanodeStorageReportResponseProto,
-    GetFsEcBlockGroupStatsResponseProto, GetFsReplicatedBlockStatsResponseProto,
-    GetFsStatsResponseProto, GetServerDefaultsResponseProto, GetStoragePoliciesResponseProto,
-    HaServiceStateResponseProto, ListCacheDirectivesResponseProto, ListCachePoolsResponseProto,
+    GetDataEncryptionKeyResponseProto, GetDatanodeReportRequestProto,
+    GetDatanodeReportResponseProto, GetDatanodeStorageReportRequestProto,
+    GetDatanodeStorageReportResponseProto, GetFsEcBlockGroupStatsResponseProto,
+    GetFsReplicatedBlockStatsResponseProto, GetFsStatsResponseProto,
+    GetServerDefaultsResponseProto, GetStoragePoliciesResponseProto, HaServiceStateResponseProto,
+    ListCacheDirectivesResponseProto, ListCachePoolsResponseProto,
     ListEncryptionZonesResponseProto, SafeModeActionProto, SetBalancerBandwidthRequestProto,
     SetSafeModeRequestProto, SetSafeModeResponseProto, UpgradeStatusResponseProto,
 };
@@ -26,7 +29,7 @@ pub(super) async fn server_defaults<B: Backend>(
     _request: &[u8],
 ) -> CallResult {
     call.read(|_, _| Ok(())).await?;
-    let settings = call.settings()?;
+    let (settings, security) = (call.settings()?, call.backend().security());
     encode(&GetServerDefaultsResponseProto {
         server_defaults: FsServerDefaultsProto {
             block_size: settings.default_block_size,
@@ -34,7 +37,7 @@ pub(super) async fn server_defaults<B: Backend>(
             write_packet_size: 64 << 10,
             replication: settings.default_replication.into(),
             file_buffer_size: 4096,
-            encrypt_data_transfer: Some(false),
+            encrypt_data_transfer: Some(security.is_on() && security.encrypt_data_transfer),
             trash_interval: Some(settings.trash_interval_minutes.into()),
             checksum_type: Some(ChecksumTypeProto::ChecksumCrc32c.into()),
             // Empty means that there is no key provider. Without the field, clients would use the
@@ -44,6 +47,21 @@ pub(super) async fn server_defaults<B: Backend>(
             snapshot_trash_root_enabled: Some(false),
         },
     })
+}
+
+/// Returns the key for a client's connections to DataNodes. The response is empty if it needs none.
+pub(super) async fn data_encryption_key<B: Backend>(
+    call: &mut Call<'_, B>,
+    _request: &[u8],
+) -> CallResult {
+    let pool = call.read(|view, _| Ok(view.block_pool()?)).await?;
+    let pool_id = pool.as_ref().map_or(INLINE_POOL, |pool| &pool.pool_id);
+    let mut key = BlockAccess::of(call.backend())?.encryption_key(pool_id);
+    if let (None, Some(key)) = (pool, &mut key) {
+        // The client must not keep it. It is good for inline files, but not for the first DataNode.
+        key.expiry_date = 0;
+    }
+    encode(&GetDataEncryptionKeyResponseProto { data_encryption_key: key })
 }
 
 pub(super) async fn storage_policies<B: Backend>(

@@ -2,8 +2,9 @@
 
 use std::time::Instant;
 
-use metafs_frontend::data_transfer::mover;
+use metafs_frontend::data_transfer::{Mode, mover};
 use metafs_frontend::{Backend, erasure_coding, storage_policy};
+use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, FileBlocks};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation};
 use metafs_namespace::reply::{FileEnd, FileStatus};
@@ -15,6 +16,7 @@ use super::located::Locator;
 use crate::call::{Call, CallResult, decode, encode};
 use crate::datanodes::{self, REPORT_TIMEOUT};
 use crate::error::RpcError;
+use crate::file_rights::{self, Subject};
 use crate::proto::hdfs::{
     AppendRequestProto, AppendResponseProto, CompleteRequestProto, CompleteResponseProto,
     CreateRequestProto, CreateResponseProto, FsyncRequestProto, LocatedBlockProto,
@@ -88,10 +90,13 @@ pub(super) async fn append<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     check_last_block(call, &path).await?;
     let mutation = Mutation::Append { path, holder: client_name, create: None };
     let stat = opened_status(call.write_at_most_once(mutation).await?);
-    let block = match &stat {
-        Some(status) => last_block(call, status, flag.unwrap_or(0) & NEW_BLOCK != 0),
-        None => None,
-    };
+    let new_block = flag.unwrap_or(0) & NEW_BLOCK != 0;
+    let mut block = stat.as_ref().and_then(|status| last_block(call, status, new_block));
+    if let Some(block) = block.as_mut().filter(|_| !new_block) {
+        // The reply may be one from the retry cache, for which no permission was checked.
+        file_rights::require(call, Subject::Block(block.b.block_id), Access::WRITE).await?;
+        blocks::add_token(call, block, Mode::Write).await?;
+    }
     encode(&AppendResponseProto { block, stat: stat.map(convert::status) })
 }
 

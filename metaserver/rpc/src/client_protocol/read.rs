@@ -3,13 +3,13 @@
 use std::net::SocketAddr;
 use std::time::Instant;
 
-use metafs_frontend::{Backend, CommittedView, erasure_coding};
+use metafs_frontend::{Backend, CommittedView, Freshness, counts, erasure_coding};
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{FileStatus, Listing};
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, RowsError, path};
 
 use super::located::{Locator, check_locations};
-use super::{convert, encoded};
+use super::{convert, encoded, read_grants};
 use crate::call::{Call, CallResult, decode, encode};
 use crate::data_transfer::locations;
 use crate::data_transfer::retained::RetainedContents;
@@ -52,7 +52,7 @@ pub(super) async fn located_file_info<B: Backend>(
     let GetLocatedFileInfoRequestProto { src, need_block_token } = decode(request)?;
     let src = path::normalize(src.unwrap_or_default())?;
     call.set_audit_path(&src);
-    let found = call
+    let mut found = call
         .read(|view, caller| {
             let Some(status) = view.file_status(caller, &src)? else { return Ok(None) };
             let locator = FileLocator::new(call, view)?;
@@ -64,6 +64,12 @@ pub(super) async fn located_file_info<B: Backend>(
         })
         .await?;
     check_locations(call, &src, found.iter().filter_map(|status| status.locations.as_deref()))?;
+    if need_block_token == Some(true)
+        && call.backend().security().is_on()
+        && let Some(locations) = found.as_mut().and_then(|status| status.locations.as_mut())
+    {
+        Box::pin(read_grants::grant(call, locations)).await?;
+    }
     encode(&GetFileInfoResponseProto { fs: found })
 }
 
@@ -308,12 +314,15 @@ pub(super) async fn block_locations<B: Backend>(
         let message = format!("Negative offset is not supported. File: {src}");
         return Err(FsError::new(ErrorKind::IllegalArgument, message).into());
     }
-    let locations = call
+    let mut locations = call
         .read(|view, caller| {
             FileLocator::new(call, view)?.for_reader(view, caller, &src, offset, length)
         })
         .await?;
     check_locations(call, &src, [&locations])?;
+    if call.backend().security().is_on() {
+        Box::pin(read_grants::grant(call, &mut locations)).await?;
+    }
     if call.settings()?.access_time_precision_ms.is_some() {
         call.backend().record_access(&src).await;
     }
@@ -327,6 +336,8 @@ pub(super) async fn content_summary<B: Backend>(
     let GetContentSummaryRequestProto { path: src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
+    let freshness = Freshness::AtLeast(call.header.state_id);
+    counts::check(call.backend(), freshness, &*call.caller()?, &src).await?;
     let summary = call.read(|view, caller| view.content_summary(caller, &src)).await?;
     encode(&GetContentSummaryResponseProto { summary: convert::content_summary(&summary) })
 }
@@ -336,6 +347,7 @@ pub(super) async fn quota_usage<B: Backend>(call: &mut Call<'_, B>, request: &[u
     let GetQuotaUsageRequestProto { path: src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
+    counts::check(call.backend(), Freshness::Linearizable, &*call.caller()?, &src).await?;
     let summary = call.read_active(|view, caller| view.quota_usage(caller, &src)).await?;
     encode(&GetQuotaUsageResponseProto { usage: convert::quota_usage(&summary) })
 }

@@ -8,26 +8,34 @@ use std::ops::Range;
 use std::time::Instant;
 
 use bytes::Bytes;
+use metafs_block_tokens::Protected;
+use metafs_block_tokens::token::Grant;
 use metafs_frontend::checksum::{BYTES_PER_CRC, block_md5, crc32c};
+use metafs_frontend::data_transfer::BlockAccess;
 use metafs_frontend::data_transfer::framing::{
     self, BLOCK_CHECKSUM, CHECKSUM, PACKET_DATA, READ_BLOCK, read_message,
 };
-use metafs_frontend::{Backend, Client, MemoryReservation};
+use metafs_frontend::{AuthMethod, Backend, Client, MemoryReservation, audit};
 use prost::Message as _;
 use tokio::io::{
-    AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, BufReader,
+    AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, BufReader, Chain, Join,
+    join,
 };
 use tokio::net::TcpStream;
-use tokio::net::tcp::WriteHalf;
+use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::time::timeout;
 
 use super::token::Extent;
+use crate::proto::common::TokenProto;
 use crate::proto::hdfs::{
     BaseHeaderProto, BlockChecksumTypeProto, BlockOpResponseProto, ClientReadStatusProto,
     OpBlockChecksumProto, OpBlockChecksumResponseProto, OpReadBlockProto, ReadOpChecksumInfoProto,
     Status,
 };
 use crate::server::RpcServer;
+
+/// The socket, after the bytes that were read from it already.
+type Socket<'a> = Join<Chain<&'a [u8], ReadHalf<'a>>, WriteHalf<'a>>;
 
 enum Request {
     Read(OpReadBlockProto),
@@ -72,17 +80,27 @@ pub(crate) async fn serve<B: Backend>(
     client: &Client,
 ) -> io::Result<()> {
     let (input, output) = stream.split();
-    let mut input = BufReader::new(received.chain(input));
-    let mut responder = Responder { server, client, output };
+    let socket = join(received.chain(input), output);
     let max_wait = server.limits.handshake_timeout;
+    let access = BlockAccess::of(&*server.backend).map_err(io::Error::other)?;
+    let stream = match timeout(max_wait, access.accept(socket)).await? {
+        Ok(stream) => BufReader::new(stream),
+        // This includes a client that closes the connection, as it does for another protection.
+        Err(error) => {
+            audit_failure(server, client);
+            return Err(io::Error::other(error));
+        }
+    };
+    let mut responder = Responder { server, client, stream };
     // After a read, a client that keeps the connection sends a status.
     let mut status_follows = false;
-    while matches!(timeout(max_wait, input.fill_buf()).await, Ok(Ok([_, ..]))) {
+    while matches!(timeout(max_wait, responder.stream.fill_buf()).await, Ok(Ok([_, ..]))) {
+        let input = &mut responder.stream;
         if std::mem::take(&mut status_follows) {
-            timeout(max_wait, read_message::<ClientReadStatusProto>(&mut input)).await??;
+            timeout(max_wait, read_message::<ClientReadStatusProto>(input)).await??;
             continue;
         }
-        let request = timeout(max_wait, read_request(&mut input)).await??;
+        let request = timeout(max_wait, read_request(input)).await??;
         status_follows = matches!(request, Request::Read(_));
         match responder.respond(request).await {
             Ok(()) => {}
@@ -95,6 +113,13 @@ pub(crate) async fn serve<B: Backend>(
         }
     }
     Ok(())
+}
+
+/// Audits a client without valid credentials.
+fn audit_failure<B: Backend>(server: &RpcServer<B>, client: &Client) {
+    if server.backend.settings().is_ok_and(|settings| settings.audit_log) {
+        audit::log_unauthenticated(None, AuthMethod::Token, client.peer().ip(), "data");
+    }
 }
 
 async fn read_request(input: &mut (impl AsyncRead + Unpin)) -> io::Result<Request> {
@@ -117,15 +142,15 @@ fn whole_chunks(offset: u64, length: u64, block_length: usize) -> Option<Range<u
 struct Responder<'a, B> {
     server: &'a RpcServer<B>,
     client: &'a Client,
-    output: WriteHalf<'a>,
+    stream: BufReader<Protected<Socket<'a>>>,
 }
 
 impl<B: Backend> Responder<'_, B> {
     async fn respond(&mut self, request: Request) -> Result<(), ReadError> {
         let (started, _in_progress) = (Instant::now(), self.client.begin_request());
         let (method, result) = match request {
-            Request::Read(request) => ("readBlock", self.read(&request).await),
-            Request::Checksum(request) => ("blockChecksum", self.checksum(&request).await),
+            Request::Read(request) => ("readBlock", self.read(request).await),
+            Request::Checksum(request) => ("blockChecksum", self.checksum(request).await),
             Request::Other => ("unknown", Err(ReadError::Unsupported)),
         };
         let outcome = if result.is_ok() { "ok" } else { "refused" };
@@ -135,8 +160,8 @@ impl<B: Backend> Responder<'_, B> {
         result
     }
 
-    async fn read(&mut self, request: &OpReadBlockProto) -> Result<(), ReadError> {
-        let (block, _reservation) = self.load(&request.header.base_header).await?;
+    async fn read(&mut self, mut request: OpReadBlockProto) -> Result<(), ReadError> {
+        let (block, _reservation) = self.load(&mut request.header.base_header).await?;
         let range =
             whole_chunks(request.offset, request.len, block.len()).ok_or(ReadError::OutOfRange)?;
         let info = ReadOpChecksumInfoProto { checksum: CHECKSUM, chunk_offset: range.start as u64 };
@@ -145,12 +170,16 @@ impl<B: Backend> Responder<'_, B> {
         self.send(&response.encode_length_delimited_to_vec()).await?;
         for packet in framing::packets(&block[range.clone()], range.start, false) {
             self.send(&packet).await?;
+            if !self.stream.get_ref().is_plain() {
+                // The ciphers of DIGEST-MD5 need milliseconds for a packet.
+                tokio::task::yield_now().await;
+            }
         }
         Ok(())
     }
 
-    async fn checksum(&mut self, request: &OpBlockChecksumProto) -> Result<(), ReadError> {
-        let (block, _reservation) = self.load(&request.header).await?;
+    async fn checksum(&mut self, mut request: OpBlockChecksumProto) -> Result<(), ReadError> {
+        let (block, _reservation) = self.load(&mut request.header).await?;
         // For the checksum of the beginning of a file, the client names a shorter block.
         let length = usize::try_from(request.header.block.num_bytes()).unwrap_or(usize::MAX);
         let data = block.get(..length).ok_or(ReadError::OutOfRange)?;
@@ -170,18 +199,33 @@ impl<B: Backend> Responder<'_, B> {
         Ok(self.send(&response.encode_length_delimited_to_vec()).await?)
     }
 
+    /// Returns the token of this server in a request, and whether what carries it is valid.
+    fn own_token(&self, token: Option<TokenProto>) -> Result<(TokenProto, bool), ReadError> {
+        let (backend, token) = (&*self.server.backend, token.unwrap_or_default());
+        if !backend.security().is_on() {
+            return Ok((token, true));
+        }
+        let access = BlockAccess::of(backend).map_err(|_| ReadError::Unavailable)?;
+        let password = Grant::claimed_by(&token).map(|grant| grant.inline).unwrap_or_default();
+        let is_valid = access.is_valid(&token) && !password.is_empty();
+        if !is_valid {
+            audit_failure(self.server, self.client);
+        }
+        Ok((TokenProto { password, ..TokenProto::default() }, is_valid))
+    }
+
     /// Returns the bytes that the token of a request allows to read, and their memory.
     async fn load(
         &self,
-        header: &BaseHeaderProto,
+        header: &mut BaseHeaderProto,
     ) -> Result<(Bytes, MemoryReservation), ReadError> {
         let RpcServer { backend, limits, signer, retained, .. } = self.server;
-        let token = header.token.as_ref().ok_or(ReadError::InvalidToken)?;
+        let (token, is_valid) = self.own_token(header.token.take())?;
         let Extent { inode, offset, length } =
-            Extent::claimed_by(token).ok_or(ReadError::InvalidToken)?;
+            Extent::claimed_by(&token).ok_or(ReadError::InvalidToken)?;
         let end = backend.peek(|view| Ok(view.file_end(inode)?)).ok_or(ReadError::Unavailable)?;
         let now = Instant::now();
-        if !signer.is_valid(token, now) {
+        if !is_valid || !signer.is_valid(&token, now) {
             // A client that located the block again would continue in a file that has replaced its
             // own.
             return Err(end.map_or(ReadError::Deleted, |_| ReadError::InvalidToken));
@@ -211,7 +255,11 @@ impl<B: Backend> Responder<'_, B> {
     }
 
     async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
-        timeout(self.server.limits.write_timeout, self.output.write_all(bytes)).await??;
+        let write = async {
+            self.stream.write_all(bytes).await?;
+            self.stream.flush().await
+        };
+        timeout(self.server.limits.write_timeout, write).await??;
         self.server.metrics.sent.inc_by(bytes.len() as u64);
         Ok(())
     }

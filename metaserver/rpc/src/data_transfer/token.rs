@@ -2,6 +2,8 @@
 //!
 //! A block read names no user. So the server checks permissions when it locates a block, and signs
 //! what the client may read. Only the same process accepts the token, so its key is never stored.
+//!
+//! In a secure cluster, the password of this token travels inside a block token, which SASL needs.
 
 use std::time::{Duration, Instant};
 

@@ -8,11 +8,11 @@ use crate::proto::hdfs::datanode::block_command_proto::Action;
 use crate::proto::hdfs::datanode::datanode_command_proto::Type;
 use crate::proto::hdfs::datanode::{
     BalancerBandwidthCommandProto, BlockCommandProto, BlockRecoveryCommandProto,
-    DatanodeCommandProto, RegisterCommandProto,
+    DatanodeCommandProto, KeyUpdateCommandProto, RegisterCommandProto,
 };
 use crate::proto::hdfs::{
-    BlockProto, DatanodeInfosProto, LocatedBlockProto, RecoveringBlockProto, StorageTypesProto,
-    StorageUuidsProto,
+    BlockProto, DatanodeInfosProto, ExportedBlockKeysProto, LocatedBlockProto,
+    RecoveringBlockProto, StorageTypesProto, StorageUuidsProto,
 };
 
 fn command(kind: Type) -> DatanodeCommandProto {
@@ -25,6 +25,11 @@ pub(super) fn register_command() -> DatanodeCommandProto {
         register_cmd: Some(RegisterCommandProto {}),
         ..command(Type::RegisterCommand)
     }
+}
+
+pub(super) fn key_update_command(keys: ExportedBlockKeysProto) -> DatanodeCommandProto {
+    let key_update_cmd = Some(KeyUpdateCommandProto { keys });
+    DatanodeCommandProto { key_update_cmd, ..command(Type::KeyUpdateCommand) }
 }
 
 /// Returns the commands in the order in which the DataNode runs them.

@@ -12,9 +12,10 @@
 mod commands;
 mod reports;
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use metafs_datanodes::{Commands, Heartbeat, HeartbeatReply, NotRegistered};
+use metafs_frontend::data_transfer::BlockAccess;
 use metafs_frontend::{Backend, Freshness};
 use metafs_namespace::blocks::{Block, BlockPool};
 
@@ -24,13 +25,13 @@ use crate::error::RpcError;
 use crate::method_table::method_table;
 use crate::namespace_info::{CREATION_TIME, ha_state, namespace_info};
 use crate::proto::hdfs::datanode::{
-    CommitBlockSynchronizationRequestProto, DatanodeRegistrationProto, ErrorReportRequestProto,
-    HeartbeatRequestProto, HeartbeatResponseProto, RegisterDatanodeRequestProto,
-    RegisterDatanodeResponseProto,
+    CommitBlockSynchronizationRequestProto, DatanodeCommandProto, DatanodeRegistrationProto,
+    ErrorReportRequestProto, HeartbeatRequestProto, HeartbeatResponseProto,
+    RegisterDatanodeRequestProto, RegisterDatanodeResponseProto,
 };
 use crate::proto::hdfs::nnha_status_heartbeat_proto::State;
 use crate::proto::hdfs::{
-    ExportedBlockKeysProto, NnhaStatusHeartbeatProto, StorageInfoProto, VersionResponseProto,
+    NnhaStatusHeartbeatProto, ReportBadBlocksRequestProto, StorageInfoProto, VersionResponseProto,
 };
 use commands::register_command;
 pub(crate) use reports::discard_incremental;
@@ -45,13 +46,15 @@ method_table! {
         "blockReceivedAndDeleted" => reports::incremental,
         "cacheReport" => cache_report,
         "errorReport" => error_report,
-        "reportBadBlocks" => datanodes::report_bad_blocks,
+        "reportBadBlocks" => report_bad_blocks,
         "commitBlockSynchronization" => commit_block_synchronization,
     }
 }
 
-/// Returns what identifies the cluster. DataNodes ask before they register, as any user.
+/// Returns what identifies the cluster. DataNodes ask before they register.
 async fn version<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+    // A DataNode repeats this call until it succeeds. So it waits here for the first block keys.
+    BlockAccess::of(call.backend())?;
     encode(&VersionResponseProto { info: namespace_info(call.backend()).await? })
 }
 
@@ -82,6 +85,7 @@ async fn check_cluster<B: Backend>(
 async fn register<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let RegisterDatanodeRequestProto { mut registration } = decode_nested(request)?;
     check_cluster(call, &registration).await?;
+    registration.keys = BlockAccess::of(call.backend())?.export();
     let datanode = datanodes::registration(&registration.datanode_id, call.context.ip);
     call.backend()
         .datanodes()
@@ -89,7 +93,6 @@ async fn register<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallRes
         .map_err(|error| RpcError::io(error.to_string()))?;
     // The DataNode sends this registration from now on.
     registration.datanode_id.ip_addr = call.context.ip.to_string();
-    registration.keys = ExportedBlockKeysProto::default();
     encode(&RegisterDatanodeResponseProto { registration })
 }
 
@@ -116,7 +119,9 @@ async fn heartbeat<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallRe
                 // A leader that was frozen may not know yet that it was replaced.
                 backend.query(Freshness::Confirmed, |_| Ok(())).await?;
             }
-            (commands::to_protos(commands, &pool), report_lease)
+            // The keys come first, because a copy needs them.
+            let keys = term.and_then(|term| key_update(backend, uuid, term));
+            (keys.into_iter().chain(commands::to_protos(commands, &pool)).collect(), report_lease)
         }
         Err(NotRegistered) => (vec![register_command()], 0),
     };
@@ -132,6 +137,27 @@ async fn heartbeat<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallRe
         full_block_report_lease_id: Some(lease),
         is_slownode: Some(false),
     })
+}
+
+/// Longest time after which a DataNode gets unchanged block keys again. An answer may get lost.
+const KEY_REPETITION: Duration = Duration::from_secs(600);
+
+/// Returns the block keys if they are due. Only the leader sends them: a server that is behind
+/// would make the DataNode sign with an old key.
+fn key_update(backend: &impl Backend, uuid: &str, term: u64) -> Option<DatanodeCommandProto> {
+    let access = BlockAccess::of(backend).ok()?;
+    let version = access.version()?;
+    let repeat = KEY_REPETITION.min(backend.security().block_tokens.key_interval / 4);
+    let is_due = backend.datanodes().take_key_update(uuid, term, version, repeat, Instant::now());
+    is_due.then(|| commands::key_update_command(access.export()))
+}
+
+/// Marks the replicas that a DataNode has found damaged. Only the active server accepts it.
+async fn report_bad_blocks<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+    let ReportBadBlocksRequestProto { blocks } = decode_nested(request)?;
+    call.read_active(|_, _| Ok(())).await?;
+    blocks.iter().for_each(|block| datanodes::mark_damaged(call, block));
+    Ok(Vec::new())
 }
 
 /// Does nothing: there is no centralized cache.

@@ -17,7 +17,7 @@ use prost::Message;
 
 use super::common::{Client, Server, start};
 
-fn mutate(server: &Server, mutation: Mutation) {
+pub fn mutate(server: &Server, mutation: Mutation) {
     server.backend.apply(Op::Client(Settings::default().caller("hdfs"), mutation)).unwrap();
 }
 

@@ -4,6 +4,7 @@ mod failures;
 mod moves;
 mod reports;
 mod rolling_upgrade;
+mod tokens;
 
 use metafs_frontend::Role;
 use metafs_namespace::{Op, Settings};
@@ -46,7 +47,13 @@ struct Datanode {
 impl Datanode {
     /// Registers a DataNode, and sends its first heartbeat and full report.
     fn start(server: &Server, name: &str) -> Self {
-        let mut client = Client::new(server, "any-user");
+        let mut datanode = Self::registered(Client::new(server, "any-user"), name);
+        assert!(datanode.heartbeat().cmds.is_empty());
+        assert_eq!(datanode.full_report(&[]).cmd, None);
+        datanode
+    }
+
+    fn registered(mut client: Client, name: &str) -> Self {
         let version: VersionResponseProto =
             client.call_protocol(DATANODE, "versionRequest", &()).message();
         let registration = DatanodeRegistrationProto {
@@ -65,8 +72,6 @@ impl Datanode {
         };
         let mut datanode = Self { client, registration, pool: version.info.block_pool_id };
         datanode.register();
-        assert!(datanode.heartbeat().cmds.is_empty());
-        assert_eq!(datanode.full_report(&[]).cmd, None);
         datanode
     }
 
@@ -171,7 +176,10 @@ impl Writer {
     const HOLDER: &str = "DFSClient_1";
 
     fn create(server: &Server, path: &str) -> Self {
-        let mut client = Client::new(server, "hdfs");
+        Self::create_with(Client::new(server, "hdfs"), path)
+    }
+
+    fn create_with(mut client: Client, path: &str) -> Self {
         let request = CreateRequestProto {
             src: path.into(),
             masked: FsPermissionProto { perm: 0o644 },

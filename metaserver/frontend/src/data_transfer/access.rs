@@ -1,0 +1,172 @@
+//! Makes and checks block tokens with the replicated keys.
+
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+use metafs_block_tokens::Protected;
+use metafs_block_tokens::credentials::{Credentials, Scheme, encryption_key};
+use metafs_block_tokens::handshake::{self, AcceptError, Requirement};
+use metafs_block_tokens::token::{self, BlockKey, Grant, Mode};
+use metafs_hadoop_proto::common::TokenProto;
+use metafs_hadoop_proto::hdfs::{BlockKeyProto, DataEncryptionKeyProto, ExportedBlockKeysProto};
+use metafs_namespace::{ErrorKind, FsError};
+use metafs_sasl::Protection;
+use tokio::io::{AsyncRead, AsyncWrite};
+
+use crate::security::{self, BlockTokenPolicy, Key, Keys, Security, TokenBackend};
+
+/// Returns how a connection of the data transfer protocol must start; `None`: with its request.
+fn required_handshake(security: &Security) -> Option<(Scheme, &[Protection])> {
+    match &security.data_transfer_protection[..] {
+        _ if security.encrypt_data_transfer => {
+            Some((Scheme::EncryptionKey, &[Protection::Privacy]))
+        }
+        [] => None,
+        protection => Some((Scheme::BlockToken, protection)),
+    }
+}
+
+/// The block keys at one moment. They rotate, so long work takes them again for each block.
+///
+/// The default is that of an open cluster, whose tokens are empty.
+#[derive(Clone, Default)]
+pub struct BlockAccess(Option<Arc<Secured>>);
+
+struct Secured {
+    keys: Arc<Keys>,
+    policy: BlockTokenPolicy,
+    handshake: Option<(Scheme, Vec<Protection>)>,
+    /// How far the wall clock, which DataNodes use, is ahead of the cluster time of the keys.
+    offset_ms: i64,
+}
+
+impl BlockAccess {
+    /// Takes the keys that the server has applied. Call it outside of a query.
+    ///
+    /// # Errors
+    /// Retriable while the server has no valid key. Unsupported below format 4.
+    pub fn of(backend: &dyn TokenBackend) -> Result<Self, FsError> {
+        let security = backend.policy();
+        if !security.is_on() {
+            return Ok(Self(None));
+        }
+        let (keys, now_ms) = (security::keys(backend)?, backend.now_ms());
+        if keys.block.current().expires_ms <= now_ms {
+            let message =
+                "The block key has expired, and the leader has not replaced it yet; retry";
+            return Err(FsError::new(ErrorKind::Retriable, message));
+        }
+        Ok(Self(Some(Arc::new(Secured {
+            keys,
+            policy: security.block_tokens,
+            handshake: required_handshake(security).map(|(scheme, list)| (scheme, list.to_vec())),
+            offset_ms: wall_ms().cast_signed().saturating_sub(now_ms),
+        }))))
+    }
+
+    /// Returns a token for a block on DataNodes. The caller has checked the right of `user`.
+    pub fn token(&self, user: &str, pool: &str, block: u64, mode: Mode) -> TokenProto {
+        if self.0.is_none() {
+            return TokenProto::default();
+        }
+        self.sign(Grant { user: user.into(), pool: pool.into(), block, mode, inline: Vec::new() })
+    }
+
+    /// Like [`Self::token`], also for a block of an inline file.
+    pub fn sign(&self, grant: Grant) -> TokenProto {
+        let Some(secured) = &self.0 else { return TokenProto::default() };
+        let (key, expires_ms) = secured.signing_key();
+        grant.sign(&key, expires_ms)
+    }
+
+    /// Whether a token is signed with a block key, and has not expired.
+    pub fn is_valid(&self, token: &TokenProto) -> bool {
+        token::verify(token, &|id| self.key(id), wall_ms()).is_ok()
+    }
+
+    /// Returns a key with which a client connects to DataNodes, if data transfer needs one.
+    pub fn encryption_key(&self, pool: &str) -> Option<DataEncryptionKeyProto> {
+        let (Scheme::EncryptionKey, _) = self.handshake()? else { return None };
+        let (key, expires_ms) = self.0.as_ref()?.signing_key();
+        Some(encryption_key(&key, pool, rand::random(), expires_ms))
+    }
+
+    /// Returns a number that changes with the keys; `None` in an open cluster.
+    pub fn version(&self) -> Option<u64> {
+        self.0.as_ref().map(|secured| secured.keys.version)
+    }
+
+    /// Returns the keys for a DataNode or the Balancer. They give access to all blocks.
+    pub fn export(&self) -> ExportedBlockKeysProto {
+        let Some(secured) = &self.0 else { return ExportedBlockKeysProto::default() };
+        let to_proto = |key: &Key| BlockKeyProto {
+            key_id: key.id.cast_unsigned(),
+            expiry_date: secured.expiry(key),
+            key_bytes: Some(key.secret.to_vec()),
+        };
+        ExportedBlockKeysProto {
+            is_block_token_enabled: true,
+            key_update_interval: millis(secured.policy.key_interval),
+            token_life_time: millis(secured.policy.lifetime),
+            current_key: to_proto(secured.keys.block.current()),
+            all_keys: secured.keys.block.all().map(to_proto).collect(),
+        }
+    }
+
+    /// Runs the server's part of the handshake, if one is required. The caller limits the time.
+    pub async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
+        &self,
+        stream: S,
+    ) -> Result<Protected<S>, AcceptError> {
+        let Some((scheme, protection)) = self.handshake() else {
+            return Ok(Protected::plain(stream));
+        };
+        let keys = &|id| self.key(id);
+        let required = Requirement { scheme, protection, keys, now_ms: wall_ms() };
+        Box::pin(handshake::accept(stream, &required)).await
+    }
+
+    /// Returns what a client shows and accepts in its handshake; `None`: it needs none.
+    pub(super) fn credentials(
+        &self,
+        pool: &str,
+        token: &TokenProto,
+    ) -> Option<(Credentials, &[Protection])> {
+        let (_, protection) = self.handshake()?;
+        let key = self.encryption_key(pool);
+        Some((key.as_ref().map_or_else(|| token.into(), Credentials::from), protection))
+    }
+
+    fn handshake(&self) -> Option<(Scheme, &[Protection])> {
+        let (scheme, protection) = self.0.as_ref()?.handshake.as_ref()?;
+        Some((*scheme, protection))
+    }
+
+    fn key(&self, id: u32) -> Option<BlockKey> {
+        let secured = self.0.as_ref()?;
+        let key = secured.keys.block.get(id.cast_signed())?;
+        (wall_ms() <= secured.expiry(key)).then_some(BlockKey { id, secret: key.secret })
+    }
+}
+
+impl Secured {
+    /// Returns the current key, and when a token expires that it signs now.
+    fn signing_key(&self) -> (BlockKey, u64) {
+        let key = self.keys.block.current();
+        let end = wall_ms().saturating_add(millis(self.policy.lifetime));
+        (BlockKey { id: key.id.cast_unsigned(), secret: key.secret }, end.min(self.expiry(key)))
+    }
+
+    /// Returns when a key expires by the wall clock.
+    fn expiry(&self, key: &Key) -> u64 {
+        u64::try_from(key.expires_ms.saturating_add(self.offset_ms)).unwrap_or(0)
+    }
+}
+
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+fn wall_ms() -> u64 {
+    UNIX_EPOCH.elapsed().map_or(0, millis)
+}

@@ -1,0 +1,93 @@
+//! Connects to DataNodes as a client does.
+
+use std::io;
+use std::net::IpAddr;
+use std::time::Duration;
+
+use metafs_block_tokens::token::Mode;
+use metafs_block_tokens::{Protected, handshake, visible_length};
+use metafs_datanodes::{Location, Registration};
+use metafs_hadoop_proto::common::TokenProto;
+use metafs_hadoop_proto::hdfs::ExtendedBlockProto;
+use metafs_namespace::blocks::Block;
+use tokio::net::TcpStream;
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+use super::access::BlockAccess;
+
+/// A connection to the data port of a DataNode. Flush it after writing.
+pub type Stream = Protected<TcpStream>;
+
+/// Limits the questions about lengths of this process, and so their file descriptors.
+static QUESTIONS: Semaphore = Semaphore::const_new(32);
+
+/// Time for one DataNode to tell a length, and the number of DataNodes that are asked.
+const QUESTION_TIMEOUT: Duration = Duration::from_secs(4);
+const MAX_ASKED: usize = 3;
+
+impl BlockAccess {
+    /// Connects to a DataNode for the block of `token`. The caller limits the time.
+    pub async fn connect(
+        &self,
+        datanode: &Registration,
+        pool: &str,
+        token: &TokenProto,
+    ) -> io::Result<Stream> {
+        let stream = dial(datanode.ip, datanode.data_port).await?;
+        let Some((credentials, protection)) = self.credentials(pool, token) else {
+            return Ok(Protected::plain(stream));
+        };
+        Box::pin(handshake::initiate(stream, &credentials, protection)).await.map_err(|error| {
+            let message = format!(
+                "SASL has failed: {error}. DataNodes and servers must protect data transfer alike"
+            );
+            io::Error::new(error.kind(), message)
+        })
+    }
+
+    /// Returns how much of a block its writer has flushed.
+    pub async fn visible_length(
+        &self,
+        user: &str,
+        pool: &str,
+        block: Block,
+        locations: &[Location],
+    ) -> io::Result<u64> {
+        let token = self.token(user, pool, block.id, Mode::Read);
+        // Until the writer has built its pipeline, no DataNode has a replica.
+        let mut result = Ok(block.length);
+        for datanode in locations.iter().take(MAX_ASKED) {
+            let Registration { ip, rpc_port, .. } = datanode.datanode.registration;
+            let question = Box::pin(async {
+                let _permit = QUESTIONS.acquire().await;
+                visible_length::ask(dial(ip, rpc_port).await?, extended(pool, block), &token).await
+            });
+            match timeout(QUESTION_TIMEOUT, question).await.unwrap_or_else(|late| Err(late.into()))
+            {
+                Ok(length) => return Ok(length),
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                Err(error) => {
+                    result = Err(io::Error::other(format!("port {rpc_port} of {ip}: {error}")));
+                }
+            }
+        }
+        result
+    }
+}
+
+async fn dial(ip: IpAddr, port: u32) -> io::Result<TcpStream> {
+    let port = u16::try_from(port).map_err(io::Error::other)?;
+    let stream = TcpStream::connect((ip, port)).await?;
+    stream.set_nodelay(true)?;
+    Ok(stream)
+}
+
+pub(super) fn extended(pool: &str, block: Block) -> ExtendedBlockProto {
+    ExtendedBlockProto {
+        pool_id: pool.to_owned(),
+        block_id: block.id,
+        generation_stamp: block.generation_stamp,
+        num_bytes: Some(block.length),
+    }
+}

@@ -1,0 +1,77 @@
+//! What a reader gets in a secure cluster besides the locations of blocks.
+
+use std::mem;
+use std::time::Instant;
+
+use metafs_block_tokens::token::{Grant, Mode};
+use metafs_frontend::Backend;
+use metafs_frontend::data_transfer::BlockAccess;
+use metafs_namespace::blocks::Target;
+
+use crate::call::Call;
+use crate::datanodes;
+use crate::error::RpcError;
+use crate::proto::hdfs::{DatanodeInfoProto, LocatedBlocksProto};
+
+/// Number of blocks that get their tokens before other calls run.
+const SLICE: usize = 256;
+
+/// Adds tokens to the blocks of a file. The permission to read it must have been checked.
+pub(super) async fn grant<B: Backend>(
+    call: &Call<'_, B>,
+    file: &mut LocatedBlocksProto,
+) -> Result<(), RpcError> {
+    if file.last_block.is_none() {
+        return Ok(());
+    }
+    let access = BlockAccess::of(call.backend())?;
+    for (index, block) in file.blocks.iter_mut().chain(&mut file.last_block).enumerate() {
+        block.block_token = access.sign(Grant {
+            user: call.context.identity.user.to_string(),
+            pool: block.b.pool_id.clone(),
+            block: block.b.block_id,
+            mode: Mode::Read,
+            // Only the block of an inline file has a token already.
+            inline: mem::take(&mut block.block_token.password),
+        });
+        if (index + 1).is_multiple_of(SLICE) {
+            tokio::task::yield_now().await;
+        }
+    }
+    if !file.is_last_block_complete && call.backend().security().kerberos.is_none() {
+        add_flushed_length(call, &access, file).await;
+    }
+    Ok(())
+}
+
+/// Describes a block that is being written as a complete one of its present length.
+///
+/// Otherwise the client asks the RPC port of a DataNode, which is closed to it without Kerberos.
+async fn add_flushed_length<B: Backend>(
+    call: &Call<'_, B>,
+    access: &BlockAccess,
+    file: &mut LocatedBlocksProto,
+) {
+    let Some(last) = &file.last_block else { return };
+    let target = |(datanode, storage): (&DatanodeInfoProto, &String)| Target {
+        datanode: datanode.id.datanode_uuid.clone(),
+        storage: storage.clone(),
+    };
+    let targets: Vec<_> = last.locs.iter().zip(&last.storage_ids).map(target).collect();
+    let locations = call.backend().datanodes().pipeline(&targets, Instant::now());
+    if locations.is_empty() {
+        return;
+    }
+    let (user, block) = (&call.context.identity.user, datanodes::block(&last.b));
+    let length = match access.visible_length(user, &last.b.pool_id, block, &locations).await {
+        Ok(length) => length,
+        // The client then fails as with HDFS, and does not take a part for the whole file.
+        Err(error) => return tracing::warn!(%block, %error, "cannot get the length of a block"),
+    };
+    (file.file_length, file.is_last_block_complete) = (last.offset.saturating_add(length), true);
+    for located in file.blocks.last_mut().into_iter().chain(&mut file.last_block) {
+        if located.b.block_id == block.id {
+            located.b.num_bytes = Some(length);
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! Checks the callers that name a file or a block by its id, in a secure cluster.
+//!
+//! HDFS asks a writer only for the name of its lease, which error messages show to every user. Here
+//! the caller must also own the file, or have the permission.
+
+use metafs_frontend::{Backend, CommittedView};
+use metafs_namespace::access::Access;
+use metafs_namespace::{Caller, ErrorKind, Failure, FsError};
+
+use crate::call::Call;
+use crate::error::RpcError;
+
+/// What a request names.
+#[derive(Clone, Copy)]
+pub(crate) enum Subject<'a> {
+    /// The path is the one that the client knows. The file may have been renamed.
+    File {
+        path: &'a str,
+        inode: u64,
+    },
+    Block(u64),
+}
+
+/// Returns an error unless the caller owns the file of `subject`, or has `access` to it.
+pub(crate) async fn require<B: Backend>(
+    call: &Call<'_, B>,
+    subject: Subject<'_>,
+    access: Access,
+) -> Result<(), RpcError> {
+    if !call.backend().security().is_on() {
+        return Ok(());
+    }
+    let caller = call.caller()?;
+    // Only an error needs a ReadIndex.
+    if call.backend().peek(|view| check(view, &caller, subject, access)).is_some() {
+        return Ok(());
+    }
+    Box::pin(call.read_active(|view, caller| check(view, caller, subject, access))).await
+}
+
+/// Like [`require`], inside a query.
+pub(crate) fn check(
+    view: &CommittedView<'_>,
+    caller: &Caller,
+    subject: Subject<'_>,
+    access: Access,
+) -> Result<(), Failure> {
+    let name = || match subject {
+        Subject::File { path, inode } => format!("{path} (inode {inode})"),
+        Subject::Block(id) => format!("blk_{id}"),
+    };
+    let missing =
+        || FsError::new(ErrorKind::FileNotFound, format!("File does not exist: {}", name()));
+    let inode = match subject {
+        Subject::File { inode, .. } => inode,
+        Subject::Block(id) => view.block_by_id(id)?.ok_or_else(missing)?.file,
+    };
+    // The owner may write a file that it has created without the permission to write.
+    if caller.superuser || view.rows().inode(inode)?.ok_or_else(missing)?.owner == caller.user {
+        return Ok(());
+    }
+    match view.check_access(caller, &view.path_of(inode)?.ok_or_else(missing)?, access.bits()) {
+        // Its message has the path, which the caller may not know.
+        Err(Failure::Fs(_)) => {
+            let user = &caller.user;
+            let message = format!("Permission denied: user={user}, access={access}, {}", name());
+            Err(FsError::new(ErrorKind::AccessControl, message).into())
+        }
+        result => result,
+    }
+}

@@ -1,0 +1,291 @@
+//! Block tokens and block keys in a secure cluster.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::executor::block_on;
+use metafs_block_tokens::credentials::Credentials;
+use metafs_block_tokens::token::{BlockKey, Grant, Mode, verify};
+use metafs_block_tokens::{Protected, handshake, read_message};
+use metafs_frontend::memory_backend::MemoryBackend;
+use metafs_frontend::security::{Security, housekeeping};
+use metafs_frontend::{Backend as _, Capacity};
+use metafs_namespace::Mutation;
+use metafs_rpc::proto::common::TokenProto;
+use metafs_rpc::proto::hdfs::{
+    BaseHeaderProto, BlockOpResponseProto, ExportedBlockKeysProto,
+    GetDataEncryptionKeyResponseProto, GetServerDefaultsResponseProto, OpBlockChecksumProto,
+    ReportBadBlocksRequestProto, Status,
+};
+use metafs_rpc::wire;
+use metafs_sasl::Protection;
+use prost::Message;
+use tokio::io::AsyncWriteExt as _;
+
+use super::*;
+use crate::common::{limits, start_backend};
+use crate::{inline, secure};
+
+fn start_secure(security: Security) -> Server {
+    let service_accounts = Some(Arc::new(secure::Accounts) as _);
+    let backend = MemoryBackend::secure(Security { service_accounts, ..security });
+    backend.apply(Op::SetSettings(Box::default())).unwrap();
+    let server =
+        start_backend(backend, limits(), Capacity { connections: 99, memory: 64 << 20 }, 2);
+    chmod(&server, "/", 0o777);
+    server
+}
+
+fn chmod(server: &Server, path: &str, permission: u16) {
+    inline::mutate(server, Mutation::SetPermission { path: path.into(), permission });
+}
+
+fn user(server: &Server, name: &str) -> Client {
+    secure::client(server, name, Protection::Authentication)
+}
+
+fn with_datanode() -> (Server, Datanode) {
+    let server = start_secure(Security::default());
+    let mut client = Client::connect_to(server.datanode_addr);
+    client.send(&wire::connection_header());
+    client.send_context("hdfs");
+    let mut datanode = Datanode::registered(client, "a");
+    assert!(key_update(&mut datanode).is_some());
+    datanode.full_report(&[]);
+    (server, datanode)
+}
+
+fn key_update(datanode: &mut Datanode) -> Option<ExportedBlockKeysProto> {
+    datanode.heartbeat().cmds.into_iter().find_map(|command| Some(command.key_update_cmd?.keys))
+}
+
+/// Checks the token of a block with the keys that the DataNode got at its registration.
+#[track_caller]
+fn assert_grants(datanode: &Datanode, located: &LocatedBlockProto, user: &str, mode: Mode) {
+    let keys = &datanode.registration.keys.all_keys;
+    let find = |id| {
+        let key = keys.iter().find(|key| key.key_id == id)?;
+        Some(BlockKey { id, secret: key.key_bytes().try_into().unwrap() })
+    };
+    let now_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as u64;
+    assert_eq!(verify(&located.block_token, &find, now_ms), Ok(()));
+    let (user, pool, block) = (user.into(), datanode.pool.clone(), located.b.block_id);
+    let expected = Grant { user, pool, block, mode, inline: Vec::new() };
+    assert_eq!(Grant::claimed_by(&located.block_token), Ok(expected));
+}
+
+#[track_caller]
+fn assert_denied(client: &mut Client, method: &str, request: &impl Message) {
+    assert_eq!(client.call(method, request).exception().0, "AccessControlException", "{method}");
+}
+
+fn update_request(block: &ExtendedBlockProto) -> UpdateBlockForPipelineRequestProto {
+    UpdateBlockForPipelineRequestProto { block: block.clone(), client_name: Writer::HOLDER.into() }
+}
+
+fn additional_request(
+    file: &Writer,
+    blk: &ExtendedBlockProto,
+) -> GetAdditionalDatanodeRequestProto {
+    GetAdditionalDatanodeRequestProto {
+        src: file.path.clone(),
+        blk: blk.clone(),
+        client_name: Writer::HOLDER.into(),
+        file_id: file.inode,
+        ..Default::default()
+    }
+}
+
+fn append_request() -> AppendRequestProto {
+    AppendRequestProto { src: "/f".into(), client_name: Writer::HOLDER.into(), flag: None }
+}
+
+/// Writes `/f` as `ann`.
+fn closed_file(server: &Server, datanode: &mut Datanode) -> (Writer, LocatedBlockProto) {
+    let mut writer = Writer::create_with(user(server, "ann"), "/f");
+    let block = writer.add_block(None);
+    datanode.has_received(&written(&block, 5));
+    assert!(writer.complete(Some(&written(&block, 5))));
+    (writer, block)
+}
+
+#[test]
+fn a_writer_gets_the_token_for_each_step() {
+    let (server, mut datanode) = with_datanode();
+    let (mut writer, block) = closed_file(&server, &mut datanode);
+    assert_grants(&datanode, &block, "ann", Mode::Write);
+    let appended: AppendResponseProto = writer.client.call("append", &append_request()).message();
+    assert_grants(&datanode, &appended.block.unwrap(), "ann", Mode::Write);
+    chmod(&server, "/f", 0);
+    let named = ExtendedBlockProto { pool_id: "another".into(), ..block.b };
+    let updated: UpdateBlockForPipelineResponseProto =
+        writer.client.call("updateBlockForPipeline", &update_request(&named)).message();
+    assert_grants(&datanode, &updated.block, "ann", Mode::Write);
+    let request = additional_request(&writer, &named);
+    let additional: GetAdditionalDatanodeResponseProto =
+        writer.client.call("getAdditionalDatanode", &request).message();
+    assert_grants(&datanode, &additional.block, "ann", Mode::Copy);
+}
+
+#[test]
+fn only_a_reader_gets_tokens_also_from_an_observer() {
+    let (server, mut datanode) = with_datanode();
+    closed_file(&server, &mut datanode);
+    let mut joe = user(&server, "joe");
+    server.backend.set_state(Role::Observer);
+    joe.state_id = Some(0);
+    let info = |token| GetLocatedFileInfoRequestProto {
+        src: Some("/f".into()),
+        need_block_token: Some(token),
+    };
+    let opened: GetFileInfoResponseProto = joe.call("getLocatedFileInfo", &info(true)).message();
+    for file in [locations(&mut joe, "/f", 0, 1), *opened.fs.unwrap().locations.unwrap()] {
+        assert_grants(&datanode, &file.blocks[0], "joe", Mode::Read);
+        assert_grants(&datanode, &file.last_block.unwrap(), "joe", Mode::Read);
+    }
+    chmod(&server, "/f", 0o600);
+    assert_denied(&mut joe, "getLocatedFileInfo", &info(true));
+    let open = GetBlockLocationsRequestProto { src: "/f".into(), offset: 0, length: 1 };
+    assert_denied(&mut joe, "getBlockLocations", &open);
+    let list = GetListingRequestProto { src: "/".into(), start_after: vec![], need_location: true };
+    for response in [joe.call("getListing", &list), joe.call("getLocatedFileInfo", &info(false))] {
+        let body = String::from_utf8_lossy(&response.body.unwrap()).into_owned();
+        assert!(body.contains("uuid-a") && !body.contains("HDFS_BLOCK_TOKEN"), "{body}");
+    }
+}
+
+#[test]
+fn the_name_of_a_lease_gives_another_user_no_right() {
+    let (server, _datanode) = with_datanode();
+    let mut writer = Writer::create_with(user(&server, "ann"), "/f");
+    let block = writer.add_block(None).b;
+    let mut other = Writer::create_with(user(&server, "joe"), "/own");
+    other.add_block(None);
+    let (joe, before) = (&mut user(&server, "joe"), server.backend.state_id());
+    assert_denied(joe, "addBlock", &writer.add_block_request(None));
+    assert_denied(joe, "updateBlockForPipeline", &update_request(&block));
+    assert_denied(joe, "getAdditionalDatanode", &additional_request(&writer, &block));
+    assert_denied(joe, "getAdditionalDatanode", &additional_request(&other, &block));
+    let (src, holder, file_id) = (|| "/own".to_owned(), || Writer::HOLDER.to_owned(), writer.inode);
+    let sync =
+        FsyncRequestProto { src: src(), client: holder(), last_block_length: Some(1), file_id };
+    assert_denied(joe, "fsync", &sync);
+    let complete = CompleteRequestProto { src: src(), client_name: holder(), last: None, file_id };
+    assert_denied(joe, "complete", &complete);
+    let abandon =
+        AbandonBlockRequestProto { b: block.clone(), src: src(), holder: holder(), file_id };
+    assert_denied(joe, "abandonBlock", &abandon);
+    let update = UpdatePipelineRequestProto {
+        client_name: holder(),
+        old_block: block,
+        ..Default::default()
+    };
+    assert_denied(joe, "updatePipeline", &update);
+    assert_eq!(server.backend.state_id(), before);
+}
+
+#[test]
+fn a_user_who_may_only_append_cannot_copy_the_block_or_report_it() {
+    let (server, mut datanode) = with_datanode();
+    let (mut writer, block) = closed_file(&server, &mut datanode);
+    chmod(&server, "/f", 0o622);
+    let joe = &mut user(&server, "joe");
+    let report = ReportBadBlocksRequestProto { blocks: vec![block.clone()] };
+    assert_denied(joe, "reportBadBlocks", &report);
+    assert!(!locations(&mut writer.client, "/f", 0, 1).blocks[0].corrupt);
+    let appended: AppendResponseProto = joe.call("append", &append_request()).message();
+    let append_call = joe.last_call;
+    assert_grants(&datanode, &appended.block.unwrap(), "joe", Mode::Write);
+    assert_denied(joe, "getAdditionalDatanode", &additional_request(&writer, &block.b));
+    // A repeated call gets its reply from the retry cache.
+    chmod(&server, "/f", 0o600);
+    joe.last_call = append_call - 1;
+    assert_denied(joe, "append", &append_request());
+}
+
+#[test]
+fn a_reader_may_report_a_bad_replica() {
+    let (server, mut datanode) = with_datanode();
+    closed_file(&server, &mut datanode);
+    let joe = &mut user(&server, "joe");
+    let report = ReportBadBlocksRequestProto { blocks: locations(joe, "/f", 0, 1).blocks };
+    joe.call("reportBadBlocks", &report).message::<()>();
+    assert!(locations(joe, "/f", 0, 1).blocks[0].corrupt);
+}
+
+#[test]
+fn a_datanode_has_each_key_before_its_use_and_gets_updates_from_the_leader() {
+    let (server, mut datanode) = with_datanode();
+    assert_eq!(key_update(&mut datanode), None);
+    server.backend.advance_time(Duration::from_hours(10));
+    block_on(housekeeping::update_keys(&*server.backend)).unwrap();
+    let (_, block) = closed_file(&server, &mut datanode);
+    assert_grants(&datanode, &block, "ann", Mode::Write);
+    server.backend.set_state(Role::Standby);
+    assert_eq!(key_update(&mut datanode), None);
+    server.backend.set_state(Role::Active);
+    let keys = key_update(&mut datanode).unwrap();
+    assert_ne!(keys.current_key.key_id, datanode.registration.keys.current_key.key_id);
+    assert_eq!((keys.all_keys.len(), key_update(&mut datanode)), (3, None));
+    datanode.register();
+    assert!(key_update(&mut datanode).is_some());
+}
+
+/// Asks the server for the checksum of a block. `None`: it has refused the connection.
+fn checksum(
+    server: &Server,
+    block: &LocatedBlockProto,
+    sasl: Option<(&Credentials, Protection)>,
+) -> Option<Status> {
+    let token = Some(block.block_token.clone());
+    let header = BaseHeaderProto { block: block.b.clone(), token, trace_info: None };
+    let request = OpBlockChecksumProto { header, block_checksum_options: None };
+    let request = [vec![0, 28, 85], request.encode_length_delimited_to_vec()].concat();
+    tokio::runtime::Runtime::new().unwrap().block_on(async {
+        let stream = tokio::net::TcpStream::connect(server.addr).await.unwrap();
+        let mut stream = match sasl {
+            Some((credentials, kind)) => handshake::initiate(stream, credentials, &[kind]).await,
+            None => Ok(Protected::plain(stream)),
+        }
+        .ok()?;
+        stream.write_all(&request).await.ok()?;
+        stream.flush().await.ok()?;
+        Some(read_message::<BlockOpResponseProto>(&mut stream).await.ok()?.status())
+    })
+}
+
+fn inline_block(server: &Server) -> LocatedBlockProto {
+    inline::put(server, 1000, BLOCK_SIZE);
+    locations(&mut user(server, "hdfs"), "/f", 0, 1).blocks.remove(0)
+}
+
+#[test]
+fn an_inline_file_needs_the_protection_of_data_transfer() {
+    let data_transfer_protection = vec![Protection::Integrity, Protection::Privacy];
+    let server = start_secure(Security { data_transfer_protection, ..Security::default() });
+    let block = inline_block(&server);
+    let with = |kind| checksum(&server, &block, Some((&(&block.block_token).into(), kind)));
+    assert_eq!([Protection::Integrity, Protection::Privacy].map(with), [Some(Status::Success); 2]);
+    assert_eq!((with(Protection::Authentication), checksum(&server, &block, None)), (None, None));
+}
+
+#[test]
+fn an_encryption_key_opens_a_connection_but_no_inline_file() {
+    let server = start_secure(Security { encrypt_data_transfer: true, ..Security::default() });
+    let (block, mut joe) = (inline_block(&server), user(&server, "joe"));
+    let defaults: GetServerDefaultsResponseProto = joe.call("getServerDefaults", &()).message();
+    assert!(defaults.server_defaults.encrypt_data_transfer());
+    let key: GetDataEncryptionKeyResponseProto = joe.call("getDataEncryptionKey", &()).message();
+    let credentials = Credentials::from(&key.data_encryption_key.unwrap());
+    let sasl = Some((&credentials, Protection::Privacy));
+    assert_eq!(checksum(&server, &block, sasl), Some(Status::Success));
+    assert_eq!(checksum(&server, &block, None), None);
+    // A handshake with a block token shows its identifier to the network.
+    let password = Grant::claimed_by(&block.block_token).unwrap().inline;
+    let inner = TokenProto { password, ..TokenProto::default() };
+    let altered = TokenProto { password: vec![0; 20], ..block.block_token.clone() };
+    for block_token in [TokenProto::default(), inner, altered] {
+        let block = LocatedBlockProto { block_token, ..block.clone() };
+        assert_eq!(checksum(&server, &block, sasl), Some(Status::ErrorAccessToken));
+    }
+}
