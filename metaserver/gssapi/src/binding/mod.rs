@@ -1,0 +1,11 @@
+//! Safe types around the C interface of RFC 2744, with MIT's credential stores.
+//!
+//! All that opens a keytab blocks. Wrapping and unwrapping only compute.
+
+mod context;
+mod credentials;
+mod library;
+
+pub use context::{Accepted, Context};
+pub(crate) use credentials::{Credentials, Mechanisms};
+pub use library::use_config;
