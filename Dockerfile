@@ -32,6 +32,7 @@ COPY . /
 FROM ${BINARIES} AS binaries
 
 FROM debian:bookworm-slim AS minimal-root
+RUN apt-get update && apt-get install -y --no-install-recommends libgssapi-krb5-2
 COPY metaserver/dist/minimal-root /
 RUN bash /minimal-root /minimal
 
@@ -41,6 +42,12 @@ ENV PATH=/usr/local/bin:/usr/bin:/bin
 
 # RocksDB needs libstdc++6, which both bases contain.
 FROM ${BASE}
+# The server loads this library for Kerberos.
+RUN if command -v apt-get && ! ls /usr/lib/*/libgssapi_krb5.so.2 2>/dev/null; then \
+        apt-get update \
+        && apt-get install -y --no-install-recommends libgssapi-krb5-2 \
+        && apt-get clean && rm -rf /var/lib/apt/lists/*; \
+    fi
 COPY --from=binaries /prebuilt/ /usr/local/bin/
 USER 65532:65532
 CMD ["metaserver", "--help"]

@@ -1457,7 +1457,7 @@ spec:
                   enabled: true
                   supergroup: supergroup
                   superuser: hdfs
-                description: Permission checks, superusers, and the groups of users. Clients name their own user (simple authentication). A change restarts nothing.
+                description: Permission checks, superusers, and the groups of users. Clients name their own user, unless spec.security has them authenticate. A change restarts nothing.
                 properties:
                   enabled:
                     default: true
@@ -2412,6 +2412,286 @@ spec:
                     maxItems: 16
                     type: array
                 type: object
+              security:
+                description: TLS, authentication, and groups from LDAP. It needs format version 4. A change restarts the pods one by one, unless a field says otherwise. The last value stays in force if the whole field is removed.
+                properties:
+                  allowSignedAdminCalls:
+                    description: 'Whether the admin API accepts calls that are signed with the cluster key, from clients without a certificate. False turns TLS on. Default: true.'
+                    type: boolean
+                  blockTokens:
+                    description: Lifetimes of block tokens and of their keys.
+                    properties:
+                      keyIntervalSeconds:
+                        description: 'Age at which the leader replaces the key. Default: 36000.'
+                        format: int64
+                        maximum: 31536000
+                        minimum: 1
+                        type: integer
+                      lifetimeSeconds:
+                        description: 'Time for which a token is valid. Default: 36000.'
+                        format: int64
+                        maximum: 31536000
+                        minimum: 1
+                        type: integer
+                    type: object
+                  clusterKeyGeneration:
+                    description: 'Raise this number to replace the cluster key. It takes about two minutes, and restarts nothing. Default: 0.'
+                    format: int64
+                    maximum: 1000000000
+                    minimum: 0
+                    type: integer
+                  dataTransferProtection:
+                    description: 'The same for the contents of files, with Kerberos (dfs.data.transfer.protection). Default: the value of protection. A change interrupts clients.'
+                    items:
+                      description: What SASL does for a connection. Each value includes the ones before it.
+                      enum:
+                      - authentication
+                      - integrity
+                      - privacy
+                      type: string
+                    maxItems: 3
+                    type: array
+                  encryptDataTransfer:
+                    description: 'Whether all contents are encrypted in transit (dfs.encrypt.data.transfer). Default: true with serviceAccounts, and otherwise false. A change interrupts clients.'
+                    type: boolean
+                  kerberos:
+                    description: Clients and DataNodes authenticate with Kerberos. Turning it on or off interrupts clients.
+                    properties:
+                      authToLocal:
+                        description: 'Rules that map principals to users (hadoop.security.auth_to_local), one in each entry. Default: DEFAULT, which accepts only the realm of the servers.'
+                        items:
+                          maxLength: 4096
+                          type: string
+                        maxItems: 256
+                        type: array
+                      dataNodeKeytabSecret:
+                        description: Keytab of these DataNodes, by default under the key keytab.
+                        properties:
+                          key:
+                            description: Key of the value. The description of the parent field names the default.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      dataNodePrincipal:
+                        description: Principal of the DataNodes in spec.dataNodes, as in dn/demo@EXAMPLE.COM. _HOST stands for the DNS name of each pod.
+                        maxLength: 512
+                        pattern: ^[^/@\s]+/[^/@\s]+@[^/@\s]+$
+                        type: string
+                      dataNodePrincipals:
+                        description: Principals of DataNodes that run elsewhere, as in dn/*@EXAMPLE.COM.
+                        items:
+                          maxLength: 4096
+                          type: string
+                        maxItems: 64
+                        type: array
+                      httpPrincipal:
+                        description: 'Principal for SPNEGO. Default: each principal HTTP/HOST of the keytab.'
+                        maxLength: 512
+                        pattern: ^[^/@\s]+/[^/@\s]+@[^/@\s]+$
+                        type: string
+                      keytabSecret:
+                        description: Keytab of the servers, by default under the key keytab. New contents restart nothing.
+                        properties:
+                          key:
+                            description: Key of the value. The description of the parent field names the default.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      krb5Conf:
+                        description: Text of krb5.conf for servers, DataNodes and the discovery ConfigMap.
+                        maxLength: 16384
+                        minLength: 1
+                        type: string
+                      principal:
+                        description: Principal of the servers, as in nn/demo@EXAMPLE.COM. _HOST stands for the DNS name of each pod.
+                        maxLength: 512
+                        pattern: ^[^/@\s]+/[^/@\s]+@[^/@\s]+$
+                        type: string
+                    required:
+                    - keytabSecret
+                    - krb5Conf
+                    - principal
+                    type: object
+                  ldap:
+                    description: An LDAP server with the groups of users. They add to those in spec.permissions.
+                    properties:
+                      baseDn:
+                        description: Where users are searched.
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                      bindDn:
+                        description: 'Name with which the servers log in. Default: they search anonymously.'
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                      bindPasswordSecret:
+                        description: Password for bindDn, by default under the key password.
+                        properties:
+                          key:
+                            description: Key of the value. The description of the parent field names the default.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      caSecret:
+                        description: Authorities of the server's certificate in PEM, by default under the key ca.crt.
+                        properties:
+                          key:
+                            description: Key of the value. The description of the parent field names the default.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      cacheSeconds:
+                        description: 'Time for which the groups of a user are valid. Default: 300.'
+                        format: int64
+                        maximum: 31536000
+                        minimum: 1
+                        type: integer
+                      groupBaseDn:
+                        description: 'Where groups are searched. Default: baseDn.'
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                      groupFilter:
+                        description: Filter for the groups of {user}, whose entry is {dn} and has the gidNumber {gid}. The default finds groups by member, uniqueMember, memberUid and gidNumber.
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                      groupNameAttribute:
+                        description: 'Attribute with the name of a group. Default: cn.'
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                      negativeCacheSeconds:
+                        description: 'The same for a user without groups. Default: 30.'
+                        format: int64
+                        maximum: 31536000
+                        minimum: 1
+                        type: integer
+                      startTls:
+                        description: 'Whether a connection to ldap:// changes to TLS. Default: false.'
+                        type: boolean
+                      timeoutSeconds:
+                        description: 'Time for which a call waits for the groups of its user. Default: 5.'
+                        format: int64
+                        maximum: 60
+                        minimum: 1
+                        type: integer
+                      url:
+                        description: Address of the server, as in ldaps://ldap.example.com.
+                        maxLength: 512
+                        pattern: ^ldaps?://\S+$
+                        type: string
+                      userFilter:
+                        description: 'Filter for the entry of {user}. Default: (uid={user}).'
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                    required:
+                    - baseDn
+                    - url
+                    type: object
+                  protection:
+                    description: 'What authenticated clients of Hadoop RPC can choose from (hadoop.rpc.protection). Default: authentication. A change interrupts clients.'
+                    items:
+                      description: What SASL does for a connection. Each value includes the ones before it.
+                      enum:
+                      - authentication
+                      - integrity
+                      - privacy
+                      type: string
+                    maxItems: 3
+                    type: array
+                  serviceAccounts:
+                    description: Pods exchange the token of their ServiceAccount for a delegation token. Without kerberos, this needs an enforced NetworkPolicy. Turning it on or off interrupts clients.
+                    properties:
+                      audience:
+                        description: 'Audience that a projected token must have. Default: metafs.dev/NAMESPACE/NAME.'
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                      users:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: The user for each NAMESPACE/ACCOUNT, or else for NAMESPACE/*. All other accounts are refused.
+                        maxProperties: 1024
+                        type: object
+                    type: object
+                  tls:
+                    description: Mutual TLS for Raft and the admin API, and swebhdfs:// on port 9871. Without the field, a new cluster gets TLS if its image supports it, and an existing one stays as it is. Authentication always turns it on.
+                    properties:
+                      enabled:
+                        description: 'False turns TLS off. Default: true. A change restarts the pods one by one, three times.'
+                        type: boolean
+                      httpsOnly:
+                        description: 'Whether port 9870, for WebHDFS without TLS, is closed. Default: true with kerberos or serviceAccounts, and otherwise false.'
+                        type: boolean
+                      secretName:
+                        description: 'Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. The certificate must be for servers and clients, and for *.NAME-members.NAMESPACE.svc.cluster.local. Default: the operator issues and renews it. A change restarts nothing.'
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                        type: string
+                    type: object
+                  tokens:
+                    description: Lifetimes of delegation tokens and of their keys.
+                    properties:
+                      keyIntervalSeconds:
+                        description: 'Age at which the leader replaces the key. Default: 86400.'
+                        format: int64
+                        maximum: 31536000
+                        minimum: 1
+                        type: integer
+                      maxLifetimeSeconds:
+                        description: 'Age after which a token cannot be renewed. Default: seven days with Kerberos, and 365 days without.'
+                        format: int64
+                        maximum: 31536000
+                        minimum: 1
+                        type: integer
+                      renewIntervalSeconds:
+                        description: 'Time for which a new or renewed token is valid. Default: 86400.'
+                        format: int64
+                        maximum: 31536000
+                        minimum: 1
+                        type: integer
+                    type: object
+                type: object
+                x-kubernetes-validations:
+                - fieldPath: .tls.enabled
+                  message: spec.security.tls.enabled cannot be false with kerberos, with serviceAccounts, or while allowSignedAdminCalls is false
+                  rule: '!has(self.tls) || !has(self.tls.enabled) || self.tls.enabled || (!has(self.kerberos) && !has(self.serviceAccounts) && (!has(self.allowSignedAdminCalls) || self.allowSignedAdminCalls))'
               storage:
                 default:
                   size: 10Gi
@@ -2595,7 +2875,7 @@ spec:
                 maxLength: 4096
                 type: string
               conditions:
-                description: Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted, FormatCurrent and FeaturesAvailable. From format version 4 also OldOperatorsLockedOut. With spec.tablestore also Synced, Uploading, Recovered, ReadOnly and RemoteFenced. With DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and BlocksFromFuture. With a trash also TrashEmptied, and with spec.continueFrom also Continued. During a change also Reconciling. Each has a reason, and a message that says what to do.
+                description: Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted, FormatCurrent and FeaturesAvailable. From format version 4 also OldOperatorsLockedOut. With spec.tablestore also Synced, Uploading, Recovered, ReadOnly and RemoteFenced. With DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and BlocksFromFuture. With a trash also TrashEmptied, and with spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a change also Reconciling. Each has a reason, and a message that says what to do.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

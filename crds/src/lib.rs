@@ -15,10 +15,11 @@ pub mod status;
 
 pub use copy::{CopyOwner, UploadPhase};
 pub use spec::{
-    Access, CredentialsSecret, DataNodeStorage, DataNodes, Defaults, ExistingBackup, FormatVersion,
-    ImagePullPolicy, Leases, Limits, MetadataCluster, MetadataClusterSpec, ObserverReads,
-    OnRecovered, Permissions, ProxyUser, Raft, Scheduling, Storage, Tablestore, TablestoreMode,
-    User, VolumeRetention,
+    Access, BlockTokens, CredentialsSecret, DataNodeStorage, DataNodes, Defaults, ExistingBackup,
+    FormatVersion, ImagePullPolicy, Kerberos, Ldap, Leases, Limits, MetadataCluster,
+    MetadataClusterSpec, ObserverReads, OnRecovered, Permissions, Protection, ProxyUser, Raft,
+    Scheduling, SecretValue, Security, ServiceAccounts, Storage, Tablestore, TablestoreMode, Tls,
+    Tokens, User, VolumeRetention,
 };
 pub use status::{
     BackfillStatus, BackupOwner, BackupSummary, DataNodeStatus, DataNodesStatus, ForcedRole,

@@ -82,7 +82,8 @@ build_base_image() {
     return 1
   fi
   tree=$(mktemp -d "$CACHE/debootstrap.XXXXXX")
-  debootstrap --variant=minbase "$DEBIAN_RELEASE" "$tree" "$mirror"
+  # With the library, the Dockerfile need not install it at each build.
+  debootstrap --variant=minbase --include=libgssapi-krb5-2 "$DEBIAN_RELEASE" "$tree" "$mirror"
   # The slim variant has none of these.
   rm -rf "$tree"/var/cache/apt/archives/*.deb "$tree"/var/lib/apt/lists/* "$tree"/var/log/* \
     "$tree"/usr/share/{doc,info,man,locale,lintian,groff} "$tree"/var/cache/{debconf,ldconfig}/*

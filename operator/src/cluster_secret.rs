@@ -6,6 +6,10 @@ use metafs_admin_api::NodeId;
 
 /// Field with the key for Raft and the admin API.
 pub const KEY: &str = "key";
+/// Field with the `spec.security.clusterKeyGeneration` of the newest key.
+pub const KEY_GENERATION: &str = "keyGeneration";
+/// Field with the last step of a change of the key that has not ended.
+pub const KEY_STEP: &str = "keyStep";
 /// Field with the cluster's id. It is written before the cluster is formed.
 pub const CLUSTER_ID: &str = "clusterId";
 /// Field with the node ids of the volumes that the cluster was formed from, comma-separated.

@@ -42,6 +42,7 @@ pub mod observe;
 pub mod ownership;
 pub mod process;
 pub mod run;
+pub mod security_state;
 pub mod status;
 pub mod triggers;
 pub mod upgrade_record;

@@ -88,6 +88,15 @@ spec:
             summary: The volume of a server is full
             description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the volume is so full that the server has stopped, or will stop soon." | quote }}
             runbook_url: {{ printf "%s/disk-full.md" $runbooks | quote }}
+        - alert: MetafsCertificateExpiring
+          expr: metafs_tls_expiry_timestamp_seconds - time() < 7 * 24 * 3600
+          for: 10m
+          labels:
+            severity: critical
+          annotations:
+            summary: The certificate of a server expires
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the certificate of the {{ $labels.certificate }} expires within seven days. Then the members cannot connect to each other." | quote }}
+            runbook_url: {{ printf "%s/certificate-expires.md" $runbooks | quote }}
         - alert: MetafsStoreDamaged
           expr: metafs_store_damaged == 1
           for: 5m

@@ -8,6 +8,7 @@ mod datanodes;
 mod format;
 mod hdfs;
 mod kubernetes;
+mod security;
 mod tablestore;
 
 use k8s_openapi::api::core::v1::{LocalObjectReference, ResourceRequirements};
@@ -22,6 +23,9 @@ pub use format::FormatVersion;
 pub use hdfs::{Defaults, Leases, Limits, ObserverReads, Permissions, ProxyUser, User};
 pub use kubernetes::{Access, ImagePullPolicy, Scheduling, Storage, VolumeRetention};
 pub use metafs_namespace::settings::{ExistingBackup, OnRecovered, TablestoreMode};
+pub use security::{
+    BlockTokens, Kerberos, Ldap, Protection, SecretValue, Security, ServiceAccounts, Tls, Tokens,
+};
 pub use tablestore::{CredentialsSecret, Tablestore};
 
 /// The declared state of a cluster of metadata servers.
@@ -367,8 +371,14 @@ pub struct MetadataClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allow_key_in_clear: Option<bool>,
 
-    /// Permission checks, superusers, and the groups of users. Clients name their own user (simple
-    /// authentication). A change restarts nothing.
+    /// TLS, authentication, and groups from LDAP. It needs format version 4. A change restarts the
+    /// pods one by one, unless a field says otherwise. The last value stays in force if the whole
+    /// field is removed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub security: Option<Security>,
+
+    /// Permission checks, superusers, and the groups of users. Clients name their own user, unless
+    /// spec.security has them authenticate. A change restarts nothing.
     #[serde(default)]
     pub permissions: Permissions,
 
@@ -540,6 +550,7 @@ impl Default for MetadataClusterSpec {
             paused: false,
             access: Access::default(),
             allow_key_in_clear: None,
+            security: None,
             permissions: Permissions::default(),
             limits: Limits::default(),
             defaults: Defaults::default(),

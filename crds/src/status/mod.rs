@@ -44,6 +44,8 @@ pub mod condition {
     pub const CONTINUED: &str = "Continued";
     /// The leader deletes what has expired in the trash.
     pub const TRASH_EMPTIED: &str = "TrashEmptied";
+    /// All pods have the declared security, and nothing is wrong with it.
+    pub const SECURITY_READY: &str = "SecurityReady";
     /// The declared image is in the pod template.
     pub const IMAGE_ACCEPTED: &str = "ImageAccepted";
     /// The cluster has the newest format version that its servers support.
@@ -89,7 +91,8 @@ pub struct MetadataClusterStatus {
     /// spec.tablestore also Synced, Uploading, Recovered, ReadOnly and RemoteFenced. With DataNodes
     /// also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and
     /// BlocksFromFuture. With a trash also TrashEmptied, and with spec.continueFrom also Continued.
-    /// During a change also Reconciling. Each has a reason, and a message that says what to do.
+    /// With TLS or spec.security also SecurityReady. During a change also Reconciling. Each has a
+    /// reason, and a message that says what to do.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]

@@ -5,6 +5,7 @@
 
 mod image_check;
 pub mod resize;
+pub mod security;
 pub mod server_side;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -330,8 +331,7 @@ async fn delete_read_replica_objects(
     delete(client, set, DeleteParams::background()).await
 }
 
-/// Creates the cluster's Secret with a new key, if it does not exist. An existing key never
-/// changes. Returns the Secret.
+/// Creates the cluster's Secret with a new key, if it does not exist. Returns the Secret.
 ///
 /// # Errors
 /// [`Error::ForeignObject`], [`Error::Kubernetes`]

@@ -2,9 +2,10 @@
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde::Serialize;
-use sha2::{Digest, Sha256};
 
+use super::hash::hash;
 use super::metadata::metadata;
+use super::security::server_config;
 use crate::cluster_secret;
 use crate::error::Error;
 use crate::names;
@@ -32,6 +33,8 @@ struct ServerConfig<'a> {
     listen: Listen,
     raft: RaftTiming,
     log: Log<'a>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    security: Option<serde_json::Value>,
 }
 
 /// Ports on all addresses. The servers find out whether the node has IPv6.
@@ -42,6 +45,10 @@ struct Listen {
     raft: u16,
     admin: u16,
     health: u16,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    https: Option<u16>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    datanodes: Option<u16>,
 }
 
 #[derive(Serialize)]
@@ -68,7 +75,7 @@ pub struct Config {
 /// DNS name of a server. `name` may be a placeholder that the server replaces.
 pub fn host(cluster: &ValidatedCluster, name: &str) -> String {
     let ValidatedCluster { namespace, cluster_domain, .. } = cluster;
-    format!("{name}.{}.{namespace}.svc.{cluster_domain}", names::members_service(&cluster.name))
+    names::member_host(&cluster.name, namespace, cluster_domain, name)
 }
 
 /// Builds the ConfigMap.
@@ -101,16 +108,15 @@ fn server_yaml(cluster: &ValidatedCluster, filter: &str) -> Result<String, Error
             raft: names::RAFT_PORT,
             admin: names::ADMIN_PORT,
             health: names::HEALTH_PORT,
+            https: cluster.security.has_tls().then_some(names::HTTPS_PORT),
+            datanodes: cluster.security.spec.is_without_kdc().then_some(names::DATANODES_PORT),
         },
         raft: RaftTiming { heartbeat_ms, election_min_ms, election_max_ms, read_leases },
         log: Log { filter, format: "json" },
+        security: server_config::section(cluster),
     };
     serde_yaml::to_string(&config)
         .map_err(|error| Error::Serialize { what: FILE, message: error.to_string() })
-}
-
-pub(super) fn hash(text: &str) -> String {
-    Sha256::digest(text.as_bytes()).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

@@ -1,14 +1,17 @@
 //! The discovery ConfigMap with core-site.xml and hdfs-site.xml. With them an unmodified Hadoop
 //! client finds the cluster, fails over, and uses the trash.
 
-use std::fmt::Write as _;
+use std::collections::BTreeMap;
 
+use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::config_map::host;
 use super::metadata::metadata;
 use super::pod_counts::PodCounts;
-use crate::names::{self, Group};
+use super::security::{hadoop, java_store};
+use super::site::{Line, property, site};
+use crate::names::{self, files};
 use crate::validate::ValidatedCluster;
 
 /// Reads from observers, and writes to the active server.
@@ -25,6 +28,9 @@ const CONNECT_TIMEOUT_MS: u32 = 400;
 pub fn uri(cluster: &ValidatedCluster) -> String {
     match cluster.datanodes {
         Some(_) => rpc_uri(&cluster.nameservice),
+        None if cluster.security.spec.is_https_only() => {
+            format!("swebhdfs://{}", cluster.nameservice)
+        }
         None => format!("webhdfs://{}", cluster.nameservice),
     }
 }
@@ -34,34 +40,35 @@ pub fn rpc_uri(nameservice: &str) -> String {
     format!("hdfs://{nameservice}")
 }
 
-/// An element of a site file.
-pub(super) enum Line {
-    Property(String, String),
-    Comment(&'static str),
-}
-
-pub(super) fn property(name: impl Into<String>, value: impl Into<String>) -> Line {
-    Line::Property(name.into(), value.into())
-}
-
 /// Builds the ConfigMap. It lists the present pods, so that it is correct while the cluster grows
 /// or shrinks.
 pub fn build(cluster: &ValidatedCluster, pods: PodCounts) -> ConfigMap {
+    let security = &cluster.security;
+    let mut hdfs = hdfs(cluster, pods);
+    // Tools such as fsck choose their port by it.
+    hdfs.extend(security.spec.is_https_only().then(|| property("dfs.http.policy", "HTTPS_ONLY")));
+    let mut texts = vec![("core-site.xml", site(&core(cluster))), ("hdfs-site.xml", site(&hdfs))];
+    if security.has_tls() {
+        texts.push((files::AUTHORITIES, security.authorities.clone()));
+        texts.push(("ssl-client.xml", site(&hadoop::ssl_client())));
+    }
+    if let Some(kerberos) = &security.spec.kerberos {
+        texts.push((files::KRB5_CONF, kerberos.krb5_conf.clone()));
+    }
+    let truststore = || {
+        let store = ByteString(java_store::truststore(&security.authorities));
+        BTreeMap::from([(files::TRUSTSTORE.to_owned(), store)])
+    };
     ConfigMap {
         metadata: metadata(cluster, names::discovery(&cluster.name)),
-        data: Some(
-            [
-                ("core-site.xml".to_owned(), site(&core(cluster))),
-                ("hdfs-site.xml".to_owned(), site(&hdfs(cluster, pods))),
-            ]
-            .into(),
-        ),
+        data: Some(texts.into_iter().map(|(name, text)| (name.to_owned(), text)).collect()),
+        binary_data: security.has_tls().then(truststore),
         ..ConfigMap::default()
     }
 }
 
 pub(super) fn core(cluster: &ValidatedCluster) -> Vec<Line> {
-    vec![
+    let mut lines = vec![
         Line::Comment("hdfs:// works for everything, but needs DataNodes to write contents"),
         property("fs.defaultFS", uri(cluster)),
         property("fs.trash.interval", cluster.settings.trash_interval_minutes.to_string()),
@@ -72,18 +79,15 @@ pub(super) fn core(cluster: &ValidatedCluster) -> Vec<Line> {
             "ipc.client.rpc-timeout.ms",
             (cluster.settings.observer_wait_ms.max(10_000) + 10_000).to_string(),
         ),
-    ]
+    ];
+    lines.extend(hadoop::core(&cluster.security.spec));
+    lines
 }
 
 pub(super) fn hdfs(cluster: &ValidatedCluster, pods: PodCounts) -> Vec<Line> {
     let nameservice = &cluster.nameservice;
-    let pod_names = |set: &str, pods: u32| -> Vec<String> {
-        (0..pods).map(|ordinal| names::pod(set, ordinal)).collect()
-    };
-    let voters = pod_names(&cluster.name, pods.voters);
-    let read_replicas =
-        pod_names(&names::stateful_set(&cluster.name, Group::ReadReplicas), pods.read_replicas);
-    let all: Vec<&str> = voters.iter().chain(&read_replicas).map(String::as_str).collect();
+    let all = pods.servers(&cluster.name);
+    let voters = PodCounts { read_replicas: 0, ..pods }.servers(&cluster.name);
     let address = |member: &str, port: u16| format!("{}:{port}", host(cluster, member));
     let mut lines = vec![
         property("dfs.nameservices", nameservice),
@@ -98,6 +102,11 @@ pub(super) fn hdfs(cluster: &ValidatedCluster, pods: PodCounts) -> Vec<Line> {
         let name = format!("dfs.namenode.http-address.{nameservice}.{member}");
         property(name, address(member, names::WEB_PORT))
     }));
+    lines.extend(voters.iter().filter(|_| cluster.security.has_tls()).map(|member| {
+        let name = format!("dfs.namenode.https-address.{nameservice}.{member}");
+        property(name, address(member, names::HTTPS_PORT))
+    }));
+    lines.extend(hadoop::hdfs(cluster));
     let has_observers = cluster.observers > 0 || cluster.read_replicas > 0;
     let msync = match cluster.auto_msync_period_ms {
         -1 => "-1".to_owned(),
@@ -156,28 +165,6 @@ pub(super) fn hdfs(cluster: &ValidatedCluster, pods: PodCounts) -> Vec<Line> {
         lines.push(property(name, "true"));
     }
     lines
-}
-
-pub(super) fn site(lines: &[Line]) -> String {
-    let mut xml = String::from("<?xml version=\"1.0\"?>\n<configuration>\n");
-    for line in lines {
-        // Writing to a String cannot fail.
-        let _ = match line {
-            Line::Property(name, value) => writeln!(
-                xml,
-                "  <property><name>{}</name><value>{}</value></property>",
-                escape(name),
-                escape(value)
-            ),
-            Line::Comment(text) => writeln!(xml, "  <!-- {} -->", escape(text)),
-        };
-    }
-    xml.push_str("</configuration>\n");
-    xml
-}
-
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
 #[cfg(test)]
@@ -266,6 +253,6 @@ mod tests {
 
     #[test]
     fn xml_values_are_escaped() {
-        assert_eq!(escape("a<b>&c"), "a&lt;b&gt;&amp;c");
+        assert_eq!(crate::build::site::escape("a<b>&c"), "a&lt;b&gt;&amp;c");
     }
 }

@@ -36,16 +36,25 @@ pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
         )]))),
         ip_block: None,
     };
-    let every_port = names::PORTS.map(|(_, port)| port);
+    let security = &cluster.security;
+    // A server reports its problems with security on the health port.
+    let mut for_operator = vec![names::ADMIN_PORT];
+    for_operator.extend(security.is_on().then_some(names::HEALTH_PORT));
+    let mut for_datanodes = vec![names::RPC_PORT];
+    for_datanodes.extend(security.spec.is_without_kdc().then_some(names::DATANODES_PORT));
     let rules = [
-        allow(Some(&[members]), &every_port),
-        allow(Some(&[operator]), &[names::ADMIN_PORT]),
-        allow(clients.as_deref(), &[names::RPC_PORT, names::WEB_PORT]),
+        allow(Some(&[members]), &numbers(&security.ports())),
+        allow(Some(&[operator]), &for_operator),
+        allow(clients.as_deref(), &numbers(&security.client_ports())),
         allow(monitoring.as_deref(), &[names::HEALTH_PORT]),
-        allow(Some(datanodes.as_slice()), &[names::RPC_PORT]),
+        allow(Some(datanodes.as_slice()), &for_datanodes),
     ];
     let metadata = metadata(cluster, cluster.name.clone());
     Some(ingress_policy(metadata, names::cluster_selector(&cluster.name), rules))
+}
+
+pub(super) fn numbers(ports: &[(&str, u16)]) -> Vec<u16> {
+    ports.iter().map(|(_, port)| *port).collect()
 }
 
 /// Returns a policy with which the selected pods accept only what the rules allow.

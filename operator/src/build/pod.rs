@@ -14,6 +14,7 @@ use kube::core::ObjectMeta;
 use metafs_crds::{ImagePullPolicy, Scheduling};
 
 use super::config_map::{CONFIG_DIR, DATA_DIR, FILE, SECRET_DIR, TABLESTORE_DIR};
+use super::security::pods::secure_server;
 use crate::cluster_secret;
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
@@ -33,7 +34,7 @@ pub fn template(cluster: &ValidatedCluster, group: Group, config_hash: &str) -> 
         Group::ReadReplicas => names::cluster_selector(&cluster.name),
     };
     let labels = names::labels(&cluster.name, group);
-    PodTemplateSpec {
+    let template = PodTemplateSpec {
         metadata: Some(pod_metadata(labels, names::CONTAINER, config_hash)),
         spec: Some(PodSpec {
             volumes: Some(vec![
@@ -44,7 +45,8 @@ pub fn template(cluster: &ValidatedCluster, group: Group, config_hash: &str) -> 
             containers: vec![container(cluster)],
             ..restricted_pod(cluster, &cluster.scheduling, selector, others)
         }),
-    }
+    };
+    secure_server(cluster, template)
 }
 
 pub(super) fn pod_metadata(
@@ -135,7 +137,7 @@ fn container(cluster: &ValidatedCluster) -> Container {
         // restarted.
         liveness_probe: Some(probe("/healthz", 10, 6)),
         readiness_probe: Some(probe("/readyz", 2, 3)),
-        ..restricted_container(cluster, &names::PORTS)
+        ..restricted_container(cluster, &cluster.security.ports())
     }
 }
 

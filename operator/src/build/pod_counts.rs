@@ -2,7 +2,7 @@
 
 use super::stateful_set;
 use crate::fetch::FetchedObjects;
-use crate::names::Group;
+use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
 
 /// How many pods the StatefulSets have now. This can be more than the spec declares
@@ -32,5 +32,15 @@ impl PodCounts {
             ),
             datanodes: fetched.datanodes.pod_count(cluster),
         }
+    }
+
+    /// The names of the voters' pods, and then of the read replicas'.
+    pub fn servers(self, cluster: &str) -> Vec<String> {
+        let of_group = |(group, count): (Group, u32)| {
+            let set = names::stateful_set(cluster, group);
+            (0..count).map(move |ordinal| names::pod(&set, ordinal))
+        };
+        let groups = [(Group::Voters, self.voters), (Group::ReadReplicas, self.read_replicas)];
+        groups.into_iter().flat_map(of_group).collect()
     }
 }

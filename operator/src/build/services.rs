@@ -20,11 +20,15 @@ fn port(name: &str, port: u16) -> ServicePort {
     }
 }
 
+fn client_ports(cluster: &ValidatedCluster) -> Vec<ServicePort> {
+    cluster.security.client_ports().into_iter().map(|(name, number)| port(name, number)).collect()
+}
+
 /// Builds the headless Service, which gives each pod a DNS name. Pods that are not ready have one
 /// too, because they must reach each other to become ready.
 pub fn members(cluster: &ValidatedCluster) -> Service {
     let metadata = metadata(cluster, names::members_service(&cluster.name));
-    headless(metadata, names::cluster_selector(&cluster.name), &names::PORTS)
+    headless(metadata, names::cluster_selector(&cluster.name), &cluster.security.ports())
 }
 
 pub(super) fn headless(
@@ -51,7 +55,7 @@ pub fn client(cluster: &ValidatedCluster) -> Service {
         metadata: metadata(cluster, cluster.name.clone()),
         spec: Some(ServiceSpec {
             selector: Some(names::group_selector(&cluster.name, Group::Voters)),
-            ports: Some(vec![port("rpc", names::RPC_PORT), port("web", names::WEB_PORT)]),
+            ports: Some(client_ports(cluster)),
             ..ServiceSpec::default()
         }),
         ..Service::default()
@@ -74,7 +78,7 @@ fn by_role(cluster: &ValidatedCluster, name: String, role: &str) -> Service {
         metadata: metadata(cluster, name),
         spec: Some(ServiceSpec {
             selector: Some(names::role_selector(&cluster.name, role)),
-            ports: Some(vec![port("rpc", names::RPC_PORT), port("web", names::WEB_PORT)]),
+            ports: Some(client_ports(cluster)),
             ..ServiceSpec::default()
         }),
         ..Service::default()

@@ -9,7 +9,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::core::ObjectMeta;
 use serde_json::json;
 
-use super::config_map::hash;
+use super::hash::hash;
 use super::metadata::metadata;
 use super::pod::{restricted_container, restricted_pod};
 use crate::fetch::FetchedObjects;
@@ -36,12 +36,7 @@ pub fn record(cluster: &ValidatedCluster, image: &str) -> ConfigMap {
 /// cluster in which a ready server runs it.
 pub fn template_image(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> String {
     let (declared, accepted) = (&cluster.declared_image, cluster.upgrade_record.image.as_ref());
-    let is_ready = |pod: &&Pod| {
-        let mut conditions =
-            pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
-        conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
-    };
-    let ready = fetched.pods.iter().filter(is_ready);
+    let ready = fetched.ready_pods();
     let proven: Vec<_> = ready.filter_map(|pod| server_image(pod.spec.as_ref()?)).collect();
     // The Secret lacks the id for a while after a user has deleted it.
     let is_formed = fetched.record().cluster_id.is_some() || !proven.is_empty();

@@ -2,6 +2,7 @@
 
 mod context;
 mod reconcile;
+mod security;
 mod status_writer;
 mod watches;
 

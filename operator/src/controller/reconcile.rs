@@ -12,6 +12,7 @@ use metafs_crds::{MetadataCluster, MetadataClusterStatus};
 use tracing::{debug, info, warn};
 
 use super::context::Context;
+use super::security::reconcile_secrets;
 use super::status_writer::{StatusWriter, untyped_resources};
 use crate::apply::{self, AppliedObjects, resize};
 use crate::build::PodCounts;
@@ -142,6 +143,20 @@ async fn reconcile_cluster(
     }
     fetched.datanodes = fetch::datanodes::fetch(client, &cluster).await?;
     add_existing_state(&mut cluster, &fetched);
+    let (generation, now) = (cluster.generation, Timestamp::now());
+    let stalled = match reconcile_secrets(context, &mut cluster, &mut fetched).await {
+        Ok(None) => None,
+        Ok(Some(problem)) => Some(status::security_refused(generation, problem, previous, now)),
+        // Without its Secrets, a server cannot start, and the operator cannot ask it anything.
+        Err(error) if error.is_permanent() => {
+            Some(status::secret_rejected(generation, error.user_message(), previous, now))
+        }
+        Err(error) => return Err(error),
+    };
+    if let Some(status) = stalled {
+        writer.write(&status).await?;
+        return Ok(Action::requeue(context.settings.poll));
+    }
     let applied = if cluster.paused {
         // A pin must outlast a rollback during the pause too.
         if cluster.upgrade_record != record {
@@ -149,22 +164,11 @@ async fn reconcile_cluster(
         }
         AppliedObjects::unchanged(&cluster, &fetched)
     } else {
-        match apply::ensure_secret(client, &cluster, &fetched).await {
-            Ok(secret) => fetched.secret = Some(secret),
-            // Without a key, the servers cannot start, and the operator cannot ask them anything.
-            Err(error) if error.is_permanent() => {
-                let (error, now) = (error.user_message(), Timestamp::now());
-                let status = status::secret_rejected(cluster.generation, error, previous, now);
-                writer.write(&status).await?;
-                return Ok(Action::requeue(context.settings.poll));
-            }
-            Err(error) => return Err(error),
-        }
         let objects = build::objects(&cluster, PodCounts::new(&cluster, &fetched))?;
         apply::apply(&context.applier, &cluster, &fetched, &objects).await?
     };
 
-    let admin = AdminClients::new(&fetched.pods, fetched.key().unwrap_or_default());
+    let admin = AdminClients::new(&cluster, &fetched);
     let last_format = previous.and_then(|status| status.format_version.as_ref());
     let view = observe(client, &cluster, &fetched, &applied, &admin, last_format).await?;
     let decision = decide(&view);

@@ -44,6 +44,8 @@ pub enum Reason {
     ImageRefused,
     /// The operator does not know the format version of the cluster.
     OperatorTooOld,
+    /// Something is wrong with the declared security.
+    SecurityInvalid,
 }
 
 impl Reason {
@@ -68,6 +70,7 @@ impl Reason {
             Reason::CheckingImage => "CheckingImage",
             Reason::ImageRefused => "ImageRefused",
             Reason::OperatorTooOld => "OperatorTooOld",
+            Reason::SecurityInvalid => "SecurityInvalid",
         }
     }
 
@@ -83,6 +86,7 @@ impl Reason {
                 | Reason::DataNodeLost
                 | Reason::ImageRefused
                 | Reason::OperatorTooOld
+                | Reason::SecurityInvalid
         )
     }
 
@@ -107,6 +111,7 @@ impl Reason {
             | Reason::NodeLost
             | Reason::DataNodeLost
             | Reason::ImageRefused
+            | Reason::SecurityInvalid
             | Reason::OperatorTooOld => false,
         }
     }

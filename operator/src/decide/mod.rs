@@ -12,6 +12,7 @@ pub mod housekeeping;
 pub mod image;
 pub mod membership;
 pub mod rolling;
+mod security;
 mod step;
 mod unready;
 pub mod volumes;
@@ -42,7 +43,7 @@ pub fn decide(view: &View) -> Decision {
     if let Some(datanodes) = &view.datanodes {
         decision = datanodes::combine(view, datanodes, decision);
     }
-    format::combine(view, image::combine(view, decision))
+    security::combine(view, format::combine(view, image::combine(view, decision)))
 }
 
 fn next(view: &View) -> Decision {

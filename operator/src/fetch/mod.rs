@@ -2,7 +2,10 @@
 
 pub mod datanodes;
 mod replicas;
+pub mod security;
 pub mod upgrade;
+
+use std::collections::BTreeMap;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod, PodSpec, Secret};
@@ -44,6 +47,8 @@ pub struct FetchedObjects {
     pub user_credentials: Option<Secret>,
     /// Objects of the DataNodes, which [`crate::fetch::datanodes::fetch`] adds.
     pub datanodes: FetchedDataNodes,
+    /// Secrets by their names, which [`security::fetch`] adds. Others may have made them.
+    pub security: BTreeMap<String, Secret>,
 }
 
 /// Fetches all objects. `credentials` is the name of the user's Secret with credentials for
@@ -119,6 +124,7 @@ pub async fn fetch(
         user_credentials: user_credentials
             .context(|| "reading the Secret in spec.tablestore.credentialsSecret".into())?,
         datanodes: FetchedDataNodes::default(),
+        security: BTreeMap::new(),
     })
 }
 
@@ -154,6 +160,14 @@ impl FetchedObjects {
         self.voter_set.as_ref()?.spec.as_ref()?.template.spec.as_ref()
     }
 
+    pub fn ready_pods(&self) -> impl Iterator<Item = &Pod> {
+        self.pods.iter().filter(|pod| {
+            let mut conditions =
+                pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
+            conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
+        })
+    }
+
     /// The volume claim that a pod uses. Others may have made it.
     pub fn claim_of(&self, pod: &str) -> Option<&PersistentVolumeClaim> {
         let name = names::claim(pod);
@@ -166,6 +180,14 @@ impl FetchedObjects {
             .iter()
             .filter_map(|claim| names::claim_ordinal(cluster, &claim.name_any()))
             .max()
+    }
+
+    /// The files for TLS that the servers mount.
+    pub fn server_pem(&self, cluster: &str) -> metafs_tls::Pem {
+        let secret = self.security.get(&names::server_files(cluster));
+        names::files::pem(
+            secret.and_then(|secret| secret.data.as_ref()).unwrap_or(&BTreeMap::new()),
+        )
     }
 
     /// The cluster's key.
@@ -197,7 +219,8 @@ impl FetchedObjects {
     }
 }
 
-fn field(secret: &Secret, name: &str) -> Option<String> {
+/// The text of a field, without the space around it. `None` if it is empty.
+pub fn field(secret: &Secret, name: &str) -> Option<String> {
     let bytes = &secret.data.as_ref()?.get(name)?.0;
     let text = metafs_settings_file::text::decode(bytes).ok()?;
     let text = text.trim();

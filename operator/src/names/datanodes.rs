@@ -20,14 +20,21 @@ const DISK: &str = "disk";
 pub const DATA_PORT: u16 = 9866;
 /// Port of WebHDFS and JMX.
 pub const WEB_PORT: u16 = 9864;
+/// The same with TLS.
+pub const HTTPS_PORT: u16 = 9865;
 /// Port of Hadoop RPC.
 pub const RPC_PORT: u16 = 9867;
-/// All ports with their names.
+/// The ports in an open cluster, with their names.
 pub const PORTS: [(&str, u16); 3] = [("data", DATA_PORT), ("web", WEB_PORT), ("rpc", RPC_PORT)];
 
 /// Name of the StatefulSet, and of all other objects of the DataNodes.
 pub fn stateful_set(cluster: &str) -> String {
     format!("{cluster}-datanode")
+}
+
+/// Secret with the keytab and the certificate that the pods mount.
+pub fn files(cluster: &str) -> String {
+    format!("{cluster}-datanode-files")
 }
 
 /// Labels that select the pods and volume claims.

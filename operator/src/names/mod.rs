@@ -4,6 +4,7 @@
 //! their names.
 
 pub mod datanodes;
+pub mod files;
 
 use std::collections::BTreeMap;
 
@@ -21,6 +22,16 @@ pub const CONFIG_HASH: &str = "metafs.dev/config-hash";
 ///
 /// A kubelet updates mounted files when the pod changes, and otherwise only about once a minute.
 pub const CREDENTIALS_VERSION: &str = "metafs.dev/tablestore-credentials";
+/// Pod annotation with the same purpose, for the files of security and for the cluster key.
+pub const FILES_VERSION: &str = "metafs.dev/security-files";
+/// Pod annotation with the hash of the settings for security, if there are any.
+pub const SECURITY_HASH: &str = "metafs.dev/security-hash";
+/// Pod annotation with a hash of how servers and DataNodes authenticate, if they do.
+pub const AUTHENTICATION: &str = "metafs.dev/authentication";
+/// Pod annotation with the server's [`crate::security_state::TlsStage`].
+pub const TLS_STAGE: &str = "metafs.dev/tls";
+/// Annotation of a Secret whose key or authority changes in steps, with the time of the last one.
+pub const LAST_STEP: &str = "metafs.dev/last-step";
 /// Annotation of a server's volume claim: the volume has files that only a person may delete.
 pub const KEEPS_FILES: &str = "metafs.dev/keeps-files";
 /// Pod label with the server's role for Hadoop clients, one of [`mod@role`].
@@ -34,13 +45,17 @@ pub const VOLUME: &str = "data";
 pub const RPC_PORT: u16 = 8020;
 /// Port of WebHDFS.
 pub const WEB_PORT: u16 = 9870;
+/// Port of WebHDFS with TLS.
+pub const HTTPS_PORT: u16 = 9871;
+/// Port of Hadoop RPC for DataNodes that cannot authenticate.
+pub const DATANODES_PORT: u16 = 8022;
 /// Port of Raft.
 pub const RAFT_PORT: u16 = 8030;
 /// Port of the admin API.
 pub const ADMIN_PORT: u16 = 8031;
 /// Port of health checks and metrics.
 pub const HEALTH_PORT: u16 = 9872;
-/// All ports of a server with their names.
+/// The ports that every server has, with their names.
 pub const PORTS: [(&str, u16); 5] = [
     ("rpc", RPC_PORT),
     ("web", WEB_PORT),
@@ -150,6 +165,11 @@ pub fn members_service(cluster: &str) -> String {
     format!("{cluster}-members")
 }
 
+/// DNS name of a server's pod.
+pub fn member_host(cluster: &str, namespace: &str, cluster_domain: &str, pod: &str) -> String {
+    format!("{pod}.{}.{namespace}.svc.{cluster_domain}", members_service(cluster))
+}
+
 /// Service of the active server.
 pub fn active_service(cluster: &str) -> String {
     format!("{cluster}-active")
@@ -183,6 +203,16 @@ pub fn image_check(cluster: &str) -> String {
 /// Secret with the cluster's key and id.
 pub fn secret(cluster: &str) -> String {
     format!("{cluster}-cluster")
+}
+
+/// Secret with the operator's certificate authority. No pod mounts it.
+pub fn authority(cluster: &str) -> String {
+    format!("{cluster}-authority")
+}
+
+/// Secret with the certificate, keytab and password that the servers mount.
+pub fn server_files(cluster: &str) -> String {
+    format!("{cluster}-server-files")
 }
 
 /// Secret with the credentials for Tablestore that the pods mount.

@@ -6,6 +6,7 @@ pub mod datanodes;
 mod local_volumes;
 mod outage;
 mod pods;
+pub mod security;
 mod stored_backup;
 mod upgrade;
 
@@ -72,7 +73,7 @@ pub async fn observe(
         .chain(ordinals(Group::ReadReplicas, cluster.read_replicas.max(read_replica_pods)));
 
     let revisions = [voter_set.revision, read_replica_set.revision];
-    let members = join_all(all.map(|(group, ordinal, pod_name)| async move {
+    let mut members = join_all(all.map(|(group, ordinal, pod_name)| async move {
         let [of_voters, of_read_replicas] = revisions;
         let revision = match group {
             Group::Voters => of_voters,
@@ -110,6 +111,7 @@ pub async fn observe(
     .into_iter()
     .collect::<Result<Vec<_>, Error>>()?;
 
+    let security = security::observe(cluster, fetched, admin, &mut members).await;
     let upgrade = UpgradeView {
         raise_after: cluster.raise_after,
         pin: cluster.pin,
@@ -147,6 +149,7 @@ pub async fn observe(
         credentials_version: applied.credentials_version.clone(),
         datanodes: None,
         upgrade,
+        security,
     };
     let set = applied.datanode_set.as_ref();
     let datanodes =
@@ -178,7 +181,12 @@ async fn request_status(admin: &AdminClients, pod: &str) -> ServerReport {
             return ServerReport::default();
         }
     };
-    let (status, level) = futures::join!(client.status(), client.log_level());
+    let (mut status, mut level) = futures::join!(client.status(), client.log_level());
+    if let Err(error) = &status
+        && let Some(client) = admin.fall_back(pod, error).await
+    {
+        (status, level) = futures::join!(client.status(), client.log_level());
+    }
     let log_filter = level.ok().map(|level| level.filter);
     match status {
         Ok(server) => ServerReport { server: Some(server), server_error: None, log_filter },

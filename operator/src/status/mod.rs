@@ -7,6 +7,7 @@ mod datanodes;
 pub mod events;
 mod integrity;
 pub mod observers;
+mod security;
 mod storage;
 mod summary;
 #[cfg(test)]
@@ -28,8 +29,9 @@ use self::observers::Observers;
 use self::summary::{OBJECT_REFUSED, Summary};
 use crate::build::discovery;
 use crate::convert::{self, count, int, sentence, truncate};
-use crate::decide::{Decision, why_unready};
+use crate::decide::{Decision, Reason, why_unready};
 use crate::names::{self, Group};
+use crate::security_state::Problem;
 use crate::validate::ValidatedCluster;
 use crate::validate::invalid::Invalid;
 use crate::view::backup::ReportedBackup;
@@ -71,6 +73,8 @@ pub fn status(
     values.extend(
         trash::condition(cluster, view).map(|value| (condition_type::TRASH_EMPTIED, value)),
     );
+    let security = security::condition(&cluster.security, view);
+    values.extend(security.map(|value| (condition_type::SECURITY_READY, value)));
     values.extend(upgrade::conditions(cluster, view));
     values.extend(summary.reconciling(&reported).map(|value| (condition_type::RECONCILING, value)));
     values.extend(backup.iter().flat_map(|(_, conditions)| conditions.clone()));
@@ -189,6 +193,20 @@ pub fn secret_rejected(
     stalled(generation, OBJECT_REFUSED, error, previous, now)
 }
 
+/// Returns the status of a cluster that must not start without its declared security.
+pub fn security_refused(
+    generation: i64,
+    Problem { reason, message }: Problem,
+    previous: Option<&MetadataClusterStatus>,
+    now: Timestamp,
+) -> MetadataClusterStatus {
+    let cause = (condition_type::SECURITY_READY, ConditionValue::new(false, reason, &message));
+    let mut status = stalled(generation, Reason::SecurityInvalid.as_str(), message, previous, now);
+    status.conditions.retain(|condition| condition.type_ != condition_type::SECURITY_READY);
+    status.conditions.extend(with_times(generation, vec![cause], previous, now));
+    status
+}
+
 /// Returns the status after a reconcile that ended early. The servers keep working, so most of the
 /// previous status stays.
 pub fn stalled(
@@ -208,6 +226,7 @@ pub fn stalled(
         (condition_type::INTACT, None, true),
         (condition_type::CONTINUED, None, false),
         (condition_type::TRASH_EMPTIED, None, true),
+        (condition_type::SECURITY_READY, None, true),
         (condition_type::IMAGE_ACCEPTED, None, true),
         (condition_type::FORMAT_CURRENT, None, true),
         (condition_type::FEATURES_AVAILABLE, None, true),

@@ -22,6 +22,7 @@ const KEPT: &[(&str, Protects)] = &[
     }),
     ("spec.limits.minBlockSizeBytes", |bytes| *bytes != 0),
     ("spec.emptyTrash", |empties| *empties == false),
+    ("spec.security", |security| *security != json!({})),
 ];
 
 /// Returns the spec with the recorded values of its absent fields, and updates `recorded` with the

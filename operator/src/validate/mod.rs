@@ -7,6 +7,7 @@ pub mod backup;
 pub mod datanodes;
 pub mod invalid;
 mod kept;
+pub mod security;
 mod settings;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -21,13 +22,14 @@ use metafs_admin_api::{Feature, Format, NodeId};
 use metafs_crds::quantity;
 use metafs_crds::{
     Access, FormatVersion, ImagePullPolicy, MetadataCluster, MetadataClusterSpec, ObserverReads,
-    Raft, Scheduling, Storage, VolumeRetention,
+    Raft, Scheduling, Security, Storage, VolumeRetention,
 };
 use metafs_namespace::Settings;
 
 use self::backup::ValidatedTablestore;
 use self::datanodes::ValidatedDataNodes;
 use self::invalid::Invalid;
+use crate::security_state::SecurityState;
 use crate::upgrade_record::UpgradeRecord;
 use crate::{config, names};
 
@@ -84,6 +86,9 @@ pub struct ValidatedCluster {
     pub continue_from: Option<NodeId>,
     pub access: Access,
     pub allow_key_in_clear: bool,
+    pub declared_security: Security,
+    /// The security of the built objects. It differs from the declared one until that is accepted.
+    pub security: SecurityState,
     /// The namespace that the operator runs in.
     pub operator_namespace: String,
     /// Whether the platform assigns the user ids of pods.
@@ -154,6 +159,7 @@ pub fn validate(
         paused,
         access,
         allow_key_in_clear,
+        security,
         permissions,
         limits,
         defaults,
@@ -191,6 +197,12 @@ pub fn validate(
             format!("{error}: use for example info or info,metafs_consensus=debug"),
         ));
     }
+    let declared_security = security::validate(
+        security.unwrap_or_default(),
+        (&namespace, &name),
+        &access,
+        data_nodes.is_some(),
+    )?;
     let storage_bytes = quantity::value(&storage.size)?;
     let nameservice = nameservice.unwrap_or_else(|| name.clone());
     let tablestore = tablestore
@@ -254,6 +266,8 @@ pub fn validate(
         continue_from,
         access,
         allow_key_in_clear: allow_key_in_clear.unwrap_or(false),
+        declared_security,
+        security: SecurityState::default(),
         operator_namespace: config.namespace.clone(),
         assigned_user_ids: config.assigned_user_ids,
         datanode_metrics: config.datanode_metrics,

@@ -5,6 +5,7 @@
 pub mod backup;
 pub mod datanodes;
 mod pod;
+pub mod security;
 pub mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,6 +17,7 @@ use metafs_admin_api::{
 use metafs_namespace::settings::DeclaredRole;
 
 use self::datanodes::DataNodesView;
+use self::security::SecurityView;
 use self::upgrade::UpgradeView;
 use crate::names::Group;
 
@@ -82,6 +84,7 @@ pub struct View {
     /// `None`: the cluster has no DataNodes.
     pub datanodes: Option<DataNodesView>,
     pub upgrade: UpgradeView,
+    pub security: SecurityView,
 }
 
 /// The observed state of one ordinal.

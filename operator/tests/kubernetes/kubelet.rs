@@ -15,6 +15,8 @@ use k8s_openapi::api::core::v1::{
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Client, ResourceExt};
+use metafs_operator::names::files;
+use metafs_tls::{Mode, Tls};
 use serde_json::json;
 use tokio::task::JoinHandle;
 
@@ -63,6 +65,8 @@ struct Running {
     uid: String,
     ip: IpAddr,
     ready: Option<bool>,
+    /// The server has rejected its configuration.
+    crashed: bool,
 }
 
 struct Loop {
@@ -326,7 +330,11 @@ impl Loop {
         if running.ready == Some(ready) {
             return Ok(());
         }
-        let status = pod_status(&image, broken, ready, running.ip);
+        let mut status = pod_status(&image, broken, ready, running.ip);
+        if running.crashed {
+            let exit = json!({ "exitCode": 1, "message": "listen: unknown field `https`" });
+            status["containerStatuses"][0]["state"] = json!({ "terminated": exit });
+        }
         pods.patch_status(
             &name,
             &PatchParams::default(),
@@ -347,6 +355,7 @@ impl Loop {
             return Ok(false);
         }
         let ip = new_address();
+        let mut crashed = false;
         if let Some(cluster) = pod.labels().get("metafs.dev/datanodes") {
             let host = format!("{name}.{cluster}-datanode.{namespace}.svc.cluster.local");
             self.servers.datanodes(|datanodes| datanodes.register(&host, ip));
@@ -364,9 +373,19 @@ impl Loop {
             let yaml: serde_yaml::Value =
                 serde_yaml::from_str(&config.data.unwrap()["server.yaml"]).unwrap();
             let filter = yaml["log"]["filter"].as_str().unwrap().to_owned();
-            self.servers.start(pod, &claim.uid().unwrap(), ip, key.unwrap(), filter).await;
+            let mut tls = None;
+            if !yaml["security"]["tls"].is_null() {
+                let files = secrets.get(&format!("{cluster}-server-files")).await?.data.unwrap();
+                let host = yaml["advertise"].as_str().unwrap().replace("{name}", &name);
+                tls = Some(Tls::new(&files::pem(&files), &[host], Mode::Require).unwrap());
+            }
+            crashed = image == OLD_IMAGE && tls.is_some();
+            if !crashed {
+                self.servers.start(pod, &claim.uid().unwrap(), ip, key.unwrap(), filter, tls).await;
+            }
         }
-        self.running.insert(name, Running { uid: pod.uid().unwrap_or_default(), ip, ready: None });
+        self.running
+            .insert(name, Running { uid: pod.uid().unwrap_or_default(), ip, ready: None, crashed });
         Ok(true)
     }
 }

@@ -19,6 +19,7 @@ mod ownership;
 mod rbac;
 mod rolling;
 mod scaling;
+mod security;
 mod servers;
 mod tablestore;
 mod upgrades;

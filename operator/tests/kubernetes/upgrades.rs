@@ -13,13 +13,13 @@ use crate::kubelet::MISSING;
 use crate::rolling::{images, pod_uids};
 use crate::servers::OLD_IMAGE;
 
-async fn create(harness: &Harness, spec: Value) -> MetadataCluster {
+pub async fn create(harness: &Harness, spec: Value) -> MetadataCluster {
     harness.create("demo", serde_json::from_value(spec).unwrap()).await;
     harness.ready("demo").await
 }
 
 /// Waits until a condition has this reason for the present spec.
-async fn until_reason(harness: &Harness, type_: &str, reason: &str) -> MetadataCluster {
+pub async fn until_reason(harness: &Harness, type_: &str, reason: &str) -> MetadataCluster {
     let has_reason = |cluster: &MetadataCluster| {
         let observed = cluster.status.as_ref().and_then(|status| status.observed_generation);
         observed == cluster.metadata.generation && condition(cluster, type_).1 == reason

@@ -20,6 +20,7 @@ HEALTHY = {
     SYNCS % "+Inf": "0+100",
     "volume_size_bytes": 100e9,
     "volume_free_bytes": 21e9,
+    "tls_expiry_timestamp_seconds": 8 * 86400,
     "upload_synced": 1,
     "datanodes_capacity_bytes": 100,
     "datanodes_remaining_bytes": 16,
@@ -62,6 +63,7 @@ CASES = [
     ({"volume_free_bytes": 19e9}, {"DiskFillingUp": 10}),
     ({"volume_free_bytes": 2e9}, {"DiskFillingUp": 10, "DiskFull": 1}),
     ({"volume_size_bytes": 1e9, "volume_free_bytes": 15e7}, {"DiskFillingUp": 10, "DiskFull": 1}),
+    ({"tls_expiry_timestamp_seconds": 6 * 86400}, {"CertificateExpiring": 10}),
     ({"upload_synced": 0}, {"NotSynced": 10}),
     ({"datanodes_remaining_bytes": 14}, {"DataNodesFull": 10}),
     # Only a server that has checked the blocks reports DataNodes.

@@ -3,11 +3,15 @@
 use k8s_openapi::api::core::v1::ConfigMap;
 use metafs_crds::DataNodes;
 
-use crate::build::config_map::hash;
-use crate::build::discovery::{self, Line, property, site};
+use crate::build::config_map::host;
+use crate::build::discovery;
+use crate::build::hash::hash;
 use crate::build::metadata::datanode_metadata;
 use crate::build::pod::USER;
 use crate::build::pod_counts::PodCounts;
+use crate::build::security::hadoop;
+use crate::build::site::{Line, property, site};
+use crate::names::DATANODES_PORT;
 use crate::names::datanodes::HostNames;
 use crate::validate::ValidatedCluster;
 
@@ -25,6 +29,8 @@ log4j.appender.stderr.layout=org.apache.log4j.PatternLayout
 log4j.appender.stderr.layout.ConversionPattern=%d{ISO8601} %p %c{2}: %m%n
 log4j.logger.http.requests=WARN
 ";
+/// The URLs of WebHDFS contain tokens.
+const HIDE_URLS: &str = "log4j.logger.datanode.webhdfs=WARN\n";
 
 /// Mount path of a volume.
 pub fn disk_path(disk: u8) -> String {
@@ -38,17 +44,33 @@ pub fn build(cluster: &ValidatedCluster, spec: &DataNodes, pods: PodCounts) -> C
     if cluster.datanode_metrics {
         hdfs.push(property("hadoop.prometheus.endpoint.enabled", "true"));
     }
+    let security = &cluster.security.spec;
+    if security.is_without_kdc() {
+        hdfs.extend(pods.servers(&cluster.name).iter().map(|member| {
+            let name = format!("dfs.namenode.servicerpc-address.{}.{member}", cluster.nameservice);
+            property(name, format!("{}:{DATANODES_PORT}", host(cluster, member)))
+        }));
+    }
     hdfs.extend(own_properties(cluster, spec));
-    let files = [
-        ("core-site.xml", site(&discovery::core(cluster))),
+    let mut core = discovery::core(cluster);
+    // With it, only the principal of the DataNodes may recover their blocks.
+    core.extend(
+        security.kerberos.iter().map(|_| property("hadoop.security.authorization", "true")),
+    );
+    let hide_urls = if security.authenticates() { HIDE_URLS } else { "" };
+    let mut files = vec![
+        ("core-site.xml", site(&core)),
         ("hdfs-site.xml", site(&hdfs)),
         ("hadoop-env.sh", include_str!("hadoop-env.sh").to_owned()),
-        ("log4j.properties", LOG4J.to_owned()),
+        ("log4j.properties", [LOG4J, hide_urls].concat()),
         (PASSWD, format!("hdfs:x:{USER}:{USER}::/tmp:/bin/bash\n")),
     ];
+    files.extend(
+        security.kerberos.as_ref().map(|_| ("ssl-server.xml", site(&hadoop::ssl_server()))),
+    );
     ConfigMap {
         metadata: datanode_metadata(cluster),
-        data: Some(files.map(|(name, text)| (name.to_owned(), text)).into()),
+        data: Some(files.into_iter().map(|(name, text)| (name.to_owned(), text)).collect()),
         ..ConfigMap::default()
     }
 }
@@ -70,6 +92,7 @@ fn own_properties(cluster: &ValidatedCluster, spec: &DataNodes) -> Vec<Line> {
         // One request for each volume, because the size of a request is limited.
         property("dfs.blockreport.split.threshold", "0"),
     ];
+    lines.extend(hadoop::datanode(&cluster.security.spec));
     // The last value of a property counts.
     lines.extend(spec.hdfs_site.iter().map(|(name, value)| property(name, value)));
     lines

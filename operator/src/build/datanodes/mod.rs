@@ -12,7 +12,7 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use metafs_crds::{DataNodeStorage, DataNodes};
 
 use super::metadata::datanode_metadata;
-use super::network_policy::{allow, ingress_policy, pods_with};
+use super::network_policy::{allow, ingress_policy, numbers, pods_with};
 use super::pod_counts::PodCounts;
 use super::stateful_set::{claim_template, set_spec};
 use super::{pdb, services};
@@ -37,7 +37,11 @@ pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Option<DataNodeOb
     let selector = || names::selector(&cluster.name);
     Some(DataNodeObjects {
         config: config_map::build(cluster, spec, pods),
-        service: services::headless(datanode_metadata(cluster), selector(), &names::PORTS),
+        service: services::headless(
+            datanode_metadata(cluster),
+            selector(),
+            &cluster.security.datanode_ports(),
+        ),
         network_policy: cluster.access.network_policy.then(|| network_policy(cluster)),
         disruption_budget: pdb::one_at_a_time(datanode_metadata(cluster), selector()),
         stateful_set: stateful_set(cluster, spec, pods.datanodes),
@@ -69,7 +73,10 @@ pub fn stateful_set(cluster: &ValidatedCluster, spec: &DataNodes, pods: u32) -> 
 fn network_policy(cluster: &ValidatedCluster) -> NetworkPolicy {
     let selector = names::selector(&cluster.name);
     let own = [selector.clone(), crate::names::cluster_selector(&cluster.name)].map(pods_with);
-    let ports = names::PORTS.map(|(_, port)| port);
-    let rules = [allow(Some(&own), &ports), allow(cluster.access.clients.as_deref(), &ports)];
+    let ports = numbers(&cluster.security.datanode_ports());
+    // Without Kerberos, a DataNode believes the user name in each call except for data transfer.
+    let is_without_kdc = cluster.security.spec.is_without_kdc();
+    let for_clients = if is_without_kdc { vec![names::DATA_PORT] } else { ports.clone() };
+    let rules = [allow(Some(&own), &ports), allow(cluster.access.clients.as_deref(), &for_clients)];
     ingress_policy(datanode_metadata(cluster), selector, rules)
 }

@@ -10,7 +10,9 @@ use super::config_map::{PASSWD, POD_NAME, disk_path, restart_hash};
 use crate::build::pod::{
     config_volume, mount, pod_metadata, pod_name_variable, restricted_container, restricted_pod,
 };
+use crate::build::security::pods::secure_datanode;
 use crate::names::datanodes as names;
+use crate::names::files;
 use crate::validate::ValidatedCluster;
 
 const CONFIG_DIR: &str = "/etc/hadoop/conf";
@@ -26,14 +28,16 @@ pub fn template(cluster: &ValidatedCluster, spec: &DataNodes) -> PodTemplateSpec
         empty_dir: Some(EmptyDirVolumeSource::default()),
         ..Volume::default()
     };
-    PodTemplateSpec {
+    let template = PodTemplateSpec {
         metadata: Some(pod_metadata(labels, names::CONTAINER, &restart_hash(cluster, spec))),
         spec: Some(PodSpec {
             volumes: Some(vec![config_volume(names::stateful_set(&cluster.name)), tmp]),
             containers: vec![container(cluster, spec)],
             ..restricted_pod(cluster, &spec.scheduling, selector.clone(), selector)
         }),
-    }
+    };
+    let hosts = names::HostNames::new(&cluster.name, &cluster.namespace, &cluster.cluster_domain);
+    secure_datanode(cluster, &hosts.host(&format!("$({POD_NAME})")), template)
 }
 
 fn container(cluster: &ValidatedCluster, spec: &DataNodes) -> Container {
@@ -42,12 +46,16 @@ fn container(cluster: &ValidatedCluster, spec: &DataNodes) -> Container {
         value: Some(value.into()),
         ..EnvVar::default()
     };
+    let mut options = JAVA_OPTIONS.to_owned();
+    if cluster.security.spec.kerberos.is_some() {
+        options += &format!(" -Djava.security.krb5.conf={}", files::path(files::KRB5_CONF));
+    }
     let mut env = vec![
         pod_name_variable(POD_NAME),
         variable("HADOOP_CONF_DIR", CONFIG_DIR),
         variable("HADOOP_LOG_DIR", "/tmp"),
         variable("HADOOP_PID_DIR", "/tmp"),
-        variable("HADOOP_OPTS", JAVA_OPTIONS),
+        variable("HADOOP_OPTS", &options),
     ];
     let mut mounts = vec![mount("config", CONFIG_DIR, true)];
     if cluster.assigned_user_ids {
@@ -68,7 +76,7 @@ fn container(cluster: &ValidatedCluster, spec: &DataNodes) -> Container {
         volume_mounts: Some(mounts),
         resources: Some(spec.resources.clone()),
         readiness_probe: Some(registered_probe()),
-        ..restricted_container(cluster, &names::PORTS)
+        ..restricted_container(cluster, &cluster.security.datanode_ports())
     }
 }
 

@@ -115,5 +115,5 @@ fn the_pod_template_is_that_of_0_1_0() {
     let datanodes = DataNodes { image: "apache/hadoop:3.4.2".into(), ..DataNodes::default() };
     let template = super::pod::template(&valid(spec(datanodes.clone())), &datanodes);
     let text = serde_json::to_string(&template).unwrap();
-    assert_eq!(crate::build::config_map::hash(&text), "53d06da13cb8ce67", "{text}");
+    assert_eq!(crate::build::hash::hash(&text), "53d06da13cb8ce67", "{text}");
 }

@@ -39,6 +39,7 @@ impl Simulator {
             node_loss_grace: GRACE,
             continue_from: self.continue_from,
             stored_backup: None,
+            security: Default::default(),
             credentials_version: None,
             datanodes: None,
             upgrade: UpgradeView::default(),

@@ -6,6 +6,7 @@ mod housekeeping;
 mod membership;
 mod properties;
 mod rolling;
+mod security;
 pub(crate) mod upgrade;
 mod volumes;
 

@@ -71,6 +71,11 @@ pub fn routes(servers: Servers, pod: &str) -> Router {
         .with_state(server)
 }
 
+pub fn health_routes(servers: Servers, cluster: String) -> Router {
+    let problems = move || std::future::ready(Json(servers.cluster(&cluster).security_problems));
+    Router::new().route("/security", get(problems))
+}
+
 impl Server {
     /// Handles a request, if the server runs and the caller uses the same version.
     fn handle<T>(

@@ -5,6 +5,7 @@
 
 mod api;
 mod datanodes;
+mod ports;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
@@ -14,10 +15,11 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use metafs_admin_api::{
     BackupStatus, Build, Format, FormatRange, Health, Integrity, Leader, Member, MemberProgress,
-    NamespaceStats, NodeId, Phase, Role, Status,
+    NamespaceStats, NodeId, Phase, Role, SecurityProblem, Status,
 };
 use metafs_namespace::Settings;
 use metafs_namespace::settings::DeclaredRole;
+use metafs_tls::Tls;
 use tokio::task::JoinHandle;
 
 /// The image of 0.1.0. All others have the present release.
@@ -69,6 +71,8 @@ pub struct Cluster {
     pub format: Format,
     /// The error that answers every raise of the format version.
     pub raise_error: Option<&'static str>,
+    /// What each server reports on its health port.
+    pub security_problems: Vec<SecurityProblem>,
 }
 
 impl Cluster {
@@ -115,14 +119,19 @@ impl Servers {
     }
 
     /// Starts the server of a pod on its volume.
-    pub async fn start(&self, pod: &Pod, claim: &str, ip: IpAddr, key: String, filter: String) {
+    pub async fn start(
+        &self,
+        pod: &Pod,
+        claim: &str,
+        ip: IpAddr,
+        key: String,
+        filter: String,
+        tls: Option<Tls>,
+    ) {
         let build = build_of(pod.spec.as_ref().unwrap().containers[0].image.as_ref().unwrap());
         let (cluster, pod) = (&pod.labels()["metafs.dev/cluster"], &pod.name_any());
-        let listener = tokio::net::TcpListener::bind((ip, 8031)).await.unwrap();
-        let routes = api::routes(self.clone(), pod);
-        let task = tokio::spawn(async move {
-            axum::serve(listener, routes).await.unwrap();
-        });
+        let health = api::health_routes(self.clone(), cluster.clone());
+        let task = ports::serve(ip, api::routes(self.clone(), pod), health, tls).await;
         let host = format!("{pod}.{cluster}-members");
         let member = Member {
             name: pod.to_owned(),

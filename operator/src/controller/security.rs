@@ -1,0 +1,40 @@
+//! Brings the Secrets up to date before the other objects are built, which depend on them.
+
+use k8s_openapi::jiff::Timestamp;
+use kube::Resource;
+
+use super::context::Context;
+use crate::build::security::plan;
+use crate::error::Error;
+use crate::fetch::{self, FetchedObjects};
+use crate::security_state::Problem;
+use crate::validate::ValidatedCluster;
+use crate::{apply, observe};
+
+/// Sets [`ValidatedCluster::security`]. Returns the problem if no object may be applied.
+///
+/// # Errors
+/// [`Error::ForeignObject`], [`Error::Kubernetes`]
+pub async fn reconcile_secrets(
+    context: &Context,
+    cluster: &mut ValidatedCluster,
+    fetched: &mut FetchedObjects,
+) -> Result<Option<Problem>, Error> {
+    if !cluster.paused {
+        let secret = apply::ensure_secret(&context.client, cluster, fetched).await?;
+        cluster.secret_owner = secret.owner_ref(&());
+        fetched.secret = Some(secret);
+    }
+    fetched.security = fetch::security::fetch(&context.client, cluster).await?;
+    let delivered = observe::security::is_step_delivered(cluster, fetched).await;
+    let plan = match plan(cluster, fetched, delivered, Timestamp::now()) {
+        Ok(plan) => plan,
+        Err(problem) => return Ok(Some(problem)),
+    };
+    if !cluster.paused {
+        apply::security::apply(&context.applier, cluster, &plan, fetched).await?;
+        cluster.upgrade_record.security = Some(plan.state.spec.clone());
+    }
+    cluster.security = plan.state;
+    Ok(None)
+}
