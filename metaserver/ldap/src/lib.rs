@@ -1,1 +1,12 @@
-//! Users' groups from an LDAP server.
+//! Finds the groups of users in an LDAP server.
+//!
+//! A [`Directory`] searches, with the [`filter`]s of the configuration. A [`GroupCache`] keeps the
+//! results, and bounds the time and the memory that searches take. A user whose search fails has
+//! no groups.
+
+mod cache;
+mod directory;
+pub mod filter;
+
+pub use cache::{GroupCache, Lifetimes};
+pub use directory::{Bind, Directory};

@@ -1,0 +1,65 @@
+//! Adds the groups of a directory, such as LDAP, to those of the settings.
+
+use std::pin::Pin;
+use std::sync::Arc;
+
+use metafs_namespace::{Caller, Settings};
+
+/// The names of a user's groups. It is the same allocation until the directory is asked again.
+pub type GroupNames = Arc<[String]>;
+
+/// A directory of groups, with a cache.
+pub trait GroupSource: Send + Sync {
+    /// Returns the groups if that needs no wait.
+    fn cached(&self, user: &str) -> Option<GroupNames>;
+
+    /// Returns the groups within a bounded time, and none if the directory does not answer.
+    fn look_up<'a>(
+        &'a self,
+        user: &'a str,
+    ) -> Pin<Box<dyn Future<Output = GroupNames> + Send + 'a>>;
+
+    /// Empties the cache.
+    fn forget(&self);
+}
+
+/// Returns the user with all groups.
+pub async fn caller(source: Option<&dyn GroupSource>, settings: &Settings, user: &str) -> Caller {
+    match source {
+        None => settings.caller(user),
+        Some(_) if !needs_directory(settings, user) => caller_with(settings, user, &[]),
+        Some(source) => caller_with(settings, user, &source.look_up(user).await),
+    }
+}
+
+/// Whether a call must wait for the directory. The superuser's groups decide nothing.
+pub fn needs_directory(settings: &Settings, user: &str) -> bool {
+    user != settings.superuser
+}
+
+/// Returns the user with the groups of the settings and those `found` in the directory.
+///
+/// Unlike [`Settings::caller`], this adds no group with the user's name: the directory may have
+/// such a group, with other members.
+pub fn caller_with(settings: &Settings, user: &str, found: &[String]) -> Caller {
+    let listed = settings.groups.get(user).map_or(&[][..], Vec::as_slice);
+    let others = found.iter().filter(|group| !listed.contains(group));
+    let groups: Vec<String> = listed.iter().chain(others).cloned().collect();
+    let superuser = user == settings.superuser || groups.contains(&settings.supergroup);
+    Caller { user: user.to_owned(), groups, superuser }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_user_has_the_groups_of_settings_and_directory_and_no_other() {
+        let mut settings = Settings::default();
+        settings.groups.insert("ann".into(), vec!["staff".into()]);
+        let ann = caller_with(&settings, "ann", &["sales".into(), "staff".into()]);
+        assert_eq!((ann.groups, ann.superuser), (vec!["staff".into(), "sales".into()], false));
+        assert!(caller_with(&settings, "joe", &["supergroup".into()]).superuser);
+        assert!(!caller_with(&settings, "supergroup", &[]).superuser);
+    }
+}
