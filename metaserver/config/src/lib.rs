@@ -1,8 +1,10 @@
 //! Reads the server's configuration file (YAML).
 //!
-//! `{name}` in `dataDir`, `advertise` and `listen.host` stands for the server's name, so that all
-//! members can use the same file. Relative paths start at the directory of the file. The operator
-//! writes this file into a ConfigMap.
+//! `{name}` in `dataDir`, `advertise`, `listen.host` and the files and principals of `security`
+//! stands for the server's name, so that all members can use the same file. Relative paths start at
+//! the directory of the file. The operator writes this file into a ConfigMap.
+
+mod security;
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -11,6 +13,11 @@ use metafs_settings_file::{FileError, YamlFile};
 use metafs_types::Member;
 use serde::Deserialize;
 use tracing_subscriber::EnvFilter;
+
+pub use security::sections::*;
+
+const HTTPS_PORT: u16 = 9871;
+const DATANODES_PORT: u16 = 8022;
 
 /// The environment variable that overrides `allowKeyInClear`.
 const KEY_IN_CLEAR_VARIABLE: &str = "METAFS_ALLOW_KEY_IN_CLEAR";
@@ -34,6 +41,8 @@ struct ConfigFile {
     webhdfs: WebHdfsConfig,
     #[serde(default)]
     allow_key_in_clear: bool,
+    #[serde(default)]
+    security: SecurityConfig,
 }
 
 /// Options of WebHDFS.
@@ -60,23 +69,49 @@ struct ListenConfig {
     raft: u16,
     admin: u16,
     health: u16,
+    https: Option<u16>,
+    datanodes: Option<u16>,
 }
 
 impl Default for ListenConfig {
     fn default() -> Self {
-        Self { host: "::".into(), rpc: 8020, web: 9870, raft: 8030, admin: 8031, health: 9872 }
+        Self {
+            host: "::".into(),
+            rpc: 8020,
+            web: 9870,
+            raft: 8030,
+            admin: 8031,
+            health: 9872,
+            https: None,
+            datanodes: None,
+        }
     }
 }
 
 impl ListenConfig {
+    /// Adds the ports that `security` needs.
+    fn complete(&mut self, security: &SecurityConfig, file: &YamlFile) -> Result<(), FileError> {
+        if security.tls.is_some() {
+            self.https.get_or_insert(HTTPS_PORT);
+        } else if self.https.is_some() {
+            return Err(file.invalid("listen.https", "needs a certificate: set security.tls"));
+        }
+        if security.service_accounts.is_some() && security.kerberos.is_none() {
+            self.datanodes.get_or_insert(DATANODES_PORT);
+        }
+        Ok(())
+    }
+
     fn check_ports(&self, file: &YamlFile) -> Result<(), FileError> {
-        let Self { host: _, rpc, web, raft, admin, health } = *self;
+        let Self { host: _, rpc, web, raft, admin, health, https, datanodes } = *self;
         let ports = [
             ("listen.rpc", rpc),
             ("listen.web", web),
             ("listen.raft", raft),
             ("listen.admin", admin),
             ("listen.health", health),
+            ("listen.https", https.unwrap_or(0)),
+            ("listen.datanodes", datanodes.unwrap_or(0)),
         ];
         for (index, &(field, port)) in ports.iter().enumerate() {
             if let Some((other, _)) =
@@ -175,6 +210,10 @@ pub struct Config {
     pub admin: SocketAddr,
     /// The same for health and metrics.
     pub health: SocketAddr,
+    /// The same for WebHDFS with TLS.
+    pub https: Option<SocketAddr>,
+    /// The same for the calls of DataNodes alone.
+    pub datanodes: Option<SocketAddr>,
     pub timings: RaftTimings,
     pub log: LogConfig,
     /// Directory with the credentials for Tablestore: the files `accessKeyId`, `accessKeySecret`
@@ -183,6 +222,7 @@ pub struct Config {
     pub webhdfs: WebHdfsConfig,
     /// Whether the admin API accepts the cluster key in place of a signature.
     pub allow_key_in_clear: bool,
+    pub security: SecurityConfig,
 }
 
 /// Why a configuration is invalid. The message explains what to change.
@@ -228,12 +268,13 @@ impl Config {
             data_dir,
             key_file,
             advertise,
-            listen,
+            mut listen,
             raft,
             log,
             tablestore_credentials,
             webhdfs,
             allow_key_in_clear,
+            mut security,
         } = file.parse()?;
         let invalid = |field, reason: &str| ConfigError::from(file.invalid(field, reason));
         let name = overrides.name.or(name).filter(|name| !name.is_empty()).ok_or_else(|| {
@@ -252,6 +293,7 @@ impl Config {
             return Err(invalid("advertise", "must have no port: set the ports under listen"));
         }
         raft.check(file)?;
+        listen.complete(&security, file)?;
         listen.check_ports(file)?;
         if let Err(error) = EnvFilter::builder().parse(&log.filter) {
             let example = "use for example `info,metafs_consensus=debug`";
@@ -265,7 +307,9 @@ impl Config {
         // Relative paths start at the directory of the file. An absolute path replaces it.
         let dir = file.path().parent().unwrap_or(Path::new(""));
         let resolve = |path: PathBuf| dir.join(path);
-        let ListenConfig { host: _, rpc, web, raft: raft_port, admin, health } = listen;
+        security::complete(&mut security, file, &name, advertise)?;
+        let ListenConfig { host: _, rpc, web, raft: raft_port, admin, health, https, datanodes } =
+            listen;
         let listen_at = |port| SocketAddr::new(host, port);
         let advertised = |port| {
             if advertise.contains(':') {
@@ -291,13 +335,22 @@ impl Config {
             raft: listen_at(raft_port),
             admin: listen_at(admin),
             health: listen_at(health),
+            https: https.map(listen_at),
+            datanodes: datanodes.map(listen_at),
             timings: raft,
             log,
             tablestore_credentials: tablestore_credentials.map(resolve),
             webhdfs,
             allow_key_in_clear,
+            security,
         })
     }
+}
+
+/// Validates the text of a configuration for a server of any name. This reads no file.
+pub fn check(text: &str) -> Result<(), ConfigError> {
+    let overrides = Overrides { name: Some("x".into()), data_dir: None };
+    Config::parse(&YamlFile::new("server.yaml", text), overrides).map(drop)
 }
 
 /// Removes the brackets that an IPv6 address has in URLs.

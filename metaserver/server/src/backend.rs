@@ -8,9 +8,12 @@ use std::time::Duration;
 
 use metafs_consensus::{KeyFile, ProposeError, RaftRole};
 use metafs_datanodes::Datanodes;
+use metafs_frontend::groups::GroupSource;
+use metafs_frontend::security::Security;
 use metafs_frontend::{Backend, CommittedView, Freshness, HaError, Role, SafeMode, Space};
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
     CallId, Caller, ErrorKind, Failure, FsError, Mutation, Op, Reply, RowsError, Settings,
 };
@@ -19,6 +22,7 @@ use uuid::Uuid;
 use crate::handover::Handover;
 use crate::read_wait_queue::ReadWaitQueue;
 use crate::replica::Replica;
+use crate::security::Access;
 use crate::state::{ServerState, now_ms};
 use crate::subtree_removal::{self, Removal, RemovalError, WalkLimiter};
 use crate::{access_times, block_ids, relay, roles};
@@ -29,6 +33,7 @@ pub struct RaftBackend {
     server: Arc<ServerState>,
     node: Arc<Replica>,
     key: Arc<KeyFile>,
+    access: Access,
     waiting_reads: Arc<ReadWaitQueue>,
     walks: Arc<WalkLimiter>,
     handover: Arc<Handover>,
@@ -38,16 +43,26 @@ pub struct RaftBackend {
 
 impl RaftBackend {
     /// `key` is for the admin API of the other members.
-    pub fn new(
+    pub(crate) fn new(
         server: Arc<ServerState>,
         node: Arc<Replica>,
         key: Arc<KeyFile>,
+        access: Access,
         waiting_reads: Arc<ReadWaitQueue>,
     ) -> Self {
         let election_max = Duration::from_millis(server.config().timings.election_max_ms);
         let handover = Arc::new(Handover::new(election_max));
         let is_salvage = server.halted().get().is_some();
-        Self { server, node, key, waiting_reads, walks: Arc::default(), handover, is_salvage }
+        Self {
+            server,
+            node,
+            key,
+            access,
+            waiting_reads,
+            walks: Arc::default(),
+            handover,
+            is_salvage,
+        }
     }
 
     pub(crate) fn server(&self) -> &ServerState {
@@ -354,6 +369,28 @@ impl Backend for RaftBackend {
             self.datanodes().set_jumped(term);
         }
         Ok(pool)
+    }
+
+    fn security(&self) -> &Security {
+        &self.access.security
+    }
+
+    fn groups(&self) -> Option<&dyn GroupSource> {
+        self.access.groups.as_deref()
+    }
+
+    fn time_ms(&self) -> i64 {
+        match self.server.clock().time(0) {
+            // This server has not heard from a leader yet.
+            0 => now_ms(),
+            time_ms => time_ms,
+        }
+    }
+
+    async fn change_tokens(&self, op: TokenOp) -> Result<Reply, FsError> {
+        self.check_writable()?;
+        let applied = self.server.propose(Op::Tokens(op)).await;
+        applied.map_err(|error| unavailable(error, Category::Write, self.ha_state()))?.reply
     }
 }
 

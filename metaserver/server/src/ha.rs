@@ -150,7 +150,8 @@ impl RaftBackend {
             return Err(HaError::Failed("No server is active at the moment; retry".into()));
         };
         let key = self.key().read().map_err(|error| HaError::Failed(error.to_string()))?;
-        Client::new(peer.admin, key, self.peer_timeout()).map_err(failed)
+        Client::with_tls(peer.admin, key, self.peer_timeout(), self.server().peers().tls())
+            .map_err(failed)
     }
 
     async fn wait_until_active(&self) -> Result<(), HaError> {

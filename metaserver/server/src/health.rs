@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use axum::{Json, Router};
+use metafs_admin_api::SecurityProblem;
 use parking_lot::RwLock;
 use prometheus_client::registry::Registry;
 
@@ -25,6 +26,7 @@ pub fn router(port: HealthPort) -> Router {
         .route("/healthz", get(healthz))
         .route("/readyz", get(readyz))
         .route("/metrics", get(metrics))
+        .route("/security", get(security))
         .with_state(port)
 }
 
@@ -47,6 +49,11 @@ async fn readyz(State(port): State<HealthPort>) -> Response {
         None => (StatusCode::OK, "ok\n").into_response(),
         Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, reason + "\n").into_response(),
     }
+}
+
+/// It is not in the admin API, which a server with a wrong certificate cannot serve.
+async fn security(State(port): State<HealthPort>) -> Json<Vec<SecurityProblem>> {
+    Json(port.server.security_problems().all())
 }
 
 async fn metrics(State(port): State<HealthPort>) -> Response {

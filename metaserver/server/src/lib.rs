@@ -7,6 +7,7 @@
 //! - [`replica`]: joins the replicated log and the store.
 //! - [`state`]: what all parts of a server share.
 //! - [`backend`], [`ha`]: the traits through which the frontends use the namespace.
+//! - [`security`], `certificates`: load the server's credentials, and keep checking them.
 //! - [`admin`], [`health`]: the admin API; health checks and metrics.
 //! - [`housekeeping`], [`block_manager`], [`backup`], [`roles`]: the tasks that run all the time.
 //! - `monitoring`: `/jmx`, `/conf` and `/isActive`, for tools that expect a NameNode.
@@ -20,10 +21,12 @@ pub mod backend;
 pub mod backup;
 mod block_ids;
 pub mod block_manager;
+mod certificates;
 pub mod clock;
 mod datanode_metrics;
 pub mod dev;
 pub mod disk;
+mod frontends;
 pub mod ha;
 mod halted;
 mod handover;
@@ -47,7 +50,10 @@ pub mod replica;
 mod resources;
 pub mod roles;
 pub mod run;
+mod run_error;
 mod salvage;
+pub mod security;
+mod security_problems;
 mod server_metrics;
 mod shutdown;
 pub mod state;
@@ -55,6 +61,7 @@ pub mod subtree_removal;
 mod succession;
 mod survey;
 mod tasks;
+mod token_housekeeping;
 mod trash;
 pub mod verifier;
 mod verifier_metrics;

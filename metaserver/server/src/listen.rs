@@ -6,6 +6,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::TcpListener;
 
+use crate::run_error::RunError;
+
 /// Maximum number of connections that wait to be accepted. The kernel may lower it.
 const BACKLOG: i32 = 4096;
 
@@ -37,6 +39,11 @@ fn is_ipv6_missing(error: &io::Error) -> bool {
     use rustix::io::Errno;
     let errors = [Errno::AFNOSUPPORT, Errno::ADDRNOTAVAIL, Errno::PROTONOSUPPORT];
     Errno::from_io_error(error).is_some_and(|error| errors.contains(&error))
+}
+
+/// Like [`listen`], with an error that names the port.
+pub fn listen_for(what: &'static str, address: SocketAddr) -> Result<TcpListener, RunError> {
+    listen(address).map_err(|source| RunError::Listen { what, address, source })
 }
 
 #[cfg(test)]

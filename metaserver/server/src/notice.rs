@@ -49,7 +49,7 @@ pub(crate) async fn transfer(
     if node.damage().is_none()
         && let Some(member) = chosen.and_then(|id| node.status().members.remove(&id))
     {
-        let send = async { peers.client(&member.peer.admin).await.ok()?.give_notice().await.ok() };
+        let send = async { peers.client(&member.peer.admin).ok()?.give_notice().await.ok() };
         // Version 0.1.0 refuses it.
         if let Ok(Some(_)) = timeout(CALL_TIMEOUT, send).await {
             sleep(PERIOD).await;

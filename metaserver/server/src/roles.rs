@@ -134,7 +134,7 @@ async fn ask_damage(member: &Member, peers: &Peers) -> Option<bool> {
 /// Asks a member of how many DataNodes it has the full reports; `None` if it is damaged.
 async fn ask_reports(member: &Member, peers: &Peers) -> Option<usize> {
     ask_damage(member, peers).await.filter(|is_damaged| !is_damaged)?;
-    let known = peers.client(&member.peer.admin).await.ok()?.datanodes().await.ok()?.datanodes;
+    let known = peers.client(&member.peer.admin).ok()?.datanodes().await.ok()?.datanodes;
     Some(known.iter().filter(|datanode| datanode.live && datanode.reported).count())
 }
 

@@ -1,12 +1,11 @@
 //! Starts a server, runs it until it must stop, and shuts it down.
 //!
 //! At startup, the admin API and the health port come first, so that they can report why a server
-//! does not start. Then come the volume and Raft, and last the frontends. At shutdown, the leader
-//! first transfers the leadership. Then the frontends close.
+//! does not start. Then come the volume, the credentials and Raft, and last the frontends. At
+//! shutdown, the leader first transfers the leadership. Then the frontends close.
 //!
 //! After damage, and for new files of its volume, the server starts again within its process.
 
-use std::net::SocketAddr;
 use std::num::NonZeroUsize;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -27,29 +26,30 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 use crate::admin::{self, AdminState};
-use crate::backend::RaftBackend;
 use crate::backup::{self, BackupMetrics};
+use crate::certificates::{self, Certificates};
 use crate::clock::Leadership;
 use crate::datanode_metrics::DatanodeMetrics;
 use crate::disk::Space;
+use crate::frontends::open_frontends;
 use crate::halted::Halted;
 use crate::healing;
 use crate::health::{self, HealthPort};
+use crate::listen::listen_for;
 use crate::logging::LogFilter;
 use crate::mode::{Mode, is_damage};
 use crate::process::{self, ProcessCollector};
-use crate::read_wait_queue::{ObserverMetrics, ReadWaitQueue};
+use crate::read_wait_queue::ObserverMetrics;
 use crate::replica::{Replica, purge_stopped};
 use crate::resources::{self, Resources};
+pub use crate::run_error::RunError;
 use crate::server_metrics::ServerMetrics;
 use crate::shutdown::{self, Frontends};
 use crate::state::ServerState;
 use crate::tasks::Tasks;
 use crate::verifier_metrics::VerifierMetrics;
-use crate::web_page::PageHost;
 use crate::{
-    block_manager, housekeeping, http_port, listen, monitoring, roles, salvage, succession, survey,
-    trash,
+    block_manager, housekeeping, http_port, roles, salvage, security, succession, survey, trash,
 };
 
 /// Interval at which the free space of the volume is checked.
@@ -58,24 +58,6 @@ const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 const UNLOCK_TIMEOUT: Duration = Duration::from_secs(10);
 /// The file from which Kubernetes reads the reason of an exit.
 const TERMINATION_LOG: &str = "/dev/termination-log";
-
-/// Why a server stopped without a signal.
-#[derive(Debug, thiserror::Error)]
-pub enum RunError {
-    #[error("cannot listen on {address} for {what}: {source}")]
-    Listen { what: &'static str, address: SocketAddr, source: std::io::Error },
-    #[error("data directory {path}: {source}")]
-    DataDir { path: String, source: std::io::Error },
-    #[error(transparent)]
-    Start(#[from] StartError),
-    /// The server must not continue, such as after a failed fsync.
-    #[error("stopped serving: {0}")]
-    Fatal(String),
-    #[error("signal handlers: {0}")]
-    Signal(std::io::Error),
-    #[error("cannot start threads: {0}")]
-    Threads(std::io::Error),
-}
 
 /// Runs a server until SIGTERM or SIGINT, or until it fails.
 ///
@@ -106,10 +88,6 @@ pub(crate) async fn run_server(
             ExitCode::FAILURE
         }
     }
-}
-
-fn listen(what: &'static str, address: SocketAddr) -> Result<TcpListener, RunError> {
-    listen::listen(address).map_err(|source| RunError::Listen { what, address, source })
 }
 
 /// Gives each start a runtime of its own, so that no task outlasts its server.
@@ -159,11 +137,16 @@ async fn serve(
         tracing::warn!("{warning}");
     }
     let connections = Connections::new(resources.for_clients());
-    let admin_listener = listen("the admin API", config.admin)?;
-    let health_listener = listen("health and metrics", config.health)?;
-    let raft_listener = listen("Raft", config.raft)?;
+    let admin_listener = listen_for("the admin API", config.admin)?;
+    let health_listener = listen_for("health and metrics", config.health)?;
+    let raft_listener = listen_for("Raft", config.raft)?;
     let key = KeyFile::new(&config.key_file);
-    let server = Arc::new(ServerState::new(config));
+    let certificates = Certificates::new(&config).map_err(RunError::Tls)?;
+    if let Some(certificates) = &certificates {
+        // For the admin API of a server that gets no further. A later check reports a failure.
+        certificates.reload();
+    }
+    let server = Arc::new(ServerState::new(config, certificates));
     let stopping = signal_or_restart(signal, server.clone());
     let (admin_metrics, health_metrics) = (PortMetrics::default(), PortMetrics::default());
     let registry = {
@@ -174,6 +157,10 @@ async fn serve(
         health_metrics.register(registry.sub_registry_with_prefix("metafs_health"));
         registry.register_collector(Box::new(VerifierMetrics(server.clone())));
         registry.register_collector(Box::new(ServerMetrics(server.clone())));
+        registry.register_collector(Box::new(server.security_problems().clone()));
+        if let Some(certificates) = server.certificates() {
+            registry.register_collector(Box::new(certificates.clone()));
+        }
         Arc::new(RwLock::new(registry))
     };
 
@@ -191,8 +178,9 @@ async fn serve(
                 replacing: replacing.clone(),
             },
             key.clone(),
-            server.config().allow_key_in_clear,
+            server.config(),
         ),
+        server.peers().tls().cloned(),
         wait_for(stopping.clone()),
     );
     ports.spawn("the admin API", admin);
@@ -201,6 +189,7 @@ async fn serve(
         resources::HEALTH_CONNECTIONS,
         health_metrics,
         health::router(HealthPort { server: server.clone(), registry: registry.clone() }),
+        None,
         wait_for(stopping.clone()),
     );
     ports.spawn("the port for health and metrics", health);
@@ -229,6 +218,12 @@ async fn serve(
     if !wait_for_space(&server, stopping.clone()).await? {
         return Ok(None);
     }
+    let mut tasks = Tasks::default();
+    let access = tokio::select! {
+        biased;
+        access = security::start(&server, key.clone(), &mut tasks) => access,
+        () = wait_for(stopping.clone()) => return Ok(restart_if_asked(&server, ports).await),
+    };
     let caches = resources.for_caches();
     let node = match start_node(&server, raft_listener, key.clone(), caches, stalled.clone()).await
     {
@@ -267,7 +262,6 @@ async fn serve(
     succession::ask_at_start(&server, &node).await;
     server.set_node(node.clone());
 
-    let mut tasks = Tasks::default();
     tasks.spawn("the verifier", server.verifier().clone().run(node.clone()));
     tasks.spawn("healing", healing::run(server.clone(), node.clone()));
     let role = roles::run(server.clone(), node.clone(), observer_metrics.clone(), election_max);
@@ -295,57 +289,13 @@ async fn serve(
     );
     tasks.spawn("the backup", backup);
     let metrics = (web_metrics, rpc_metrics, observer_metrics);
-    let mut frontends = open_frontends(&server, &node, key, connections, metrics, &mut tasks)?;
+    let mut frontends =
+        open_frontends(&server, &node, key, access, connections, metrics, &mut tasks)?;
 
     // The frontends stay open during the shutdown, and send clients to the new leader.
     let outcome = run_node(&server, &node, &mode, stopping, [tasks, ports], &mut frontends).await;
     frontends.close().await;
     outcome
-}
-
-/// Opens the ports for clients. What they need in the background goes to `tasks`.
-fn open_frontends(
-    server: &Arc<ServerState>,
-    node: &Arc<Replica>,
-    key: Arc<KeyFile>,
-    connections: Arc<Connections>,
-    (web_metrics, rpc_metrics, observer_metrics): (WebMetrics, RpcMetrics, ObserverMetrics),
-    tasks: &mut Tasks,
-) -> Result<Frontends, RunError> {
-    let waiting_reads = ReadWaitQueue::new(node.applied(), observer_metrics);
-    tasks.spawn("the queue of waiting reads", waiting_reads.clone().run());
-
-    let web_listener = listen("WebHDFS", server.config().web)?;
-    let rpc_listener = listen("Hadoop RPC", server.config().rpc)?;
-    tracing::info!(name = server.config().own.name, id = format!("{:016x}", node.id()), "serving");
-    let mut frontends = Frontends::default();
-    let backend = Arc::new(RaftBackend::new(server.clone(), node.clone(), key, waiting_reads));
-    let web_limits = metafs_webhdfs::Limits {
-        rest_csrf: server.config().webhdfs.rest_csrf_enabled,
-        ports: (server.config().web.port(), server.config().rpc.port()),
-        ..Default::default()
-    };
-    let activity = Arc::new(metafs_web_page::Activity::default());
-    let calls = [rpc_metrics.calls().clone(), web_metrics.calls().clone()];
-    tasks.spawn("the charts of the web page", activity.clone().record(calls));
-    let pages = metafs_web_page::router(Arc::new(PageHost(backend.clone())), activity);
-    let pages =
-        pages.merge(monitoring::router(server.clone(), backend.clone(), rpc_metrics.clone()));
-    let web = metafs_webhdfs::serve(
-        web_listener,
-        connections.clone(),
-        metafs_webhdfs::WebHdfsServer::with_pages(backend.clone(), web_limits, web_metrics, pages),
-        frontends.closing(),
-    );
-    let rpc = metafs_rpc::serve(
-        rpc_listener,
-        connections,
-        metafs_rpc::RpcServer::new(backend, Default::default(), rpc_metrics),
-        frontends.closing(),
-    );
-    frontends.tasks.spawn("WebHDFS", web);
-    frontends.tasks.spawn("Hadoop RPC", rpc);
-    Ok(frontends)
 }
 
 /// Waits for the end of a server with a node, and shuts that down. Returns what [`serve`] does.
@@ -411,8 +361,16 @@ async fn serve_salvage(
     let serving = async {
         // Another member would call within this time.
         tokio::time::sleep(Duration::from_millis(server.config().timings.election_max_ms)).await;
-        frontends =
-            open_frontends(server, &node, key, connections, Default::default(), &mut tasks)?;
+        let access = security::start(server, key.clone(), &mut tasks).await;
+        frontends = open_frontends(
+            server,
+            &node,
+            key,
+            access,
+            connections,
+            Default::default(),
+            &mut tasks,
+        )?;
         anyhow::bail!(node.fatal().await)
     };
     let outcome = tokio::select! {
@@ -518,6 +476,7 @@ async fn start_node(
         key,
         timings: Timings { heartbeat_ms, election_min_ms, election_max_ms, read_leases },
         limits: LogLimits::default(),
+        transport: certificates::transport(server.peers().tls()),
     };
     Replica::start_with(&config.data_dir, caches, node, stalled).await
 }

@@ -32,7 +32,7 @@ pub async fn start(
     // A node needs a port, but this one has no peers.
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let (timings, limits) = (Timings::default(), LogLimits::default());
-    let config = NodeConfig { own, listener, key, timings, limits };
+    let config = NodeConfig { own, listener, key, timings, limits, transport: Default::default() };
     let node = Replica::start(&dir, caches, config).await?;
     if let Ok(Ok(settings)) = node.view(|view| view.datanode_settings()) {
         server.datanodes().configure(settings);

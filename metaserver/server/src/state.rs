@@ -12,12 +12,14 @@ use metafs_namespace::{Command, Op};
 use tokio_util::sync::CancellationToken;
 
 use crate::block_ids;
+use crate::certificates::Certificates;
 use crate::clock::{Clock, Stamp};
 use crate::halted::Halted;
 use crate::live_backup::LiveStatus;
 use crate::notice::Notice;
 use crate::peers::Peers;
 use crate::replica::{Applied, Replica};
+use crate::security_problems::Problems;
 use crate::verifier::Verifier;
 
 /// The state of one server.
@@ -38,12 +40,15 @@ pub struct ServerState {
     halted: OnceLock<Halted>,
     healing: parking_lot::Mutex<Option<String>>,
     restart: CancellationToken,
+    certificates: Option<Certificates>,
+    security_problems: Problems,
 }
 
 impl ServerState {
-    pub fn new(config: Config) -> Self {
+    pub(crate) fn new(config: Config, certificates: Option<Certificates>) -> Self {
+        let tls = certificates.as_ref().map(|certificates| certificates.tls().clone());
         Self {
-            peers: Peers::new(KeyFile::new(&config.key_file)),
+            peers: Peers::new(KeyFile::new(&config.key_file), tls),
             config,
             started: Instant::now(),
             node: OnceLock::new(),
@@ -58,6 +63,8 @@ impl ServerState {
             halted: OnceLock::new(),
             healing: Default::default(),
             restart: CancellationToken::new(),
+            certificates,
+            security_problems: Problems::default(),
         }
     }
 
@@ -90,6 +97,14 @@ impl ServerState {
 
     pub(crate) fn peers(&self) -> &Peers {
         &self.peers
+    }
+
+    pub(crate) fn certificates(&self) -> Option<&Certificates> {
+        self.certificates.as_ref()
+    }
+
+    pub(crate) fn security_problems(&self) -> &Problems {
+        &self.security_problems
     }
 
     pub(crate) fn notice(&self) -> &Notice {

@@ -71,7 +71,7 @@ async fn ask_former(server: &ServerState, node: &Replica, addresses: &BTreeSet<S
         let order = &HaltRequest { successor: successor.to_owned() };
         let others = members.iter().filter(|(id, _)| **id != node.id());
         join_all(others.map(|(_, member)| async move {
-            server.peers().client(&member.peer.admin).await.ok()?.halt(order).await.ok()
+            server.peers().client(&member.peer.admin).ok()?.halt(order).await.ok()
         }))
         .await;
         halt_or_log(server, successor);

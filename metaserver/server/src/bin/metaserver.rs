@@ -64,6 +64,7 @@ fn start(Cli { config, name, data_dir, threads, command }: Cli) -> anyhow::Resul
         None => {}
     }
     let config = Config::load(&config.context("pass --config")?, Overrides { name, data_dir })?;
+    metafs_server::security::prepare_process(&config)?;
     let (log_filter, _flush_guard) = metafs_server::logging::start(&config.log)?;
     Ok(metafs_server::run::run(config, log_filter, threads)?)
 }

@@ -291,6 +291,11 @@ impl Clock {
         time
     }
 
+    /// Returns by how much the wall clock was ahead of the cluster time at [`Self::observe`].
+    pub fn ahead_seconds(&self) -> i64 {
+        self.ahead_seconds.get()
+    }
+
     /// Adds the metric to `registry`.
     pub fn register(&self, registry: &mut Registry) {
         registry.register(

@@ -148,7 +148,7 @@ impl Healer<'_> {
     async fn verify(&self, raft: &consensus::Status, id: u64) -> anyhow::Result<u64> {
         let peer = &raft.members.get(&id).context("a voter has left")?.peer;
         let verification = async {
-            let client = self.server.peers().client(&peer.admin).await?;
+            let client = self.server.peers().client(&peer.admin)?;
             client.verify().await?;
             let mut watch = Watch::new(Instant::now());
             loop {
@@ -174,21 +174,15 @@ impl Healer<'_> {
             Step::SetAside => self.set_aside(NodeId(*id), address).await?,
             Step::Add(new) => {
                 let member = peers.status(address).await.context("it does not answer")?.own;
-                leader
-                    .await?
-                    .add_learner(&LearnerRequest { node_id: NodeId(*new), member })
-                    .await?;
+                leader?.add_learner(&LearnerRequest { node_id: NodeId(*new), member }).await?;
             }
             Step::SetVoters(voters) => {
                 let voters = voters.iter().copied().map(NodeId).collect();
                 let expected_membership_index = Some(raft.membership_index);
-                leader
-                    .await?
-                    .set_voters(&VotersRequest { voters, expected_membership_index })
-                    .await?;
+                leader?.set_voters(&VotersRequest { voters, expected_membership_index }).await?;
             }
             Step::Remove => {
-                leader.await?.remove_member(NodeId(*id)).await?;
+                leader?.remove_member(NodeId(*id)).await?;
             }
         }
         Ok(())
@@ -198,7 +192,7 @@ impl Healer<'_> {
     async fn set_aside(&self, node_id: NodeId, address: &str) -> anyhow::Result<()> {
         let peers = self.server.peers();
         self.node.confirm_leadership().await?;
-        let sent = peers.client(address).await?.set_aside(&SetAsideRequest { node_id }).await;
+        let sent = peers.client(address)?.set_aside(&SetAsideRequest { node_id }).await;
         // After an error it may have taken effect too, so the leader waits for any answer.
         let is_pending = |answer: Status| answer.node_id == node_id && sent.is_ok();
         let restarted = timeout(RESTART_TIMEOUT, async {

@@ -1,0 +1,101 @@
+//! Turns the section `security` of the configuration into what the frontends use.
+//!
+//! A server with wrong credentials waits with its start, so a rollout stops at it. Once it runs,
+//! it only reports problems: a wrong Secret reaches all servers at the same time.
+
+mod accounts;
+mod checks;
+mod kerberos;
+mod ldap;
+mod probe;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use metafs_config::{Config, SecurityConfig};
+use metafs_consensus::KeyFile;
+use metafs_frontend::groups::GroupSource;
+use metafs_frontend::security::{BlockTokenPolicy, Keyring, Security, TokenPolicy};
+use metafs_sasl::Protection;
+
+use crate::security_problems::Check;
+use crate::state::ServerState;
+use crate::tasks::Tasks;
+use accounts::Accounts;
+use checks::Checks;
+use ldap::LdapGroups;
+
+/// How the frontends learn who a client is.
+#[derive(Clone)]
+pub(crate) struct Access {
+    pub(crate) security: Arc<Security>,
+    pub(crate) groups: Option<Arc<dyn GroupSource>>,
+}
+
+/// Configures the Kerberos library. The process must have no second thread yet.
+pub fn prepare_process(config: &Config) -> anyhow::Result<()> {
+    let file = config.security.kerberos.as_ref().and_then(|kerberos| kerberos.krb5_conf.as_deref());
+    Ok(file.map_or(Ok(()), metafs_gssapi::use_config)?)
+}
+
+/// Waits until the server's credentials are valid. What keeps checking them goes to `tasks`.
+pub(crate) async fn start(
+    server: &Arc<ServerState>,
+    key: Arc<KeyFile>,
+    tasks: &mut Tasks,
+) -> Access {
+    let (config, problems) = (&server.config().security, server.security_problems());
+    let accounts = config.service_accounts.clone().map(Accounts::new).transpose();
+    // Nothing ends this problem, so the wait below does not end either.
+    problems.set(Check::TokenReview, accounts.as_ref().err().cloned(), true);
+    let mut checks = Checks::new(server.clone());
+    let kerberos = checks.wait_until_valid().await;
+    let Ok(accounts) = accounts else { return std::future::pending().await };
+    if let Some(accounts) = &accounts {
+        tasks.spawn("the check of the API server", accounts.clone().watch(problems.clone()));
+    }
+    let groups = config.ldap.clone().map(|ldap| Arc::new(LdapGroups::new(ldap)));
+    if let Some(groups) = &groups {
+        tasks.spawn("the check of LDAP", groups.clone().watch(problems.clone()));
+    }
+    let security = Arc::new(Security {
+        kerberos,
+        service_accounts: accounts.map(|accounts| accounts as _),
+        keyring: Keyring::new(key),
+        ..policies(config)
+    });
+    if config.authenticates() || config.tls.is_some() {
+        tasks.spawn("the check of the credentials", checks.watch(security.clone()));
+    }
+    if config.authenticates() && config.tls.is_none() {
+        tracing::warn!(
+            "without security.tls, tokens and Raft's messages cross the network in clear"
+        );
+    }
+    Access { security, groups: groups.map(|groups| groups as _) }
+}
+
+fn policies(config: &SecurityConfig) -> Security {
+    let seconds = |seconds: u32| Duration::from_secs(seconds.into());
+    let protection = |protection: &metafs_config::Protection| match protection {
+        metafs_config::Protection::Authentication => Protection::Authentication,
+        metafs_config::Protection::Integrity => Protection::Integrity,
+        metafs_config::Protection::Privacy => Protection::Privacy,
+    };
+    Security {
+        protection: config.protection.iter().map(protection).collect(),
+        data_transfer_protection: config.data_transfer_protection.iter().map(protection).collect(),
+        encrypt_data_transfer: config.encrypt_data_transfer,
+        tokens: TokenPolicy {
+            max_lifetime: seconds(config.tokens.max_lifetime_seconds),
+            renew_interval: seconds(config.tokens.renew_interval_seconds),
+            key_interval: seconds(config.tokens.key_interval_seconds),
+            max_per_user: config.tokens.max_per_user,
+        },
+        block_tokens: BlockTokenPolicy {
+            lifetime: seconds(config.block_tokens.lifetime_seconds),
+            key_interval: seconds(config.block_tokens.key_interval_seconds),
+        },
+        ..Security::default()
+    }
+}
