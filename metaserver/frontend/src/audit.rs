@@ -9,9 +9,10 @@ use std::fmt::Write;
 use std::net::IpAddr;
 
 use metafs_namespace::permission::symbolic;
+use metafs_namespace::principal::MAX_NAME_LENGTH;
 use metafs_namespace::reply::FileStatus;
 
-use crate::identity::Identity;
+use crate::identity::{AuthMethod, Identity};
 
 /// The tracing target of audit lines.
 pub const TARGET: &str = "audit";
@@ -27,7 +28,7 @@ pub struct Entry<'a> {
     pub user: &'a str,
     /// The proxy user that has acted for `user`.
     pub real_user: Option<&'a str>,
-    /// Hadoop's name of the authentication method: `SIMPLE`.
+    /// The authentication method, such as `KERBEROS`.
     pub auth: &'a str,
     /// The client's address. `None`: unknown.
     pub ip: Option<IpAddr>,
@@ -61,13 +62,25 @@ pub fn log(entry: &Entry<'_>) {
     });
 }
 
+/// Writes the line of a failed authentication. `user` is only what the client has claimed.
+pub fn log_unauthenticated(user: Option<&str>, method: AuthMethod, ip: IpAddr, proto: &str) {
+    let user = user.map_or("null", |user| &user[..user.floor_char_boundary(MAX_NAME_LENGTH)]);
+    let identity = Identity::new(method, user, None);
+    log(&Entry { allowed: false, ..Entry::of(&identity, ip, "authenticate", proto) });
+}
+
 impl<'a> Entry<'a> {
-    /// An allowed operation of a client, without a path.
+    /// An allowed operation of a client, without a path. A principal is shown in full.
     pub fn of(identity: &'a Identity, ip: IpAddr, cmd: &'a str, proto: &'a str) -> Self {
+        let principal = identity.principal.as_deref();
+        let (user, real_user) = match identity.real_user.as_deref() {
+            Some(real_user) => (identity.user.as_str(), principal.or(Some(real_user))),
+            None => (principal.unwrap_or(&identity.user), None),
+        };
         Self {
             allowed: true,
-            user: &identity.user,
-            real_user: identity.real_user.as_deref(),
+            user,
+            real_user,
             auth: identity.method.name(),
             ip: Some(ip),
             cmd,
@@ -258,6 +271,20 @@ mod tests {
         assert!(line.contains("allowed=true\\u2028\\u202E\\uDB40\\uDC41"), "{line}");
         assert_eq!(fields[1].matches('(').count(), 2, "one authentication method for each user");
         assert_eq!(fields[6].matches(':').count(), 2, "owner, group, permission");
+    }
+
+    #[test]
+    fn lines_have_the_principal_that_has_authenticated() {
+        let rules = metafs_sasl::AuthToLocal::new(&["DEFAULT".into()], "R").unwrap();
+        for (acts_for, ugi) in [
+            ("hue/host@R", "\tugi=hue/host@R (auth:KERBEROS)\t"),
+            ("joe", "\tugi=joe (auth:PROXY) via hue/host@R (auth:KERBEROS)\t"),
+        ] {
+            let identity = Identity::kerberos(&rules, "hue/host@R", Some(acts_for)).unwrap();
+            let mut line = String::new();
+            Entry::of(&identity, [1, 2, 3, 4].into(), "open", "rpc").write(&mut line);
+            assert!(line.contains(ugi), "{line}");
+        }
     }
 
     #[test]

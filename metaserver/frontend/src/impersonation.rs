@@ -6,8 +6,9 @@ use metafs_namespace::{FsError, Settings};
 
 use crate::audit;
 use crate::backend::{Backend, Freshness};
+use crate::groups::{self, GroupSource};
 use crate::host_names::HostNames;
-use crate::identity::Identity;
+use crate::identity::{AuthMethod, Identity};
 
 /// Why a client cannot use its identity.
 #[derive(Debug)]
@@ -47,17 +48,22 @@ impl Impersonation {
         ip: IpAddr,
     ) -> Result<(), ImpersonationError> {
         let Some(real) = &identity.real_user else { return Ok(()) };
+        if identity.method == AuthMethod::Token {
+            // The rules were checked when the token was issued, and jobs use it on any host.
+            return Ok(());
+        }
         // Boxed, because each request of WebHDFS copies its future.
         Box::pin(async {
-            let known = backend.settings()?;
-            let Some(mut denial) = self.denial(&known, real, &identity.user, ip).await else {
+            let (known, groups) = (backend.settings()?, backend.groups());
+            let Some(mut denial) = self.denial(&known, groups, real, &identity.user, ip).await
+            else {
                 return Ok(());
             };
             // After a denial the client tries no other server, and this one may lack a new rule.
             backend.query(Freshness::Relayed, |_| Ok(())).await?;
             let latest = backend.settings()?;
             if latest != known {
-                match self.denial(&latest, real, &identity.user, ip).await {
+                match self.denial(&latest, groups, real, &identity.user, ip).await {
                     Some(message) => denial = message,
                     None => return Ok(()),
                 }
@@ -75,13 +81,16 @@ impl Impersonation {
     async fn denial(
         &self,
         settings: &Settings,
+        groups: Option<&dyn GroupSource>,
         real: &str,
         user: &str,
         ip: IpAddr,
     ) -> Option<String> {
-        let rules = settings.proxy_users.get(real);
-        let Some(rules) = rules.filter(|rules| rules.may_act_for(&settings.caller(user))) else {
-            return Some(format!("User: {real} is not allowed to impersonate {user}"));
+        let rules = match settings.proxy_users.get(real) {
+            Some(rules) if rules.may_act_for(&groups::caller(groups, settings, user).await) => {
+                rules
+            }
+            _ => return Some(format!("User: {real} is not allowed to impersonate {user}")),
         };
         let names = Vec::from_iter(rules.host_names());
         let is_listed = rules.has_address(ip) || self.host_names.include(&names, ip).await;

@@ -2,7 +2,8 @@
 
 use std::sync::atomic::Ordering;
 
-use metafs_frontend::Backend;
+use metafs_frontend::{Backend, groups};
+use metafs_namespace::principal::check_name;
 
 use crate::call::{Call, CallResult, decode, encode};
 use crate::clock::now_ms;
@@ -20,7 +21,7 @@ method_table! {
 method_table! {
     /// Runs a method of `RefreshUserMappingsProtocol`.
     fn dispatch_refresh_user_mappings {
-        "refreshUserToGroupsMappings" audit "refreshUserToGroupsMappings" => refresh,
+        "refreshUserToGroupsMappings" audit "refreshUserToGroupsMappings" => refresh_groups,
         "refreshSuperUserGroupsConfiguration" audit "refreshSuperUserGroupsConfiguration"
             => refresh,
     }
@@ -67,8 +68,23 @@ async fn reconfiguration_status<B: Backend>(call: &mut Call<'_, B>, _request: &[
 
 async fn groups_for_user<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
     let GetGroupsForUserRequestProto { user } = decode(request)?;
-    let groups = call.settings()?.caller(&user).groups;
-    encode(&GetGroupsForUserResponseProto { groups })
+    let settings = call.settings()?;
+    let caller = match call.backend().groups() {
+        Some(directory) => {
+            check_name(&user)?;
+            groups::caller_with(settings, &user, &directory.look_up(&user).await)
+        }
+        None => settings.caller(&user),
+    };
+    encode(&GetGroupsForUserResponseProto { groups: caller.groups })
+}
+
+async fn refresh_groups<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+    call.require_superuser()?;
+    if let Some(directory) = call.backend().groups() {
+        directory.forget();
+    }
+    Ok(Vec::new())
 }
 
 /// Does nothing: the replicated settings are always in force.

@@ -104,10 +104,13 @@ impl<B: Backend> Call<'_, B> {
 
     /// Returns an error unless the caller is a superuser.
     ///
-    /// Before the cluster is formed, every caller passes: there are no settings yet that name the
-    /// superusers.
+    /// Before an open cluster is formed, every caller passes: there are no settings yet that name
+    /// the superusers.
     pub(crate) fn require_superuser(&self) -> Result<(), RpcError> {
-        Ok(self.caller().map_or(Ok(()), |caller| metafs_frontend::require_superuser(&caller))?)
+        match self.caller() {
+            Err(_) if !self.backend().security().is_on() => Ok(()),
+            caller => Ok(metafs_frontend::require_superuser(&*caller?)?),
+        }
     }
 
     /// Sets the path that the audit log shows.

@@ -8,10 +8,11 @@ use tokio::time::Instant;
 use crate::call::{AuditDetails, Call, CallResult, Method};
 use crate::context::ConnectionContext;
 use crate::error::RpcError;
+use crate::peer::Peer;
 use crate::proto::common::{RequestHeaderProto, RpcRequestHeaderProto};
 use crate::protocols::Protocol;
 use crate::server::RpcServer;
-use crate::{go_client, wire};
+use crate::{access, go_client, wire};
 
 /// A finished call.
 pub(crate) struct Response {
@@ -45,7 +46,9 @@ pub(crate) async fn answer<B: Backend + HaService>(
         call.settings = server.backend.settings();
     };
     let method = call.method;
-    if let Some(command) = method.audit.filter(|_| call.is_audited() && audit::enabled()) {
+    let is_denied = || context.peer != Peer::Any && result.as_ref().is_err_and(RpcError::is_denial);
+    let command = method.audit.or_else(|| is_denied().then_some(method.name));
+    if let Some(command) = command.filter(|_| call.is_audited() && audit::enabled()) {
         log(server, context, command, &call.audit, &result);
     }
     let outcome = match &result {
@@ -69,11 +72,19 @@ async fn handle<B: Backend + HaService>(call: &mut Call<'_, B>, mut frame: &[u8]
     if version != Protocol::VERSION {
         return Err(RpcError::protocol_version_mismatch(&name, version, Protocol::VERSION));
     }
+    if let (Some(directory), Ok(settings)) = (call.backend().groups(), &call.settings)
+        && protocol != Protocol::Datanode
+    {
+        Box::pin(call.context.update_groups(directory, settings)).await;
+    }
+    if call.context.peer != Peer::Any {
+        access::check(call, protocol, &method)?;
+    }
     let result = protocol.dispatch(call, &method, request).await;
     result.unwrap_or_else(|| Err(RpcError::unknown_method(&method, &name)))
 }
 
-/// Writes the call to the audit log, as HDFS does.
+/// Writes the call to the audit log, as HDFS does. A secure cluster also logs all denials.
 ///
 /// A call that permissions denied is logged as not allowed. Other failed calls are not logged. The
 /// status of a missing file is logged, because its response is empty and not an error.
@@ -86,7 +97,7 @@ fn log<B: Backend>(
 ) {
     let allowed = match result {
         Ok(_) => !details.denied,
-        Err(error) if error.kind == Some(ErrorKind::AccessControl) => false,
+        Err(error) if error.is_denial() => false,
         Err(_) => return,
     };
     let AuditDetails { src, dst, options, status_of, denied: _ } = details;

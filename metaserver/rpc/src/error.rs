@@ -2,6 +2,7 @@
 
 use metafs_frontend::{HaError, ImpersonationError};
 use metafs_namespace::{ErrorKind, FsError};
+use metafs_sasl::SaslError;
 
 use crate::proto::common::rpc_response_header_proto::RpcErrorCodeProto as Code;
 use crate::wire::WireError;
@@ -76,6 +77,21 @@ impl RpcError {
         Self::fatal(class, message.into(), Code::FatalUnauthorized)
     }
 
+    /// An error of the handshake. Hadoop's client passes it to its calls, which may then retry.
+    pub(crate) fn unauthenticated(error: FsError) -> Self {
+        Self { fatal: true, code: Code::FatalUnauthorized, ..error.into() }
+    }
+
+    /// A violation of SASL. Closes the connection.
+    pub(crate) fn sasl(message: impl Into<String>) -> Self {
+        Self::fatal("javax.security.sasl.SaslException", message.into(), Code::FatalUnauthorized)
+    }
+
+    /// Returns whether the caller lacks a permission or a valid token.
+    pub(crate) fn is_denial(&self) -> bool {
+        matches!(self.kind, Some(ErrorKind::AccessControl | ErrorKind::InvalidToken))
+    }
+
     /// Another version of Hadoop RPC. Closes the connection.
     pub(crate) fn ipc_version_mismatch(client: u8) -> Self {
         let server = crate::wire::VERSION;
@@ -142,10 +158,23 @@ impl From<ImpersonationError> for RpcError {
     fn from(error: ImpersonationError) -> Self {
         match error {
             ImpersonationError::Denied(message) => Self::unauthorized(message),
-            // Hadoop's client passes the exception to its calls, which then retry as usual.
-            ImpersonationError::Unavailable(FsError { kind, message }) => {
-                Self::fatal(kind.java_class(), message, Code::FatalUnauthorized)
-            }
+            ImpersonationError::Unavailable(error) => Self::unauthenticated(error),
         }
+    }
+}
+
+impl From<SaslError> for RpcError {
+    fn from(error: SaslError) -> Self {
+        let kind = match &error {
+            SaslError::WrongPassword => ErrorKind::InvalidToken,
+            SaslError::Kerberos(cause) if cause.kind == metafs_gssapi::ErrorKind::Busy => {
+                ErrorKind::Retriable
+            }
+            SaslError::Kerberos(cause) => {
+                return Self::sasl(format!("GSS initiate failed: {cause}"));
+            }
+            _ => return Self::sasl(error.to_string()),
+        };
+        Self::unauthenticated(FsError::new(kind, error.to_string()))
     }
 }

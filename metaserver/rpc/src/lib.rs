@@ -5,7 +5,8 @@
 //!
 //! - [`proto`]: the messages, also for clients in tests and benchmarks.
 //! - [`wire`]: the framing; pure, and also for clients.
-//! - `listener`, `connection`: sockets, limits, the order of responses.
+//! - `listener`, `connection`: sockets, limits, authentication, the order of responses.
+//! - `peer`, `access`: who may call which method.
 //! - `dispatch`: from a request to its response, with metrics and the audit log.
 //! - `protocols`: the table of the protocols. Each protocol has a table of its methods
 //!   (`method_table`), with the name of each method, its name in the audit log, and its handler.
@@ -17,6 +18,7 @@
 //! The server crate implements [`metafs_frontend::Backend`] and [`metafs_frontend::HaService`], and
 //! calls [`serve`].
 
+mod access;
 mod admin_protocols;
 mod call;
 mod client_protocol;
@@ -28,6 +30,7 @@ mod datanode_protocol;
 mod datanodes;
 mod dispatch;
 mod error;
+mod file_rights;
 mod go_client;
 mod ha_protocol;
 mod limits;
@@ -36,13 +39,15 @@ mod method_table;
 mod metrics;
 mod namenode_protocol;
 mod namespace_info;
+mod peer;
 mod protocols;
 mod server;
 mod upgrade_status;
 pub mod wire;
 
 pub use limits::Limits;
-pub use listener::serve;
+pub use listener::{serve, serve_datanodes};
 pub use metafs_hadoop_proto as proto;
 pub use metrics::RpcMetrics;
+pub use protocols::methods;
 pub use server::RpcServer;

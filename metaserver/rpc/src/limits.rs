@@ -15,7 +15,7 @@ pub struct Limits {
     /// Maximum number of calls without a response. Responses that the client has not read yet count
     /// too. The server reads no more calls meanwhile.
     pub max_calls: usize,
-    /// Time for a new connection to send its context, which names the user. Also the time for
+    /// Time for a new connection to authenticate and to send its context. Also the time for
     /// the next request of a connection that reads blocks.
     pub handshake_timeout: Duration,
     /// Maximum pause within a request. Afterwards the client must also send at

@@ -19,7 +19,7 @@
 /// The table expands to a function that runs the handler of a method. The function sets
 /// `call.method` first, and returns `None` if the protocol has no such method. It boxes the
 /// handler's future. Otherwise each call would have the size of the largest one, and copying it
-/// takes time.
+/// takes time. A module with the name of the function lists the methods.
 macro_rules! method_table {
     (
         $(#[$attribute:meta])*
@@ -44,6 +44,11 @@ macro_rules! method_table {
                 )*
                 _ => None,
             }
+        }
+
+        pub(crate) mod $dispatch {
+            pub(crate) const METHODS: &[$crate::call::Method] =
+                &[$($crate::call::Method::new($name) $(.audited_as($audit))?,)*];
         }
     };
 }

@@ -16,6 +16,7 @@ pub struct RpcMetrics {
     pub(crate) calls: CallMetrics,
     pub(crate) in_flight: ActiveGauge,
     pub port: PortMetrics,
+    pub(crate) unauthenticated: Counter,
     pub received: Counter,
     pub sent: Counter,
 }
@@ -26,6 +27,7 @@ impl Default for RpcMetrics {
             calls: CallMetrics::new(NAMES),
             in_flight: ActiveGauge::default(),
             port: PortMetrics::default(),
+            unauthenticated: Counter::default(),
             received: Counter::default(),
             sent: Counter::default(),
         }
@@ -43,6 +45,8 @@ impl RpcMetrics {
         registry.register_collector(Box::new(self.calls.clone()));
         registry.register("in_flight", "Calls in progress", self.in_flight.clone());
         self.port.register(registry);
+        let help = "Connections whose client has not proved who it is, or has altered messages";
+        registry.register("authentication_failures", help, self.unauthenticated.clone());
         registry.register("received_bytes", "Bytes of requests received", self.received.clone());
         registry.register("sent_bytes", "Bytes of responses sent", self.sent.clone());
     }

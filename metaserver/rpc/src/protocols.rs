@@ -2,7 +2,7 @@
 
 use metafs_frontend::{Backend, HaService};
 
-use crate::call::{Call, CallResult, decode, encode};
+use crate::call::{Call, CallResult, Method, decode, encode};
 use crate::method_table::method_table;
 use crate::proto::common::{
     GetProtocolSignatureRequestProto, GetProtocolSignatureResponseProto,
@@ -15,12 +15,21 @@ use crate::{admin_protocols, client_protocol, datanode_protocol, ha_protocol, na
 macro_rules! protocols {
     ($($protocol:ident $name:literal => $($dispatch:ident)::+,)*) => {
         /// A protocol that the server offers.
-        #[derive(Clone, Copy, Debug)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub(crate) enum Protocol {
             $($protocol,)*
         }
 
         impl Protocol {
+            /// All protocols, with the names of their Java interfaces.
+            const ALL: &[(Self, &str)] = &[$((Self::$protocol, $name),)*];
+
+            pub(crate) fn methods(self) -> &'static [Method] {
+                match self {
+                    $(Self::$protocol => $($dispatch)::+::METHODS,)*
+                }
+            }
+
             /// Finds a protocol by the name of its Java interface.
             pub(crate) fn find(name: &str) -> Option<Self> {
                 match name {
@@ -71,6 +80,13 @@ protocols! {
 impl Protocol {
     /// The version that all protocols have.
     pub(crate) const VERSION: u64 = 1;
+}
+
+/// Lists all that clients can call: the name of the protocol's Java interface, and the method.
+pub fn methods() -> impl Iterator<Item = (&'static str, &'static str)> {
+    Protocol::ALL.iter().flat_map(|&(protocol, name)| {
+        protocol.methods().iter().map(move |method| (name, method.name))
+    })
 }
 
 method_table! {

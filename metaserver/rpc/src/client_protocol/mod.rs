@@ -19,8 +19,10 @@ mod images;
 mod located;
 mod open_files;
 mod read;
+mod read_grants;
 mod rolling_upgrade;
 mod storage_policies;
+mod tokens;
 mod write;
 
 use metafs_frontend::{Backend, snapshots};
@@ -114,10 +116,10 @@ method_table! {
         "getEditsFromTxid" => unsupported(NO_INOTIFY),
 
         // Delegation tokens. For clients, an empty response means that there is no security.
-        "getDelegationToken" => cluster::empty_response,
-        "getDataEncryptionKey" => cluster::empty_response,
-        "renewDelegationToken" => unsupported(NO_TOKENS),
-        "cancelDelegationToken" => unsupported(NO_TOKENS),
+        "getDelegationToken" audit "getDelegationToken" => tokens::get,
+        "getDataEncryptionKey" => cluster::data_encryption_key,
+        "renewDelegationToken" audit "renewDelegationToken" => tokens::renew,
+        "cancelDelegationToken" audit "cancelDelegationToken" => tokens::cancel,
 
         // Storage policies
         "getStoragePolicy" => read::storage_policy,
@@ -174,8 +176,6 @@ const NO_ENCRYPTION_ZONES: &str = "is not supported: this file system has no enc
 const NO_ERASURE_CODING: &str = "is not supported: this file system has no erasure coding";
 const NO_INOTIFY: &str = "is not supported: this file system has no stream of events (inotify)";
 const NO_SNAPSHOTS: &str = "is not supported: this file system keeps no snapshots";
-const NO_TOKENS: &str = "is not supported: this cluster uses simple authentication and issues no \
-    delegation tokens";
 
 /// Returns the error of a method that HDFS has and metafs does not.
 async fn unsupported<B: Backend>(

@@ -57,6 +57,8 @@ struct CallLoop<'a, B, S, F> {
     transport: &'a mut Transport,
     server: &'a RpcServer<B>,
     client: &'a Client,
+    /// Whether the client may send the reports of a DataNode.
+    is_datanode: bool,
     /// Creates the future of a call.
     start: S,
     burst: Burst,
@@ -102,6 +104,7 @@ pub(super) async fn run<B: Backend + HaService>(
         transport,
         server,
         client,
+        is_datanode: context.peer.is_datanode(),
         start: |header, frame, received, memory| async move {
             (memory, dispatch::answer(server, context, header, frame, received).await)
         },
@@ -250,7 +253,7 @@ where
                 }
                 Ok(NextFrame::TooLong(length)) => {
                     let (input, limits) = (&mut self.transport.input, &self.server.limits);
-                    let report = report_in(input.frame_head());
+                    let report = report_in(input.frame_head()).filter(|_| self.is_datanode);
                     let limit = report.map_or(limits.max_frame, |_| limits.max_report);
                     if length <= limit {
                         // This lasts until the frame is taken or rejected.

@@ -19,3 +19,10 @@ pub(super) enum CloseReason {
     #[error("{0}")]
     Malformed(&'static str),
 }
+
+impl CloseReason {
+    /// Returns whether a message did not have the protection that was agreed on.
+    pub(super) fn is_unprotected(&self) -> bool {
+        matches!(self, Self::Io(error) if error.kind() == io::ErrorKind::PermissionDenied)
+    }
+}

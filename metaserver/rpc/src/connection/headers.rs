@@ -3,6 +3,8 @@
 use bytes::{Buf as _, Bytes};
 use metafs_frontend::{AuthMethod, Identity};
 use metafs_namespace::principal::short_name;
+use metafs_namespace::{ErrorKind, FsError};
+use metafs_sasl::AuthToLocal;
 
 use crate::error::RpcError;
 use crate::proto::common::rpc_request_header_proto::OperationProto;
@@ -122,6 +124,32 @@ pub(super) fn identity_of(context: &IpcConnectionContextProto) -> Result<Identit
         )
     })?;
     Ok(Identity::new(AuthMethod::Simple, client, effective))
+}
+
+/// Returns the user for whom the client wants to act.
+pub(super) fn effective_user(context: &IpcConnectionContextProto) -> Option<&str> {
+    context.user_info.as_ref()?.effective_user.as_deref().filter(|user| !user.is_empty())
+}
+
+/// Combines the client that SASL has authenticated with its context, whose real user is ignored.
+pub(super) fn effective_identity(
+    client: Identity,
+    context: &IpcConnectionContextProto,
+    rules: Option<&AuthToLocal>,
+) -> Result<Identity, FsError> {
+    let Some(claimed) = effective_user(context) else { return Ok(client) };
+    let user = match (rules, &client.principal) {
+        (Some(rules), Some(principal)) => {
+            return Identity::kerberos(rules, principal, Some(claimed));
+        }
+        (Some(rules), None) => rules.short_name(claimed).ok(),
+        (None, _) => Some(claimed.to_owned()),
+    };
+    if user.is_some_and(|user| user == client.user) {
+        return Ok(client);
+    }
+    let message = format!("The token is for the user {}, not for {claimed:.255}", client.user);
+    Err(FsError::new(ErrorKind::AccessControl, message))
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use bytes::{Buf as _, Bytes, BytesMut};
-use tokio::net::TcpStream;
+use tokio::io::AsyncRead;
 use tokio_util::io::poll_read_buf;
 
 use super::close_reason::CloseReason;
@@ -148,7 +148,7 @@ impl Input {
     /// Reads available bytes from `stream`.
     pub(super) fn poll_fill(
         &mut self,
-        stream: &mut TcpStream,
+        stream: &mut (impl AsyncRead + Unpin),
         cx: &mut Context<'_>,
     ) -> Poll<io::Result<usize>> {
         let present = self.buffer.len();

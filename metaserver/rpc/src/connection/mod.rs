@@ -4,21 +4,27 @@
 //! finish before it.
 //!
 //! - [`handshake`]: everything up to the connection context, which names the user.
+//! - [`exchange`], [`authentication`]: its messages, and its course in a secure cluster.
 //! - [`calls`], [`in_progress`]: the calls.
 //! - [`transport`], [`input`], [`output`]: the socket and its buffers.
+//! - [`stream`], [`wrapping`]: integrity and privacy.
 //! - [`headers`]: the headers of requests and responses.
 //!
 //! Invalid input has the same result as in Hadoop's `Server.Connection`: the same status and
 //! exception, and the connection closes in the same cases.
 
+mod authentication;
 mod calls;
 mod close_reason;
+mod exchange;
 mod handshake;
 mod headers;
 mod in_progress;
 mod input;
 mod output;
+mod stream;
 mod transport;
+mod wrapping;
 
 use std::time::Duration;
 
@@ -27,7 +33,9 @@ use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
 use crate::data_transfer::reads;
+use crate::peer::Audience;
 use crate::server::RpcServer;
+use authentication::Attempt;
 use close_reason::CloseReason;
 use handshake::Opening;
 use transport::Transport;
@@ -53,19 +61,24 @@ pub(crate) async fn serve<B: Backend + HaService>(
     stream: TcpStream,
     connection: &Connection,
     server: &RpcServer<B>,
+    audience: Audience,
     shutdown: &CancellationToken,
 ) {
     let client = connection.client();
     let ip = client.peer().ip();
     let mut transport = Transport::new(stream, client, &server.limits, &server.metrics);
-    let handshake = handshake::run(&mut transport, server, client);
+    let handshake = handshake::run(&mut transport, server, client, audience);
     let reason = match until_shutdown(shutdown, handshake).await {
         Some(Ok(Opening::Rpc(context))) => {
-            calls::run(&mut transport, server, client, &context, shutdown).await
+            let reason = calls::run(&mut transport, server, client, &context, shutdown).await;
+            if reason.is_unprotected() {
+                Attempt::of(&context.identity).report(server, ip, &reason);
+            }
+            reason
         }
         Some(Ok(Opening::DataTransfer)) => {
             let Transport { stream, input, .. } = &mut transport;
-            let reads = reads::serve(stream, input.received(), server, client);
+            let reads = reads::serve(&mut stream.socket, input.received(), server, client);
             let result = until_shutdown(shutdown, Box::pin(reads)).await;
             result.and_then(Result::err).map_or(CloseReason::Closed, CloseReason::Io)
         }

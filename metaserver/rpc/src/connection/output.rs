@@ -11,8 +11,9 @@ use std::time::Duration;
 use metafs_frontend::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
 use prometheus_client::metrics::counter::Counter;
 use tokio::io::AsyncWrite as _;
-use tokio::net::TcpStream;
 use tokio::time::Instant;
+
+use super::stream::Stream;
 
 /// Maximum size of a buffer that is reused for the next batch.
 const MAX_REUSED_BUFFER: usize = 256 << 10;
@@ -100,7 +101,7 @@ impl Output {
     /// Writes all responses.
     pub(super) fn poll_write(
         &mut self,
-        stream: &mut TcpStream,
+        stream: &mut Stream,
         cx: &mut Context<'_>,
     ) -> Poll<io::Result<()>> {
         loop {
@@ -109,11 +110,14 @@ impl Output {
                     return Poll::Ready(Ok(()));
                 }
                 mem::swap(&mut self.writing, &mut self.queued);
+                if let Some(wrapping) = &mut stream.wrapping {
+                    wrapping.wrap(&mut self.writing.bytes)?;
+                }
             }
             while let Some(left) = self.writing.bytes.get(self.written..)
                 && !left.is_empty()
             {
-                let result = Pin::new(&mut *stream).poll_write(cx, left);
+                let result = Pin::new(&mut stream.socket).poll_write(cx, left);
                 if result.is_pending() {
                     self.timeout.start(Instant::now());
                 }

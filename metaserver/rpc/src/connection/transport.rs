@@ -1,15 +1,19 @@
 //! The socket of a connection, with its buffers and their memory.
 
+use std::future::poll_fn;
+use std::io;
+
 use metafs_frontend::{Client, MemoryReservation};
 use tokio::net::TcpStream;
 
 use super::input::Input;
 use super::output::Output;
+use super::stream::Stream;
 use crate::limits::Limits;
 use crate::metrics::RpcMetrics;
 
 pub(super) struct Transport {
-    pub(super) stream: TcpStream,
+    pub(super) stream: Stream,
     /// Received bytes that are not processed yet.
     pub(super) input: Input,
     /// Responses that are not sent yet.
@@ -20,16 +24,21 @@ pub(super) struct Transport {
 
 impl Transport {
     pub(super) fn new(
-        stream: TcpStream,
+        socket: TcpStream,
         client: &Client,
         limits: &Limits,
         metrics: &RpcMetrics,
     ) -> Self {
         Self {
-            stream,
+            stream: Stream { socket, wrapping: None },
             input: Input::new(limits.max_frame),
             output: Output::new(limits.write_timeout, &metrics.sent),
             reservation: client.reservation(),
         }
+    }
+
+    /// Writes all responses.
+    pub(super) async fn flush(&mut self) -> io::Result<()> {
+        poll_fn(|cx| self.output.poll_write(&mut self.stream, cx)).await
     }
 }

@@ -1,6 +1,8 @@
 //! A test server and a simple client.
 
-use std::io::{Read as _, Write as _};
+use std::collections::VecDeque;
+use std::future::pending;
+use std::io::{Read, Write as _};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,10 +12,13 @@ use metafs_frontend::memory_backend::MemoryBackend;
 use metafs_frontend::{Capacity, Connections};
 use metafs_namespace::{Op, Settings};
 use metafs_rpc::proto::common::rpc_response_header_proto::RpcStatusProto as Status;
+use metafs_rpc::proto::common::rpc_sasl_proto::SaslState;
 use metafs_rpc::proto::common::{
-    IpcConnectionContextProto, RpcRequestHeaderProto, RpcResponseHeaderProto, UserInformationProto,
+    IpcConnectionContextProto, RpcRequestHeaderProto, RpcResponseHeaderProto, RpcSaslProto,
+    UserInformationProto,
 };
-use metafs_rpc::{Limits, RpcMetrics, RpcServer, serve, wire};
+use metafs_rpc::{Limits, RpcMetrics, RpcServer, serve, serve_datanodes, wire};
+use metafs_sasl::Layer;
 use prometheus_client::registry::Registry;
 use prost::Message;
 use tokio::net::TcpListener;
@@ -26,6 +31,8 @@ pub const HA: &str = "org.apache.hadoop.ha.HAServiceProtocol";
 /// A running server. It stops when it is dropped.
 pub struct Server {
     pub addr: SocketAddr,
+    /// The port for DataNodes.
+    pub datanode_addr: SocketAddr,
     pub backend: Arc<MemoryBackend>,
     metrics: RpcMetrics,
     stop: Option<oneshot::Sender<()>>,
@@ -82,21 +89,33 @@ pub fn start_with_capacity(limits: Limits, capacity: Capacity) -> Server {
 }
 
 pub fn start_with_threads(limits: Limits, capacity: Capacity, threads: usize) -> Server {
+    start_backend(MemoryBackend::default(), limits, capacity, threads)
+}
+
+pub fn start_backend(
+    backend: MemoryBackend,
+    limits: Limits,
+    capacity: Capacity,
+    threads: usize,
+) -> Server {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(threads)
         .enable_all()
         .build()
         .unwrap();
-    let backend = Arc::new(MemoryBackend::default());
+    let backend = Arc::new(backend);
     let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
     let addr = listener.local_addr().unwrap();
     let (stop, stopped) = oneshot::channel::<()>();
     let metrics = RpcMetrics::default();
     let server = RpcServer::new(backend.clone(), limits, metrics.clone());
+    let second = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
+    let datanode_addr = second.local_addr().unwrap();
+    runtime.spawn(serve_datanodes(second, Connections::new(capacity), server.clone(), pending()));
     runtime.spawn(serve(listener, Connections::new(capacity), server, async move {
         let _ = stopped.await;
     }));
-    Server { addr, backend, metrics, stop: Some(stop), runtime: Some(runtime) }
+    Server { addr, datanode_addr, backend, metrics, stop: Some(stop), runtime: Some(runtime) }
 }
 
 /// Starts a server of a formed cluster, whose superuser is `hdfs`.
@@ -142,14 +161,28 @@ pub struct Client {
     pub last_call: i32,
     /// The state id to send with calls.
     pub state_id: Option<i64>,
+    /// Wraps all messages, once SASL has agreed on that.
+    pub layer: Option<Layer>,
+    unwrapped: VecDeque<u8>,
 }
 
 impl Client {
     /// Connects without a handshake.
     pub fn connect(server: &Server) -> Self {
-        let stream = TcpStream::connect(server.addr).unwrap();
+        Self::connect_to(server.addr)
+    }
+
+    pub fn connect_to(addr: SocketAddr) -> Self {
+        let stream = TcpStream::connect(addr).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
-        Self { stream, id: unique_id(), last_call: 0, state_id: None }
+        Self {
+            stream,
+            id: unique_id(),
+            last_call: 0,
+            state_id: None,
+            layer: None,
+            unwrapped: VecDeque::new(),
+        }
     }
 
     /// Connects as `user`.
@@ -177,7 +210,8 @@ impl Client {
     }
 
     pub fn send(&mut self, bytes: &[u8]) {
-        self.stream.write_all(bytes).unwrap();
+        let wrapped = self.layer.as_mut().map(|layer| wrap(layer, bytes));
+        self.stream.write_all(wrapped.as_deref().unwrap_or(bytes)).unwrap();
     }
 
     pub fn send_request(&mut self, header: &RpcRequestHeaderProto, parts: &[&[u8]]) {
@@ -199,16 +233,12 @@ impl Client {
 
     /// Receives the next response. `None`: the server closed the connection.
     pub fn receive(&mut self) -> Option<Response> {
-        let mut length = [0; 4];
-        if self.stream.read_exact(&mut length).is_err() {
-            return None;
+        let Some(layer) = &mut self.layer else { return read_response(&mut self.stream) };
+        if self.unwrapped.is_empty() {
+            let piece: RpcSaslProto = read_response(&mut self.stream)?.message();
+            self.unwrapped = layer.unwrap(piece.token()).unwrap().into();
         }
-        let mut frame = vec![0; u32::from_be_bytes(length) as usize];
-        self.stream.read_exact(&mut frame).unwrap();
-        let mut frame = Bytes::from(frame);
-        let header = wire::take_message(&mut frame).unwrap();
-        let body = (!frame.is_empty()).then(|| wire::take(&mut frame).unwrap());
-        Some(Response { header, body })
+        read_response(&mut self.unwrapped)
     }
 
     #[track_caller]
@@ -230,6 +260,30 @@ impl Client {
     pub fn call(&mut self, method: &str, request: &impl Message) -> Response {
         self.call_protocol(CLIENT, method, request)
     }
+}
+
+fn read_response(stream: &mut impl Read) -> Option<Response> {
+    let mut length = [0; 4];
+    if stream.read_exact(&mut length).is_err() {
+        return None;
+    }
+    let mut frame = vec![0; u32::from_be_bytes(length) as usize];
+    stream.read_exact(&mut frame).unwrap();
+    let mut frame = Bytes::from(frame);
+    let header = wire::take_message(&mut frame).unwrap();
+    let body = (!frame.is_empty()).then(|| wire::take(&mut frame).unwrap());
+    Some(Response { header, body })
+}
+
+pub fn sasl_frame(message: &RpcSaslProto) -> BytesMut {
+    let (mut out, header) = (BytesMut::new(), wire::call_header(&[], wire::SASL_CALL, -1));
+    wire::put_request(&mut out, &header, &[&message.encode_to_vec()]);
+    out
+}
+
+pub fn wrap(layer: &mut Layer, bytes: &[u8]) -> BytesMut {
+    let token = Some(layer.wrap(bytes).unwrap());
+    sasl_frame(&RpcSaslProto { state: SaslState::Wrap.into(), token, ..Default::default() })
 }
 
 fn unique_id() -> [u8; 16] {

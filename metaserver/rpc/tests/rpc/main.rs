@@ -8,4 +8,5 @@ mod handshake;
 mod hostile;
 mod inline;
 mod limits;
+mod secure;
 mod states;

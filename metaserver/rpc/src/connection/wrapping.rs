@@ -1,0 +1,142 @@
+//! Integrity and privacy: the frames of a connection travel inside SASL's messages WRAP.
+//!
+//! A wrapped piece has any part of the stream of frames. Hadoop's clients never split a frame,
+//! whatever size was agreed on, and the Go client cannot read a response that is split.
+
+use std::io;
+use std::task::{Context, Poll, ready};
+
+use bytes::{Buf as _, Bytes};
+use metafs_frontend::{MAX_REQUEST_COPIES, MemoryReservation};
+use metafs_sasl::{Layer, MAX_WRAPPED};
+use prost::Message as _;
+use tokio::io::ReadBuf;
+use tokio::net::TcpStream;
+use tokio::runtime::{Handle, RuntimeFlavor};
+
+use super::headers::parse_header;
+use super::input::{Input, NextFrame};
+use crate::proto::common::rpc_sasl_proto::SaslState;
+use crate::proto::common::{RpcResponseHeaderProto, RpcSaslProto};
+use crate::wire;
+
+/// Size of a piece from which other connections do not wait for its encryption.
+const LARGE_PIECE: usize = 32 << 10;
+
+pub(super) struct Wrapping {
+    layer: Layer,
+    /// See [`metafs_sasl::gssapi::Agreement::allows_unwrapped`].
+    allows_unwrapped: bool,
+    /// The frames as they arrive.
+    input: Input,
+    /// What the last piece had, and is not read yet.
+    unwrapped: Bytes,
+    /// The memory of both.
+    reservation: MemoryReservation,
+}
+
+impl Wrapping {
+    /// `input` has what has arrived after the last message of the negotiation.
+    pub(super) fn new(
+        layer: Layer,
+        allows_unwrapped: bool,
+        input: Input,
+        reservation: MemoryReservation,
+    ) -> Self {
+        Self { layer, allows_unwrapped, input, unwrapped: Bytes::new(), reservation }
+    }
+
+    /// Accepts pieces with a request of this size. A larger piece closes the connection, because
+    /// the next ones cannot be unwrapped without it.
+    pub(super) fn set_max_request(&mut self, size: usize) {
+        self.input.set_max_frame(size.saturating_add(MAX_WRAPPED));
+    }
+
+    /// Replaces the frames of responses by one frame that wraps them all.
+    pub(super) fn wrap(&mut self, frames: &mut Vec<u8>) -> io::Result<()> {
+        let token = compute(frames.len(), || self.layer.wrap(frames));
+        frames.clear();
+        let token = Some(token.map_err(io::Error::other)?);
+        let message = RpcSaslProto { state: SaslState::Wrap.into(), token, ..Default::default() };
+        let call_id = wire::SASL_CALL.cast_unsigned();
+        let header = RpcResponseHeaderProto { call_id, ..Default::default() };
+        wire::put_response(frames, &header, Some(&message.encode_to_vec()));
+        Ok(())
+    }
+
+    /// Reads unwrapped bytes.
+    ///
+    /// # Errors
+    /// PermissionDenied for a frame without the agreed protection.
+    pub(super) fn poll_read(
+        &mut self,
+        socket: &mut TcpStream,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        while self.unwrapped.is_empty() {
+            // This frees the last piece.
+            self.unwrapped = Bytes::new();
+            match self.input.next_frame().map_err(io::Error::other)? {
+                NextFrame::Complete(frame) => {
+                    self.reserve(self.input.memory() + frame.len() * MAX_REQUEST_COPIES)?;
+                    self.unwrapped = self.unwrap(frame)?.into();
+                    self.reserve(self.input.memory() + self.unwrapped.len())?;
+                }
+                NextFrame::Incomplete => {
+                    self.reserve(self.input.memory_to_read())?;
+                    if ready!(self.input.poll_fill(socket, cx))? == 0 {
+                        break;
+                    }
+                }
+                NextFrame::TooLong(length) => {
+                    tracing::warn!(length, "a wrapped request exceeds the limit of its size");
+                    return Poll::Ready(Err(io::ErrorKind::InvalidData.into()));
+                }
+            }
+        }
+        let length = self.unwrapped.len().min(buffer.remaining());
+        buffer.put_slice(&self.unwrapped[..length]);
+        self.unwrapped.advance(length);
+        Poll::Ready(Ok(()))
+    }
+
+    fn reserve(&mut self, bytes: usize) -> io::Result<()> {
+        self.reservation.try_resize(bytes).then_some(()).ok_or(io::ErrorKind::OutOfMemory.into())
+    }
+
+    fn unwrap(&mut self, frame: Bytes) -> io::Result<Vec<u8>> {
+        let result = match token_in(frame.clone()) {
+            Some(token) => {
+                drop(frame);
+                compute(token.len(), || self.layer.unwrap(&token))
+                    .map_err(|error| error.to_string())
+            }
+            None if self.allows_unwrapped => {
+                Ok([&(frame.len() as u32).to_be_bytes(), &frame[..]].concat())
+            }
+            None => {
+                let protection = self.layer.protection().name();
+                Err(format!("the client has agreed on {protection}, and sent a request without"))
+            }
+        };
+        result.map_err(|message| io::Error::new(io::ErrorKind::PermissionDenied, message))
+    }
+}
+
+/// Returns the wrapped piece, if the frame is a WRAP.
+fn token_in(frame: Bytes) -> Option<Vec<u8>> {
+    let (_, mut rest) =
+        parse_header(frame).ok().filter(|(header, _)| header.call_id == wire::SASL_CALL)?;
+    let message: RpcSaslProto = wire::take_message(&mut rest).ok()?;
+    (message.state() == SaslState::Wrap).then_some(message.token?)
+}
+
+/// Runs the work on a piece. For a large one, another thread takes over the other connections.
+fn compute<T>(length: usize, work: impl FnOnce() -> T) -> T {
+    if length >= LARGE_PIECE && Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread {
+        tokio::task::block_in_place(work)
+    } else {
+        work()
+    }
+}

@@ -1,0 +1,87 @@
+//! Every method, on both ports.
+
+use metafs_frontend::Backend as _;
+use metafs_rpc::methods;
+use metafs_sasl::Protection::Authentication;
+
+use super::*;
+
+/// Calls the selected methods, and returns their number.
+#[track_caller]
+fn assert_denied(client: &mut Client, cause: &str, select: impl Fn(&str, &str) -> bool) -> usize {
+    let selected = Vec::from_iter(methods().filter(|(protocol, method)| select(protocol, method)));
+    assert!(!selected.is_empty());
+    for (protocol, method) in &selected {
+        let (class, message) = client.call_protocol(protocol, method, &()).exception();
+        assert!(
+            class == "AccessControlException" && message.contains(cause),
+            "{method}: {message}"
+        );
+    }
+    selected.len()
+}
+
+fn is_for_datanodes(protocol: &str, _method: &str) -> bool {
+    protocol.ends_with(".DatanodeProtocol")
+}
+
+#[test]
+fn no_method_runs_without_credentials() {
+    let server = start(&ALL);
+    let before = (server.backend.state_id(), server.backend.queries());
+    for (protocol, method) in methods() {
+        let mut client = Client::new(&server, "stranger");
+        client.send_call(protocol, method, &());
+        assert_eq!(client.receive().unwrap().exception().0, "AccessControlException");
+        assert_closed(&mut client);
+    }
+    assert_eq!((server.backend.state_id(), server.backend.queries()), before);
+    await_denials("stranger (auth:SIMPLE)", methods().count());
+}
+
+#[test]
+fn a_user_cannot_call_what_is_for_superusers_or_datanodes() {
+    let server = start(&ALL);
+    let [mut user, mut superuser] = ["plain", "hdfs"].map(|u| client(&server, u, Authentication));
+    let before = server.backend.state_id();
+    let for_users = [".ClientProtocol", ".GetUserMappingsProtocol", ".ProtocolMetaInfoPB"];
+    let administrative = assert_denied(&mut user, "Superuser privilege", |protocol, method| {
+        let is_for_users = for_users.iter().any(|name| protocol.ends_with(name));
+        ["saveNamespace", "rollingUpgrade", "listOpenFiles", "getEditsFromTxid"].contains(&method)
+            || !is_for_users && !is_for_datanodes(protocol, method)
+    });
+    let of_datanodes = assert_denied(&mut user, "port for DataNodes", is_for_datanodes);
+    assert_denied(&mut superuser, "port for DataNodes", is_for_datanodes);
+    assert_eq!(server.backend.state_id(), before);
+    await_denials("plain (auth:TOKEN)", administrative + of_datanodes);
+    superuser.call("refreshNodes", &()).message::<()>();
+    assert_eq!(user.call("newerMethod", &()).exception().0, "RpcNoSuchMethodException");
+}
+
+#[test]
+fn the_port_for_datanodes_serves_nothing_else() {
+    let server = start(&ALL);
+    let mut denials = 0;
+    for user in ["hdfs", "datanode"] {
+        let mut client = Client::connect_to(server.datanode_addr);
+        client.send(&wire::connection_header());
+        client.send_context(user);
+        denials = assert_denied(&mut client, "only DataNodes", |p, m| !is_for_datanodes(p, m));
+        let protocol = "org.apache.hadoop.hdfs.server.protocol.DatanodeProtocol";
+        client.call_protocol(protocol, "versionRequest", &()).message::<()>();
+    }
+    await_denials("datanode (auth:SIMPLE)", denials);
+
+    let mut reader = Client::connect_to(server.datanode_addr);
+    reader.send(&[0, 28, 81, 0, 0, 0, 0]);
+    assert_closed(&mut reader);
+}
+
+#[test]
+fn a_client_cannot_send_a_report_above_the_limit_of_requests() {
+    let server = start(&ALL);
+    let mut client = client(&server, "hdfs", Authentication);
+    let (protocol, method) = methods().find(|(_, method)| *method == "blockReport").unwrap();
+    let (_, message) = client.call_protocol(protocol, method, &vec![0_u8; 300 << 10]).exception();
+    assert!(message.contains("longer than maximum"), "{message}");
+}
