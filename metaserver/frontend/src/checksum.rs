@@ -4,6 +4,7 @@
 //! `BlockChecksumHelper`). It depends on the content and the block size.
 
 use md5::{Digest, Md5};
+use metafs_hadoop_proto::hdfs::{ChecksumTypeProto, OpBlockChecksumResponseProto};
 
 /// dfs.bytes-per-checksum.
 pub const BYTES_PER_CRC: usize = 512;
@@ -26,17 +27,33 @@ impl FileChecksum {
             return Self { bytes_per_crc: 0, crcs_per_block: 0, md5, crc: "CRC32" };
         }
         let block = usize::try_from(block_size).unwrap_or(usize::MAX).max(1);
-        let mut digests: Vec<u8> = content.chunks(block).flat_map(block_md5).collect();
+        let digests: Vec<u8> = content.chunks(block).flat_map(block_md5).collect();
         let blocks = digests.len() / 16;
-        // Hadoop digests the whole array of its buffer, which starts with 32 bytes and doubles.
-        digests.resize(digests.len().max(32).next_power_of_two(), 0);
         Self {
             bytes_per_crc: BYTES_PER_CRC as u32,
             // Set only for files with several blocks.
             crcs_per_block: if blocks > 1 { block.div_ceil(BYTES_PER_CRC) as u64 } else { 0 },
-            md5: Md5::digest(&digests).into(),
+            md5: file_md5(digests),
             crc: "CRC32C",
         }
+    }
+
+    /// Combines the checksums of a file's blocks; `None`: they are of different kinds.
+    pub fn of_blocks(blocks: &[OpBlockChecksumResponseProto]) -> Option<Self> {
+        let Some(first) = blocks.first() else { return Some(Self::of(&[], 0)) };
+        let kind = |block: &OpBlockChecksumResponseProto| (block.bytes_per_crc, block.crc_type());
+        let crc = match first.crc_type() {
+            ChecksumTypeProto::ChecksumCrc32 => "CRC32",
+            ChecksumTypeProto::ChecksumCrc32c => "CRC32C",
+            ChecksumTypeProto::ChecksumNull => return None,
+        };
+        let digests = blocks.iter().flat_map(|block| block.block_checksum.iter().copied());
+        blocks.iter().all(|block| kind(block) == kind(first)).then(|| Self {
+            bytes_per_crc: first.bytes_per_crc,
+            crcs_per_block: if blocks.len() > 1 { first.crc_per_block } else { 0 },
+            md5: file_md5(digests.collect()),
+            crc,
+        })
     }
 
     /// Returns the name of the algorithm, such as `MD5-of-0MD5-of-512CRC32C`.
@@ -58,6 +75,12 @@ impl FileChecksum {
         bytes.resize(32, 0);
         bytes
     }
+}
+
+fn file_md5(mut digests: Vec<u8>) -> [u8; 16] {
+    // Hadoop digests the whole array of its buffer, which starts with 32 bytes and doubles.
+    digests.resize(digests.len().max(32).next_power_of_two(), 0);
+    Md5::digest(&digests).into()
 }
 
 /// Whether Hadoop's clients can write blocks of this size: each CRC must be within one block.

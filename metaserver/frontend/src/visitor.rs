@@ -1,5 +1,7 @@
 //! The sender of a request for a page.
 
+use http::HeaderValue;
+
 use crate::connections::Client;
 use crate::identity::Identity;
 
@@ -11,4 +13,7 @@ use crate::identity::Identity;
 pub struct Visitor {
     pub identity: Identity,
     pub client: Client,
+    /// In a secure cluster, the header `Authorization` with which this server acts for the visitor
+    /// at other members.
+    pub pass: Option<HeaderValue>,
 }

@@ -42,7 +42,7 @@ fn status(facts: &Facts) -> Attributes {
         "State": facts.role.to_string(),
         "NNRole": "NameNode",
         "HostAndPort": facts.addresses.rpc(),
-        "SecurityEnabled": false,
+        "SecurityEnabled": facts.is_secure,
     })]
 }
 

@@ -20,6 +20,9 @@ pub trait Source: Send + Sync {
 
     fn addresses(&self) -> Addresses;
 
+    /// What clients must know of the server's security, under Hadoop's names. It has no secret.
+    fn security(&self) -> Vec<(&'static str, String)>;
+
     /// This may block.
     fn facts(&self) -> Facts;
 }
@@ -43,6 +46,8 @@ impl Addresses {
 pub struct Facts {
     pub addresses: Addresses,
     pub role: Role,
+    /// Clients must authenticate.
+    pub is_secure: bool,
     pub started_ms: i64,
     pub state_id: u64,
     /// Why safe mode is on; empty if it is off.

@@ -79,7 +79,8 @@ async fn get_conf(
         Ok(settings) => settings,
         Err(error) => return answer(TEXT, (StatusCode::SERVICE_UNAVAILABLE, format!("{error}\n"))),
     };
-    let properties = conf::properties(&settings, &source.addresses());
+    let mut properties = conf::properties(&settings, &source.addresses());
+    properties.extend(source.security().into_iter().map(|(name, value)| (name.to_owned(), value)));
     let accept = headers.get(ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let name = first(&query, "name").filter(|name| !name.is_empty());
     // Hadoop 2 had the parameter `format`, and scripts still send it.

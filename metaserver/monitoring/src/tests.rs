@@ -13,6 +13,7 @@ fn facts() -> Facts {
     Facts {
         addresses: Addresses { name: "a".into(), host: "host".into(), rpc_port: 8020, web },
         role: Role::Active,
+        is_secure: false,
         started_ms: 1,
         state_id: 2,
         safe_mode: Some(""),

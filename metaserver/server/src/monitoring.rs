@@ -50,6 +50,33 @@ impl Source for Monitored {
         }
     }
 
+    fn security(&self) -> Vec<(&'static str, String)> {
+        let (config, security) = (self.server.config(), self.backend.security());
+        let mut all = Vec::new();
+        if security.kerberos.is_some() {
+            all.push(("hadoop.security.authentication", "kerberos".to_owned()));
+        }
+        if security.is_on() {
+            let [rpc, data] = [&security.protection, &security.data_transfer_protection]
+                .map(|list| Vec::from_iter(list.iter().map(|each| each.name())).join(","));
+            all.extend([
+                ("hadoop.rpc.protection", rpc),
+                ("dfs.data.transfer.protection", data),
+                ("dfs.encrypt.data.transfer", security.encrypt_data_transfer.to_string()),
+                ("dfs.block.access.token.enable", "true".to_owned()),
+            ]);
+        }
+        if let Some((tls, https)) = config.security.tls.as_ref().zip(config.https) {
+            let policy = if tls.https_only { "HTTPS_ONLY" } else { "HTTP_AND_HTTPS" };
+            let address = format!("{}:{}", self.addresses().host, https.port());
+            all.extend([
+                ("dfs.http.policy", policy.into()),
+                ("dfs.namenode.https-address", address),
+            ]);
+        }
+        all
+    }
+
     fn facts(&self) -> Facts {
         let (backend, datanodes, role) = (&*self.backend, self.server.datanodes(), self.role());
         let pool = backend.peek(|view| Ok(view.block_pool()?));
@@ -71,6 +98,7 @@ impl Source for Monitored {
         Facts {
             addresses: self.addresses(),
             role,
+            is_secure: backend.security().is_on(),
             started_ms: self.started_ms,
             state_id: backend.state_id(),
             safe_mode,

@@ -4,9 +4,12 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use metafs_admin_api::{Role, Status};
+use metafs_config::TlsMode;
 use metafs_datanodes::Datanodes;
-use metafs_frontend::{Backend, Freshness};
+use metafs_frontend::groups::GroupSource;
+use metafs_frontend::{Backend, Freshness, Security};
 use metafs_namespace::{FsError, Rows, Settings, View};
+use metafs_tls::Tls;
 use metafs_web_page::{Host, Leader, Scan};
 
 use crate::admin::server_status;
@@ -19,13 +22,33 @@ impl Host for PageHost {
         self.0.settings()
     }
 
+    fn security(&self) -> &Security {
+        self.0.security()
+    }
+
+    fn groups(&self) -> Option<&dyn GroupSource> {
+        self.0.groups()
+    }
+
+    fn tls(&self) -> Option<&Tls> {
+        let config = self.0.server().config().security.tls.as_ref()?;
+        // In the first stage, other members may not have TLS yet.
+        self.0
+            .server()
+            .peers()
+            .tls()
+            .filter(|_| config.https_only || config.mode != TlsMode::Accept)
+    }
+
     fn role(&self) -> Role {
         self.0.ha_state()
     }
 
     fn leader(&self) -> Option<Leader> {
         let (id, peer) = self.0.node().status().leader?;
-        Some(if id == self.0.node().id() { Leader::ThisServer } else { Leader::Other(peer.web) })
+        // A certificate is valid for the advertised name only.
+        let is_local = id == self.0.node().id() && self.0.server().peers().tls().is_none();
+        Some(if is_local { Leader::ThisServer } else { Leader::Other(peer.web) })
     }
 
     fn is_in_safe_mode(&self) -> bool {

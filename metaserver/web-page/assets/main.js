@@ -1,17 +1,18 @@
 // Starts the page: the header, and the view that the address names.
 
 import { current, refresh } from "./lib/address.js";
-import { readBytes } from "./lib/api.js";
-import { ask, field, input } from "./lib/dialog.js";
+import { SESSION_ENDED, SIGN_IN, readBytes, session } from "./lib/api.js";
+import { ask, complain, field, input } from "./lib/dialog.js";
 import { byId, div, fill, h, span } from "./lib/dom.js";
 import { visible } from "./lib/format.js";
 import { icon } from "./lib/icons.js";
 import { preferences, remember } from "./lib/preferences.js";
-import { failure, iconButton } from "./lib/widgets.js";
+import { button, failure, iconButton } from "./lib/widgets.js";
 import { datanodes } from "./views/datanodes.js";
 import { files } from "./views/files.js";
 import { overview } from "./views/overview.js";
 import { runbook } from "./views/runbook.js";
+import { signIn } from "./views/sign-in.js";
 import { space } from "./views/space.js";
 
 const VIEWS = [
@@ -28,6 +29,7 @@ let leaving = new AbortController();
 function navigate(event) {
   leaving.abort();
   leaving = new AbortController();
+  if (SIGN_IN && !preferences.user) return fill(byId("view"), signIn(enter));
   const [{ view, path, query }, { signal }] = [current(), leaving];
   const { name, title, show } = VIEWS.find((known) => known.name === view) ?? VIEWS[0];
   for (const link of document.querySelectorAll("header nav a")) {
@@ -44,6 +46,7 @@ function navigate(event) {
 }
 
 const user = span("");
+const account = div("actions");
 
 function applyPreferences() {
   fill(user, preferences.user || "dr.who");
@@ -62,6 +65,17 @@ async function chooseUser() {
   });
 }
 
+/** Shows the page for the user of a session, or without one the form to sign in.
+ * Each request names the user, so this tab notices when another tab changes the session.
+ * @param {string} name */
+function enter(name) {
+  preferences.user = name;
+  document.querySelector("dialog")?.close();
+  const signOut = () => session("DELETE").then(enter, complain);
+  fill(account, name && [span("", visible(name)), button("user", "Sign out", signOut)]);
+  navigate();
+}
+
 function switchTheme() {
   const system = matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light";
   const wanted = (preferences.theme || system) === "dark" ? "light" : "dark";
@@ -71,7 +85,9 @@ function switchTheme() {
 
 fill(
   byId("tools"),
-  h("button", { onclick: chooseUser }, icon("user"), span("unseen", "User:"), user),
+  SIGN_IN
+    ? account
+    : h("button", { onclick: chooseUser }, icon("user"), span("unseen", "User:"), user),
   iconButton("theme", "Switch between light and dark", switchTheme),
 );
 addEventListener("hashchange", navigate);
@@ -84,4 +100,9 @@ addEventListener("keydown", (event) => {
   }
 });
 applyPreferences();
-navigate();
+if (SIGN_IN) {
+  preferences.user = "";
+  addEventListener(SESSION_ENDED, () => preferences.user && enter(""));
+  fill(byId("view"), div("loading", "Loading…"));
+  session("GET").then(enter, () => enter(""));
+} else navigate();

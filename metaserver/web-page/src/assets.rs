@@ -6,6 +6,7 @@ use axum::http::header::{
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
 use metafs_frontend::Role;
+use metafs_frontend::security::Security;
 use xxhash_rust::xxh3::xxh3_64;
 
 const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/files.rs"));
@@ -20,9 +21,16 @@ fn find(name: &str) -> Option<&'static [u8]> {
 }
 
 /// Returns the page. Without JavaScript it shows the name of the cluster and the server's role.
-pub(crate) fn index(name: &str, role: Role) -> Response {
+pub(crate) fn index(name: &str, role: Role, security: &Security) -> Response {
+    let sign_in = match (security.kerberos.is_some(), security.service_accounts.is_some()) {
+        (true, true) => "kerberos account",
+        (true, false) => "kerberos",
+        (false, true) => "account",
+        (false, false) => "",
+    };
     let name = name.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     let page = String::from_utf8_lossy(find("index.html").unwrap_or_default());
+    let page = page.replace("{sign-in}", sign_in);
     let page = page.replace("{role}", &role.to_string()).replace("{name}", &name);
     ([(CONTENT_SECURITY_POLICY, POLICY)], Html(page)).into_response()
 }

@@ -4,13 +4,16 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use metafs_datanodes::Datanodes;
-use metafs_frontend::{CommittedView, Role};
+use metafs_frontend::groups::GroupSource;
+use metafs_frontend::{CommittedView, Role, Security};
 use metafs_namespace::{Failure, FsError, Settings};
+use metafs_tls::Tls;
 use metafs_types::Status;
 
 /// The member that leads.
 #[derive(Clone, Debug)]
 pub enum Leader {
+    /// It is reached at the address that the visitor has used.
     ThisServer,
     /// The address of its WebHDFS.
     Other(String),
@@ -24,6 +27,13 @@ pub trait Host: Send + Sync + 'static {
     /// # Errors
     /// Standby or Retriable until the cluster is formed.
     fn settings(&self) -> Result<Arc<Settings>, FsError>;
+
+    fn security(&self) -> &Security;
+
+    fn groups(&self) -> Option<&dyn GroupSource>;
+
+    /// For connections to the web ports of members; `None`: they are in clear.
+    fn tls(&self) -> Option<&Tls>;
 
     fn role(&self) -> Role;
 

@@ -68,7 +68,7 @@ fn file(host: &dyn Host, request: &Request) -> Option<Response> {
         (prefix, "") if prefix.is_empty() || wants_page => {
             let settings = host.settings();
             let name = settings.as_ref().map_or("not formed yet", |known| &known.nameservice);
-            Some(assets::index(name, host.role()))
+            Some(assets::index(name, host.role(), host.security()))
         }
         // Bookmarks of a NameNode's pages.
         (_, "index.html" | "dfshealth.html") => Some(Redirect::to("./#/").into_response()),
@@ -103,7 +103,7 @@ async fn api(page: &Page, name: &str, request: Request) -> Result<Response, FsEr
     let read = |audit_name| Read { visitor, path, audit_name };
     let target = relay::Target { visitor, path };
     match (head.method.as_str(), name) {
-        ("GET", "overview") => overview.get(&**host, relay, activity).await,
+        ("GET", "overview") => overview.get(&**host, relay, activity, visitor).await,
         ("GET", "activity") => Ok(Json(activity.samples()).into_response()),
         ("GET", "local/storage") => Ok(Json(storage::totals(host.datanodes())).into_response()),
         ("GET", "local/datanodes") => storage::datanodes(host.datanodes(), &visitor.client),

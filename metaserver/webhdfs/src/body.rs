@@ -48,6 +48,8 @@ pub(crate) enum Body {
     /// Parts that are produced while the body is sent. An error closes the connection, because the
     /// status is already sent.
     Stream(mpsc::Receiver<io::Result<Bytes>>),
+    /// Like `Stream`, with the length of all parts.
+    Sized(mpsc::Receiver<io::Result<Bytes>>, u64),
     /// A page for browsers.
     Page(axum::body::Body),
 }
@@ -62,6 +64,7 @@ impl Body {
     pub(crate) fn len(&self) -> Option<u64> {
         match self {
             Self::Full(bytes) => Some(bytes.as_ref().map_or(0, Bytes::len) as u64),
+            Self::Sized(_, length) => Some(*length),
             Self::Stream(_) | Self::Page(_) => None,
         }
     }
@@ -77,7 +80,7 @@ impl http_body::Body for Body {
     ) -> Poll<Option<Result<Frame<Bytes>, io::Error>>> {
         match self.get_mut() {
             Self::Full(bytes) => Poll::Ready(bytes.take().map(|bytes| Ok(Frame::data(bytes)))),
-            Self::Stream(parts) => {
+            Self::Stream(parts) | Self::Sized(parts, _) => {
                 parts.poll_recv(cx).map(|part| part.map(|part| part.map(Frame::data)))
             }
             Self::Page(page) => Pin::new(page)
@@ -89,14 +92,14 @@ impl http_body::Body for Body {
     fn is_end_stream(&self) -> bool {
         match self {
             Self::Full(bytes) => bytes.is_none(),
-            Self::Stream(_) => false,
+            Self::Stream(_) | Self::Sized(..) => false,
             Self::Page(page) => page.is_end_stream(),
         }
     }
 
     fn size_hint(&self) -> SizeHint {
         match self {
-            Self::Full(_) => SizeHint::with_exact(self.len().unwrap_or_default()),
+            Self::Full(_) | Self::Sized(..) => SizeHint::with_exact(self.len().unwrap_or_default()),
             Self::Stream(_) => SizeHint::default(),
             Self::Page(page) => page.size_hint(),
         }

@@ -27,7 +27,15 @@ const BROWSERS: [&[u8]; 2] = [b"Mozilla", b"Opera"];
 pub(crate) fn check(method: &Method, headers: &HeaderMap) -> Result<(), WebHdfsError> {
     let agent = headers.get(USER_AGENT).map_or(&b""[..], |agent| agent.as_bytes());
     let browser = BROWSERS.iter().any(|name| agent.starts_with(name));
-    if !browser || IGNORED.contains(method) || headers.contains_key(HEADER) {
+    if !browser || IGNORED.contains(method) {
+        return Ok(());
+    }
+    require_header(headers)
+}
+
+/// Like [`check`], for any client and method.
+pub(crate) fn require_header(headers: &HeaderMap) -> Result<(), WebHdfsError> {
+    if headers.contains_key(HEADER) {
         return Ok(());
     }
     Err(WebHdfsError::illegal_argument("Missing Required Header for CSRF Vulnerability Protection"))

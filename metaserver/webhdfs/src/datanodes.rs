@@ -11,10 +11,11 @@ use metafs_frontend::{Backend, Identity, check_reported, has_datanodes};
 use metafs_namespace::blocks::FileBlock;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
+use crate::auth::routes::PREFIX;
 use crate::error::WebHdfsError;
 use crate::ops::Op;
 use crate::redirect;
-use crate::request::{Call, Outcome, PREFIX};
+use crate::request::{Call, Outcome};
 
 /// The parameters that a DataNode gets as the client has sent them.
 const FORWARDED: [&str; 8] = [
@@ -74,14 +75,15 @@ fn choose<B: Backend>(call: &Call<'_, B>) -> Option<Registration> {
     datanodes.choose(&request, now).pop().map(|location| location.datanode.registration)
 }
 
-/// Whether `excludedatanodes` has the host of a DataNode, alone or with its HTTP or data port.
+/// Whether `excludedatanodes` has the host of a DataNode, alone or with one of its ports.
 fn is_excluded<B: Backend>(call: &Call<'_, B>, datanode: &Registration) -> bool {
     /// A client adds one name for each failed attempt.
     const MAX_NAMES: usize = 100;
     let Some(names) = call.params.get("excludedatanodes") else { return false };
     let ip = datanode.ip.to_string();
     let is_host = |host: &str| host == datanode.host_name || host.trim_matches(['[', ']']) == ip;
-    let is_port = |port: u32| port == datanode.http_port || port == datanode.data_port;
+    let ports = [datanode.http_port, datanode.https_port, datanode.data_port];
+    let is_port = |port: u32| ports.contains(&port);
     let is_address = |(host, port): (&str, &str)| is_host(host) && port.parse().is_ok_and(is_port);
     let mut names = names.split(',').take(MAX_NAMES).map(str::trim);
     names.any(|name| is_host(name) || name.rsplit_once(':').is_some_and(is_address))
@@ -91,16 +93,28 @@ fn redirect_to<B: Backend>(
     call: &Call<'_, B>,
     datanode: &Registration,
 ) -> Result<Outcome, WebHdfsError> {
+    let port = if call.origin.is_tls { datanode.https_port } else { datanode.http_port };
+    // A DataNode without Kerberos ignores tokens.
+    let tokens = call.tokens.as_ref().filter(|_| call.backend().security().kerberos.is_some());
+    let lacks_token = call.origin.sender.is_some() && tokens.is_none();
+    if lacks_token || port == 0 && call.origin.may_be_relayed() {
+        return redirect::to_relay(call);
+    }
+    let (scheme, authority) = (call.origin.scheme(), authority(datanode, port));
     let (path, op) = (utf8_percent_encode(&call.path, ENCODED), call.op.name());
-    let mut location = format!("http://{}{PREFIX}{path}?op={op}", authority(datanode));
+    let mut location = format!("{scheme}://{authority}{PREFIX}{path}?op={op}");
     let mut add = |name: &str, value: &str| {
         location.extend(["&", name, "="]);
         location.extend(utf8_percent_encode(value, ENCODED));
     };
     let Identity { user, real_user, .. } = call.identity;
-    add("user.name", real_user.as_ref().unwrap_or(user));
-    if real_user.is_some() {
-        add("doas", user);
+    match (tokens, real_user) {
+        (Some(tokens), _) => add("delegation", &tokens.datanode),
+        (None, None) => add("user.name", user),
+        (None, Some(real_user)) => {
+            add("user.name", real_user);
+            add("doas", user);
+        }
     }
     add("namenoderpcaddress", &rpc_name(&call.settings.nameservice, call.server.limits.ports));
     if call.op == Op::Create {
@@ -127,8 +141,8 @@ fn rpc_name(nameservice: &str, (web_port, rpc_port): (u16, u16)) -> String {
 }
 
 /// Returns the HTTP address of a DataNode, with its IP address if its name does not fit into a URL.
-fn authority(datanode: &Registration) -> String {
-    let (name, port) = (&datanode.host_name, datanode.http_port);
+fn authority(datanode: &Registration, port: u32) -> String {
+    let name = &datanode.host_name;
     let is_valid = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-');
     match !name.is_empty() && name.bytes().all(is_valid) {
         true => format!("{name}:{port}"),

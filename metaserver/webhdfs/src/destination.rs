@@ -37,11 +37,13 @@ pub(crate) async fn redirect<B: Backend>(
     let limit = u64::from(call.settings.inline_limit);
     let room = if call.op == Op::Create {
         write::create_options(call)?;
-        if data.is_sent && data.stays_inline(limit) {
+        if call.is_relayed() || data.is_sent && data.stays_inline(limit) {
             return check_create(call).await.map(|()| None);
         }
         call.backend().query(call.data_freshness(), |_| Ok(())).await?;
         limit
+    } else if call.is_relayed() {
+        return Ok(None);
     } else {
         call.params.int("buffersize", 1)?;
         let end = file_to_append(call, data).await?;

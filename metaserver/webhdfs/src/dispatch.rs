@@ -8,50 +8,34 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use http::header::{
-    ALLOW, CONTENT_TYPE, EXPECT, HeaderValue, RETRY_AFTER, X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS,
-};
+use http::header::{ALLOW, CONTENT_TYPE, EXPECT, HeaderValue, RETRY_AFTER};
 use http::request::Parts;
 use http::{Method, Request, Response, StatusCode};
 use hyper::body::{Body as _, Incoming};
-use metafs_frontend::{Backend, Client, Identity, Visitor, audit};
+use metafs_frontend::{AuthMethod, Backend, Client, Identity, Visitor, audit, groups};
+use metafs_namespace::principal::check_name;
 use metafs_namespace::{Caller, ErrorKind, FsError};
 
+use crate::auth::routes::{FSCK, is_webhdfs};
+use crate::auth::verify::identity_of;
 use crate::body::Body;
 use crate::destination::{self, Data};
 use crate::error::{RETRY_AFTER_SECONDS, WebHdfsError};
 use crate::ops::{Op, Verb};
 use crate::params::Params;
-use crate::request::{Answer, Call, DEFAULT_USER, Outcome, PREFIX, identity_of};
+use crate::request::{Answer, Call, DEFAULT_USER, Origin, Outcome, path_of};
 use crate::server::WebHdfsServer;
-use crate::{csrf, fsck, json, read, upload, write};
+use crate::{csrf, fsck, json, read, relay, tokens, upload, write};
 
 impl<B: Backend> WebHdfsServer<B> {
-    /// Answers a request, with headers that make browsers handle files safely.
-    ///
-    /// A browser must not guess the content type, or a file could act as a page of this site. It
-    /// must not show the response in a frame of another site either.
-    pub(crate) async fn respond(
+    pub(crate) async fn route(
         self: &Arc<Self>,
         request: Request<Incoming>,
-        client: &Client,
+        origin: &Origin<'_>,
     ) -> Response<Body> {
-        let mut response = self.route(request, client).await;
-        let headers = response.headers_mut();
-        headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-        headers.insert(X_FRAME_OPTIONS, HeaderValue::from_static("SAMEORIGIN"));
-        response
-    }
-
-    async fn route(
-        self: &Arc<Self>,
-        request: Request<Incoming>,
-        client: &Client,
-    ) -> Response<Body> {
-        let webhdfs_path = request.uri().path().strip_prefix(PREFIX);
-        let is_fsck = request.uri().path() == fsck::PATH;
-        if !is_fsck && !webhdfs_path.is_some_and(|path| path.is_empty() || path.starts_with('/')) {
-            return Box::pin(self.page(request, client)).await;
+        let is_fsck = request.uri().path() == FSCK;
+        if !is_fsck && !is_webhdfs(request.uri().path()) {
+            return Box::pin(self.page(request, origin)).await;
         }
         let Some(verb) = Verb::of(request.method()) else {
             return other_method_response(request.method());
@@ -63,9 +47,9 @@ impl<B: Backend> WebHdfsServer<B> {
         let mut op_name = "invalid";
         let result = if is_fsck {
             op_name = "FSCK";
-            Box::pin(fsck::start(self, &parts, client)).await
+            Box::pin(self.fsck(&parts, origin)).await
         } else {
-            self.run(verb, &parts, &mut body, client, &mut op_name).await
+            self.run(verb, &parts, &mut body, origin, &mut op_name).await
         };
         // The operation did not read the body. A client that waits for "100 Continue" sends none.
         if let Some(body) = body.filter(|body| !body.is_end_stream())
@@ -73,7 +57,8 @@ impl<B: Backend> WebHdfsServer<B> {
         {
             upload::discard(self, body);
         }
-        let (response, result) = match result.and_then(|answer| answer.into_response(client)) {
+        let (response, result) = match result.and_then(|answer| answer.into_response(origin.client))
+        {
             Ok(response) => (response, "ok"),
             Err(error) => (error_response(&error), metric_result(&error)),
         };
@@ -84,24 +69,47 @@ impl<B: Backend> WebHdfsServer<B> {
         response
     }
 
-    /// Finds out who sends a request, for WebHDFS and for the pages.
-    async fn identify(
+    /// Finds out who sends a request. `named`: the user if an open cluster gets no `user.name`.
+    pub(crate) async fn identify(
         &self,
         params: &Params<'_>,
-        client: &Client,
+        origin: &Origin<'_>,
+        named: Option<&str>,
     ) -> Result<Identity, WebHdfsError> {
-        let identity = identity_of(params.user()?.unwrap_or(DEFAULT_USER), params)?;
-        self.impersonation.authorize(&*self.backend, &identity, client.peer().ip()).await?;
+        let identity = match origin.sender {
+            Some(sender) if !sender.claims_proxy() => return Ok(sender.identity.clone()),
+            Some(sender) => sender.identity.clone(),
+            None => {
+                let user = params.user()?.or(named).unwrap_or(DEFAULT_USER);
+                identity_of(AuthMethod::Simple, user, params)?
+            }
+        };
+        self.impersonation.authorize(&*self.backend, &identity, origin.client.peer().ip()).await?;
         Ok(identity)
     }
 
-    /// Passes a request to the pages, with its [`Visitor`]. Not every page needs a valid one.
-    async fn page(&self, mut request: Request<Incoming>, client: &Client) -> Response<Body> {
+    async fn fsck(&self, request: &Parts, origin: &Origin<'_>) -> Result<Answer, WebHdfsError> {
+        let params = Params::parse(request.uri.query().unwrap_or_default())?;
+        // Old clients add groups after a comma.
+        let ugi = params.get("ugi").and_then(|ugi| ugi.split(',').next());
+        ugi.map(check_name).transpose()?;
+        let identity = self.identify(&params, origin, ugi).await?;
+        fsck::start(self, request, &params, identity, origin.client).await
+    }
+
+    /// Passes a request to the pages, with its [`Visitor`]. In an open cluster, not every page
+    /// needs a valid one.
+    async fn page(&self, mut request: Request<Incoming>, origin: &Origin<'_>) -> Response<Body> {
         let identity = match Params::parse(request.uri().query().unwrap_or_default()) {
-            Ok(params) => self.identify(&params, client).await,
+            Ok(params) => self.identify(&params, origin, None).await,
             Err(error) => Err(error),
         };
-        let visitor = identity.map(|identity| Visitor { identity, client: client.clone() });
+        if let (Err(error), Some(_)) = (&identity, origin.sender) {
+            return error_response(error);
+        }
+        let pass = origin.sender.and_then(|sender| sender.pass(&*self.backend));
+        let client = origin.client.clone();
+        let visitor = identity.map(|identity| Visitor { identity, client, pass });
         request.extensions_mut().insert(visitor.map_err(|error| {
             FsError::new(error.kind.unwrap_or(ErrorKind::AccessControl), error.message)
         }));
@@ -113,7 +121,7 @@ impl<B: Backend> WebHdfsServer<B> {
         verb: Verb,
         parts: &Parts,
         body: &mut Option<Incoming>,
-        client: &Client,
+        origin: &Origin<'_>,
         op_name: &mut &'static str,
     ) -> Result<Answer, WebHdfsError> {
         if self.limits.rest_csrf {
@@ -122,10 +130,32 @@ impl<B: Backend> WebHdfsServer<B> {
         let params = Params::parse(parts.uri.query().unwrap_or_default())?;
         let op = Op::parse(verb, params.get("op"))?;
         *op_name = op.name();
-        let identity = self.identify(&params, client).await?;
-        let call = Call::decode(self, op, params, &parts.uri, &parts.headers, client, &identity)?;
+        let (identity, client) = (self.identify(&params, origin, None).await?, origin.client);
+        let (path, settings) = (path_of(op, &parts.uri)?, self.backend.settings()?);
+        let caller = groups::caller(self.backend.groups(), &settings, &identity.user).await;
+        let tokens = match origin.sender.filter(|_| op.has_two_steps()) {
+            Some(sender) => Box::pin(sender.redirect_tokens(&*self.backend)).await?,
+            None => None,
+        };
+        let call = Call {
+            server: self,
+            op,
+            params,
+            path,
+            uri: &parts.uri,
+            headers: &parts.headers,
+            client,
+            origin,
+            tokens,
+            identity: &identity,
+            caller,
+            settings,
+        };
         let carries_data = matches!(op, Op::Create | Op::Append);
-        let audited = !op.audit_name().is_empty() && call.settings.audit_log && audit::enabled();
+        let audited = call.settings.audit_log
+            && !op.audit_name().is_empty()
+            && (origin.sender.is_some() || !op.is_about_tokens())
+            && audit::enabled();
         if carries_data {
             let content_length = body.as_ref().and_then(|body| body.size_hint().exact());
             let data = Data { is_sent: call.params.boolean("data", false)?, content_length };
@@ -152,6 +182,13 @@ impl<B: Backend> WebHdfsServer<B> {
         carries_data: bool,
         body: &mut Option<Incoming>,
     ) -> Result<Outcome, WebHdfsError> {
+        if call.origin.sender.is_some() && call.op.is_about_tokens() {
+            let Call { op, params, identity, origin, .. } = &call;
+            return Box::pin(tokens::run(call.backend(), *op, params, identity, origin)).await;
+        }
+        if carries_data && call.is_relayed() {
+            return Box::pin(relay::upload(&call, body)).await;
+        }
         if call.op.is_read() {
             return read::run(call).await;
         }
@@ -165,7 +202,7 @@ impl<B: Backend> WebHdfsServer<B> {
     ///
     /// An operation that permissions denied is logged as not allowed. Other failed operations are
     /// not logged, except for the status of a missing file.
-    fn log(
+    pub(crate) fn log(
         &self,
         op: Op,
         identity: &Identity,
@@ -191,7 +228,7 @@ impl<B: Backend> WebHdfsServer<B> {
                 audit::log(&entry);
             }
             Err(error) => match error.kind {
-                Some(ErrorKind::AccessControl) => {
+                Some(ErrorKind::AccessControl | ErrorKind::InvalidToken) => {
                     entry.allowed = false;
                     audit::log(&entry);
                 }
@@ -203,7 +240,7 @@ impl<B: Backend> WebHdfsServer<B> {
 }
 
 /// Returns the value of the label `result` for an error.
-fn metric_result(error: &WebHdfsError) -> &'static str {
+pub(crate) fn metric_result(error: &WebHdfsError) -> &'static str {
     match error.kind {
         Some(ErrorKind::Standby | ErrorKind::Retriable) => "failover",
         _ if error.status.is_server_error() => "error",
@@ -211,7 +248,7 @@ fn metric_result(error: &WebHdfsError) -> &'static str {
     }
 }
 
-fn error_response(error: &WebHdfsError) -> Response<Body> {
+pub(crate) fn error_response(error: &WebHdfsError) -> Response<Body> {
     let mut response = Response::new(Body::full(json::remote_exception(error)));
     *response.status_mut() = error.status;
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));

@@ -11,7 +11,7 @@ use metafs_namespace::{ErrorKind, Failure, FsError};
 
 use crate::error::WebHdfsError;
 use crate::request::{Answer, Call, Outcome};
-use crate::{datanodes, json, redirect};
+use crate::{datanodes, json, redirect, relay};
 
 /// Where the bytes of a file are.
 enum Source {
@@ -69,7 +69,10 @@ async fn run<B: Backend>(
     match call.backend().query(call.data_freshness(), find).await? {
         Source::Datanodes(block) => {
             call.backend().record_access(path).await;
-            datanodes::redirect_to_replica(call, &block)
+            match call.is_relayed() {
+                true => Box::pin(relay::download(call, offset, length)).await,
+                false => datanodes::redirect_to_replica(call, &block),
+            }
         }
         Source::ThisServer => redirect::redirect(call),
         Source::Content(content) if offset > content.status.length => {

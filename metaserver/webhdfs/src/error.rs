@@ -50,6 +50,22 @@ impl WebHdfsError {
         Self::new(StatusCode::FORBIDDEN, "java.io.EOFException", "Cannot seek after EOF".into())
     }
 
+    /// The request needs other credentials.
+    pub(crate) fn unauthenticated(message: impl Into<String>) -> Self {
+        let error = FsError::new(ErrorKind::AccessControl, message);
+        Self { status: StatusCode::UNAUTHORIZED, ..error.into() }
+    }
+
+    /// Wraps InvalidToken as a NameNode does. Hadoop's client parses this, and fetches a new token.
+    pub(crate) fn wrapping_token(self) -> Self {
+        if self.kind != Some(ErrorKind::InvalidToken) {
+            return self;
+        }
+        let Self { class, message, .. } = &self;
+        let message = format!("Failed to obtain user group information: {class}: {message}");
+        Self { class: "java.lang.SecurityException", message, ..self }
+    }
+
     /// An HTTP method without operations.
     pub(crate) fn method_not_allowed(message: impl Into<String>) -> Self {
         Self { status: StatusCode::METHOD_NOT_ALLOWED, ..Self::unsupported(message) }

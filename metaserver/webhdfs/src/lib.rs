@@ -5,16 +5,19 @@
 //! (`WebHdfsHandler`).
 //!
 //! - `server`, `listener`: the shared state, and the listening port.
+//! - `gate`, `auth`: who sends a request, in a secure cluster.
 //! - `dispatch`: from a request to its response, with metrics and the audit log.
 //! - `ops`, `params`, `request`: the table of operations, and decoding of requests.
-//! - `read`, `listing`, `locations`, `write`, `download`, `upload`: the operations.
+//! - `read`, `listing`, `locations`, `write`, `download`, `upload`, `tokens`: the operations.
 //! - `destination`, `datanodes`, `redirect`: redirects to DataNodes and to this server.
+//! - `relay`: contents on DataNodes, for clients that cannot be redirected there.
 //! - `fsck`: the report of `hdfs fsck`.
 //! - `json`, `error`: responses.
 //!
 //! The server crate implements [`metafs_frontend::Backend`] and calls [`serve`]. [`Limits`] bounds
 //! everything that a client sends.
 
+mod auth;
 mod body;
 mod csrf;
 mod datanodes;
@@ -23,6 +26,7 @@ mod dispatch;
 mod download;
 mod error;
 mod fsck;
+mod gate;
 mod json;
 mod limits;
 mod listener;
@@ -34,13 +38,17 @@ mod page;
 mod params;
 mod read;
 mod redirect;
+mod relay;
 mod request;
 mod server;
+mod tokens;
+mod transfers;
 mod upload;
 mod write;
 mod xattr_codec;
 
 pub use limits::Limits;
-pub use listener::serve;
+pub use listener::{Encryption, serve, serve_with};
 pub use metrics::WebMetrics;
+pub use ops::operations;
 pub use server::WebHdfsServer;

@@ -8,12 +8,29 @@ use hyper::service::service_fn;
 use metafs_frontend::http::{self, HttpLimits};
 use metafs_frontend::port::{self, Handler, Port};
 use metafs_frontend::{Backend, Connection, Connections};
+use metafs_tls::{Stream, Tls};
+use tokio::io::{self, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::error::{RETRY_AFTER_SECONDS, WebHdfsError};
 use crate::json;
+use crate::request::Origin;
 use crate::server::WebHdfsServer;
+
+/// The first byte of TLS. No request of HTTP starts with it.
+const TLS_HANDSHAKE: u8 = 22;
+/// Bytes that are read of a request without TLS.
+const MAX_IGNORED: u64 = 64 << 10;
+
+/// TLS on a port.
+#[derive(Clone, Debug)]
+pub struct Encryption {
+    pub tls: Tls,
+    /// Otherwise the port accepts clear text too.
+    pub is_required: bool,
+}
 
 /// Serves WebHDFS on `listener` until `shutdown` resolves.
 ///
@@ -25,34 +42,92 @@ pub async fn serve<B: Backend>(
     server: Arc<WebHdfsServer<B>>,
     shutdown: impl Future<Output = ()>,
 ) {
+    serve_with(listener, connections, server, None, shutdown).await;
+}
+
+/// Like [`serve`], with TLS if there is an `encryption`.
+pub async fn serve_with<B: Backend>(
+    listener: TcpListener,
+    connections: Arc<Connections>,
+    server: Arc<WebHdfsServer<B>>,
+    encryption: Option<Encryption>,
+    shutdown: impl Future<Output = ()>,
+) {
     let port = Port {
         connections,
         metrics: server.metrics.port.clone(),
         peer_timeout: server.limits.peer_timeout,
         grace: server.limits.grace,
     };
-    port::serve(listener, port, server, shutdown).await;
+    port::serve(listener, port, Arc::new(WebPort { server, encryption }), shutdown).await;
 }
 
-impl<B: Backend> Handler for WebHdfsServer<B> {
+struct WebPort<B> {
+    server: Arc<WebHdfsServer<B>>,
+    encryption: Option<Encryption>,
+}
+
+impl Encryption {
+    /// Returns the stream, and whether it has TLS.
+    async fn accept(&self, mut stream: TcpStream) -> io::Result<(Stream, bool)> {
+        let mut first = [0];
+        let is_closed = stream.peek(&mut first).await? == 0;
+        if first == [TLS_HANDSHAKE] {
+            return Ok((self.tls.accept_web(stream).await?, true));
+        }
+        if self.is_required && !is_closed {
+            let error = WebHdfsError::illegal_argument("This port accepts only HTTPS");
+            stream.write_all(&last_response(&error)).await?;
+            stream.shutdown().await?;
+            // Unread bytes would reset the connection, and the client could lose the answer.
+            io::copy(&mut stream.take(MAX_IGNORED), &mut io::sink()).await?;
+            return Err(io::Error::other(error.message));
+        }
+        Ok((stream.into(), false))
+    }
+}
+
+impl<B: Backend> WebPort<B> {
+    async fn run(
+        &self,
+        stream: TcpStream,
+        connection: &Connection,
+        shutdown: CancellationToken,
+    ) -> io::Result<()> {
+        let server = &self.server;
+        let limits = HttpLimits {
+            max_header_bytes: server.limits.max_header_bytes,
+            max_headers: server.limits.max_headers,
+            header_timeout: server.limits.header_timeout,
+            write_timeout: server.limits.write_timeout,
+        };
+        let (stream, is_tls) = match &self.encryption {
+            None => (stream.into(), false),
+            Some(encryption) => {
+                let accept = timeout(limits.header_timeout, Box::pin(encryption.accept(stream)));
+                let Some(accepted) = shutdown.run_until_cancelled(accept).await else {
+                    return Ok(());
+                };
+                accepted??
+            }
+        };
+        let origin = &Origin { client: connection.client(), is_tls, sender: None };
+        let service = service_fn(|request| async move {
+            Ok::<_, Infallible>(server.respond(request, origin).await)
+        });
+        http::serve(stream, connection, limits, service, shutdown).await.map_err(io::Error::other)
+    }
+}
+
+impl<B: Backend> Handler for WebPort<B> {
     async fn serve(
         self: Arc<Self>,
         stream: TcpStream,
         connection: Connection,
         shutdown: CancellationToken,
     ) {
-        let limits = HttpLimits {
-            max_header_bytes: self.limits.max_header_bytes,
-            max_headers: self.limits.max_headers,
-            header_timeout: self.limits.header_timeout,
-            write_timeout: self.limits.write_timeout,
-        };
-        let (server, client) = (&self, connection.client());
-        let service = service_fn(|request| async move {
-            Ok::<_, Infallible>(server.respond(request, client).await)
-        });
-        if let Err(error) = http::serve(stream, &connection, limits, service, shutdown).await {
-            self.metrics.port.failed.inc();
+        if let Err(error) = self.run(stream, &connection, shutdown).await {
+            self.server.metrics.port.failed.inc();
             let peer = connection.client().peer();
             tracing::debug!(%peer, %error, "closed a connection because of an error");
         }
@@ -60,15 +135,18 @@ impl<B: Backend> Handler for WebHdfsServer<B> {
 
     fn reject(&self, stream: &TcpStream) {
         let error = WebHdfsError::busy("Too many connections; try again");
-        let body = json::remote_exception(&error);
-        let mut response = format!(
-            "HTTP/1.1 {} Service Unavailable\r\ncontent-type: application/json\r\n\
-             retry-after: {RETRY_AFTER_SECONDS}\r\ncontent-length: {}\r\nconnection: close\r\n\r\n",
-            error.status.as_u16(),
-            body.len()
-        )
-        .into_bytes();
-        response.extend_from_slice(&body);
-        let _ = stream.try_write(&response);
+        let _ = stream.try_write(&last_response(&error));
     }
+}
+
+/// Encodes an error for a connection whose request is not read.
+fn last_response(error: &WebHdfsError) -> Vec<u8> {
+    let body = json::remote_exception(error);
+    let head = format!(
+        "HTTP/1.1 {}\r\ncontent-type: application/json\r\n\
+         retry-after: {RETRY_AFTER_SECONDS}\r\ncontent-length: {}\r\nconnection: close\r\n\r\n",
+        error.status,
+        body.len()
+    );
+    [head.into_bytes(), body].concat()
 }

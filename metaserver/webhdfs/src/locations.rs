@@ -7,7 +7,10 @@ use std::time::Instant;
 use http::uri::Authority;
 use metafs_datanodes::Location;
 use metafs_datanodes::placement::DEFAULT_RACK;
+use metafs_frontend::data_transfer::{BlockAccess, Mode};
+use metafs_frontend::security::Token;
 use metafs_frontend::{Backend, Freshness};
+use metafs_hadoop_proto::common::TokenProto;
 use metafs_namespace::blocks::{Block, FileBlock, INLINE_POOL};
 
 use crate::error::WebHdfsError;
@@ -40,6 +43,8 @@ pub(crate) async fn run<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHd
         file.blocks.extend(file.last.clone().filter(|_| offset < status.length && length > 0));
     }
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
+    let access = pool.as_ref().filter(|_| call.op == Op::GetBlockLocations);
+    let access = access.map(|_| BlockAccess::of(call.backend())).transpose()?;
     let locate = |(offset, block): (u64, FileBlock)| {
         let (hosts, is_corrupt) = match pool {
             Some(_) => {
@@ -49,7 +54,12 @@ pub(crate) async fn run<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHd
             }
             None => (vec![own_host(&server)], false),
         };
-        LocatedBlock { offset, block: block.block, hosts, is_corrupt }
+        let token = access.as_ref().zip(pool.as_ref()).map(|(access, pool)| {
+            access.token(&call.caller.user, pool, block.block.id, Mode::Read)
+        });
+        let TokenProto { identifier, password, kind, service } = token.unwrap_or_default();
+        let token = Token { identifier, password, kind, service }.to_url();
+        LocatedBlock { offset, block: block.block, hosts, is_corrupt, token }
     };
     let located = LocatedFile {
         pool: pool.as_deref().unwrap_or(INLINE_POOL),
@@ -74,6 +84,7 @@ fn host(Location { datanode, .. }: Location) -> Host {
         rack: datanode.rack,
         data_port: registration.data_port,
         http_port: registration.http_port,
+        https_port: registration.https_port,
         rpc_port: registration.rpc_port,
     }
 }
@@ -87,6 +98,7 @@ fn own_host(server: &Authority) -> Host {
         rack: DEFAULT_RACK.to_owned(),
         data_port: port,
         http_port: port,
+        https_port: 0,
         rpc_port: 0,
     }
 }

@@ -44,8 +44,7 @@ macro_rules! ops {
         pub(crate) enum Op { $($op,)* }
 
         impl Op {
-            #[cfg(test)]
-            const ALL: &[Op] = &[$(Op::$op,)*];
+            const ALL: &[(Verb, Op)] = &[$((Verb::$verb, Op::$op),)*];
 
             /// Returns the value of the parameter `op`.
             pub(crate) fn name(self) -> &'static str {
@@ -76,7 +75,7 @@ ops! {
     GetQuotaUsage Get "GETQUOTAUSAGE" "quotaUsage",
     GetFileChecksum Get "GETFILECHECKSUM" "open",
     GetHomeDirectory Get "GETHOMEDIRECTORY" "",
-    GetDelegationToken Get "GETDELEGATIONTOKEN" "",
+    GetDelegationToken Get "GETDELEGATIONTOKEN" "getDelegationToken",
     GetBlockLocations Get "GET_BLOCK_LOCATIONS" "open",
     GetFileBlockLocations Get "GETFILEBLOCKLOCATIONS" "open",
     GetAclStatus Get "GETACLSTATUS" "getAclStatus",
@@ -106,8 +105,8 @@ ops! {
     SetOwner Put "SETOWNER" "setOwner",
     SetPermission Put "SETPERMISSION" "setPermission",
     SetTimes Put "SETTIMES" "setTimes",
-    RenewDelegationToken Put "RENEWDELEGATIONTOKEN" "",
-    CancelDelegationToken Put "CANCELDELEGATIONTOKEN" "",
+    RenewDelegationToken Put "RENEWDELEGATIONTOKEN" "renewDelegationToken",
+    CancelDelegationToken Put "CANCELDELEGATIONTOKEN" "cancelDelegationToken",
     ModifyAclEntries Put "MODIFYACLENTRIES" "modifyAclEntries",
     RemoveAclEntries Put "REMOVEACLENTRIES" "removeAclEntries",
     RemoveDefaultAcl Put "REMOVEDEFAULTACL" "removeDefaultAcl",
@@ -135,7 +134,23 @@ ops! {
     DeleteSnapshot Delete "DELETESNAPSHOT" "",
 }
 
+/// Returns the HTTP method and the name of every operation.
+pub fn operations() -> impl Iterator<Item = (&'static str, &'static str)> {
+    Op::ALL.iter().map(|(verb, op)| (verb.name(), op.name()))
+}
+
 impl Op {
+    pub(crate) fn is_about_tokens(self) -> bool {
+        matches!(
+            self,
+            Op::GetDelegationToken | Op::RenewDelegationToken | Op::CancelDelegationToken
+        )
+    }
+
+    pub(crate) fn has_two_steps(self) -> bool {
+        matches!(self, Op::Create | Op::Append | Op::Open | Op::GetFileChecksum)
+    }
+
     /// Finds the operation that the parameter `op` names, in upper or lower case.
     pub(crate) fn parse(verb: Verb, value: Option<&str>) -> Result<Op, WebHdfsError> {
         let value = value.unwrap_or("null");
@@ -166,7 +181,7 @@ mod tests {
 
     #[test]
     fn names_are_case_insensitive_and_belong_to_one_http_method() {
-        for &op in Op::ALL {
+        for &(_, op) in Op::ALL {
             let verb = [Verb::Get, Verb::Put, Verb::Post, Verb::Delete]
                 .into_iter()
                 .find(|verb| Op::find(*verb, op.name()) == Some(op))

@@ -1,6 +1,6 @@
 //! The operations of GET (`NamenodeWebHdfsMethods.get`).
 
-use metafs_frontend::{Backend, CommittedView, Freshness, Space, erasure_coding};
+use metafs_frontend::{Backend, CommittedView, Freshness, Space, counts, erasure_coding};
 use metafs_namespace::reply::{ContentSummary, FileStatus};
 use metafs_namespace::xattr::{self, RequestedXAttrs};
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, path};
@@ -70,7 +70,10 @@ pub(crate) async fn run<B: Backend>(call: Call<'_, B>) -> Result<Outcome, WebHdf
             Ok(Outcome::json(json::single("Path", &root)))
         }
         Op::GetTrashRoots => trash_roots(&call).await,
-        Op::GetServerDefaults => fixed(&call, json::server_defaults(&call.settings)).await,
+        Op::GetServerDefaults => {
+            let encrypts = call.backend().security().encrypt_data_transfer;
+            fixed(&call, json::server_defaults(&call.settings, encrypts)).await
+        }
         Op::GetStatus => fixed(&call, json::fs_status(Space::for_files(call.backend()))).await,
         Op::GetAllStoragePolicy => fixed(&call, json::storage_policies()).await,
         Op::GetEcPolicies => fixed(&call, json::ec_policies()).await,
@@ -139,11 +142,13 @@ async fn summary<B: Backend>(
     call: &Call<'_, B>,
     query: impl for<'v> FnOnce(&CommittedView<'v>) -> Result<ContentSummary, Failure> + Send,
 ) -> Result<Outcome, WebHdfsError> {
+    counts::check(call.backend(), Freshness::Linearizable, &call.caller, &call.path).await?;
     let summary = call.backend().query(Freshness::Linearizable, query).await?;
     Ok(Outcome::json(json::content_summary(&summary)))
 }
 
 async fn quota_usage<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+    counts::check(call.backend(), Freshness::Linearizable, &call.caller, &call.path).await?;
     let usage = call
         .backend()
         .query(Freshness::Linearizable, |view| view.quota_usage(&call.caller, &call.path))

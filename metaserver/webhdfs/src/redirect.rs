@@ -9,11 +9,16 @@ use metafs_frontend::Backend;
 
 use crate::error::WebHdfsError;
 use crate::json;
-use crate::request::{Answer, Call, Outcome, REDIRECTED};
+use crate::request::{Answer, Call, Outcome, REDIRECTED, RELAYED};
 
 /// Redirects to the same URL with `data=true`, which takes or returns the data.
 pub(crate) fn redirect<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
-    redirect_to(call, location(call)?)
+    redirect_to(call, location(call, "true")?)
+}
+
+/// Like [`redirect`], for data that this server relays to or from DataNodes.
+pub(crate) fn to_relay<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+    redirect_to(call, location(call, RELAYED)?)
 }
 
 pub(crate) fn redirect_to<B: Backend>(
@@ -27,22 +32,30 @@ pub(crate) fn redirect_to<B: Backend>(
     Ok(Outcome::new(answer))
 }
 
-fn location<B: Backend>(call: &Call<'_, B>) -> Result<String, WebHdfsError> {
+fn location<B: Backend>(call: &Call<'_, B>, mark: &str) -> Result<String, WebHdfsError> {
     let authority = authority(call)?;
-    let mut location = format!("http://{authority}");
+    let mut location = format!("{}://{authority}", call.origin.scheme());
     push_ascii(&mut location, call.uri.path());
     location.push('?');
+    let replaced: &[&str] = match &call.tokens {
+        Some(_) => &["delegation", "doas"],
+        None => &[],
+    };
     for pair in call.uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
         let name = pair.split_once('=').map_or(pair, |(name, _)| name);
         if !["noredirect", "data", REDIRECTED]
             .iter()
+            .chain(replaced)
             .any(|removed| name.eq_ignore_ascii_case(removed))
         {
             push_ascii(&mut location, pair);
             location.push('&');
         }
     }
-    location.extend([REDIRECTED, "=true&data=true"]);
+    if let Some(tokens) = &call.tokens {
+        location.extend(["delegation=", &tokens.own, "&"]);
+    }
+    location.extend([REDIRECTED, "=", mark, "&data=true"]);
     Ok(location)
 }
 

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HeaderValue, LOCATION};
 use http::{HeaderMap, Response, StatusCode, Uri};
-use metafs_frontend::{AuthMethod, Backend, Client, Freshness, Identity};
-use metafs_namespace::principal::short_name;
+use metafs_frontend::{Backend, Client, Freshness, Identity};
 use metafs_namespace::{Caller, FsError, Settings, path};
 
+use crate::auth::routes::PREFIX;
+use crate::auth::verify::{RedirectTokens, Sender};
 use crate::body::{Body, reserve};
 use crate::error::WebHdfsError;
 use crate::json;
@@ -16,14 +17,33 @@ use crate::ops::Op;
 use crate::params::{Params, percent_decode};
 use crate::server::WebHdfsServer;
 
-/// The prefix of every WebHDFS URL.
-pub(crate) const PREFIX: &str = "/webhdfs/v1";
-
 /// The user of a request without `user.name` (hadoop.http.staticuser.user).
 pub(crate) const DEFAULT_USER: &str = "dr.who";
 
 /// The parameter that marks the location of a redirect to this server.
 pub(crate) const REDIRECTED: &str = "redirected";
+
+/// Its value if this server takes the place of a DataNode.
+pub(crate) const RELAYED: &str = "relay";
+
+/// Where a request comes from.
+#[derive(Clone, Copy)]
+pub(crate) struct Origin<'a> {
+    pub(crate) client: &'a Client,
+    pub(crate) is_tls: bool,
+    /// `None` in an open cluster.
+    pub(crate) sender: Option<&'a Sender<'a>>,
+}
+
+impl Origin<'_> {
+    pub(crate) fn scheme(&self) -> &'static str {
+        if self.is_tls { "https" } else { "http" }
+    }
+
+    pub(crate) fn may_be_relayed(&self) -> bool {
+        self.is_tls || self.sender.is_some()
+    }
+}
 
 /// A decoded request.
 pub(crate) struct Call<'a, B> {
@@ -35,27 +55,18 @@ pub(crate) struct Call<'a, B> {
     pub(crate) uri: &'a Uri,
     pub(crate) headers: &'a HeaderMap,
     pub(crate) client: &'a Client,
+    pub(crate) origin: &'a Origin<'a>,
+    pub(crate) tokens: Option<Box<RedirectTokens>>,
     pub(crate) identity: &'a Identity,
     /// The effective user, with groups and privileges.
     pub(crate) caller: Caller,
     pub(crate) settings: Arc<Settings>,
 }
 
-impl<'a, B: Backend> Call<'a, B> {
-    /// Decodes everything except the parameters of the operation.
-    pub(crate) fn decode(
-        server: &'a Arc<WebHdfsServer<B>>,
-        op: Op,
-        params: Params<'a>,
-        uri: &'a Uri,
-        headers: &'a HeaderMap,
-        client: &'a Client,
-        identity: &'a Identity,
-    ) -> Result<Self, WebHdfsError> {
-        let path = path_of(op, uri)?;
-        let settings = server.backend.settings()?;
-        let caller = settings.caller(&identity.user);
-        Ok(Self { server, op, params, path, uri, headers, client, identity, caller, settings })
+impl<B: Backend> Call<'_, B> {
+    /// Whether this is the second step, and this server takes the place of a DataNode.
+    pub(crate) fn is_relayed(&self) -> bool {
+        self.origin.may_be_relayed() && self.params.get(REDIRECTED) == Some(RELAYED)
     }
 
     pub(crate) fn backend(&self) -> &B {
@@ -83,15 +94,8 @@ impl<'a, B: Backend> Call<'a, B> {
     }
 }
 
-/// Returns the identity that a request of `user` claims.
-pub(crate) fn identity_of(user: &str, params: &Params<'_>) -> Result<Identity, WebHdfsError> {
-    let acts_for = params.get("doas").map(short_name).transpose();
-    let acts_for = acts_for.map_err(|error| WebHdfsError::parameter("doas", error.message))?;
-    Ok(Identity::new(AuthMethod::Simple, user, acts_for))
-}
-
 /// Returns the normalized path in `uri`.
-fn path_of(op: Op, uri: &Uri) -> Result<String, WebHdfsError> {
+pub(crate) fn path_of(op: Op, uri: &Uri) -> Result<String, WebHdfsError> {
     let rest = uri.path().strip_prefix(PREFIX).unwrap_or_default();
     let decoded = percent_decode(if rest.is_empty() { "/" } else { rest }, false)?;
     Ok(match op {
@@ -110,6 +114,8 @@ pub(crate) enum Answer {
     Empty,
     /// 200 with the content of a file.
     Content(Bytes),
+    /// 200 with content that is read while it is sent.
+    ContentStream(Body),
     /// 200 with a JSON document that is produced while it is sent.
     JsonStream(Body),
     /// 200 with text that is produced while it is sent.
@@ -136,6 +142,7 @@ impl Answer {
             Self::Content(bytes) => {
                 (StatusCode::OK, OCTETS, None, Body::full(reserve(bytes, client)?))
             }
+            Self::ContentStream(body) => (StatusCode::OK, OCTETS, None, body),
             Self::JsonStream(body) => (StatusCode::OK, JSON, None, body),
             Self::TextStream(body) => (StatusCode::OK, TEXT, None, body),
             Self::Created(uri) => (StatusCode::CREATED, OCTETS, Some(uri), empty()),

@@ -8,6 +8,7 @@ use metafs_frontend::{Backend, Impersonation};
 use crate::limits::Limits;
 use crate::metrics::WebMetrics;
 use crate::page::{self, Pages};
+use crate::transfers::Transfers;
 
 /// The WebHDFS frontend of a server. [`crate::serve`] runs it.
 pub struct WebHdfsServer<B> {
@@ -16,6 +17,7 @@ pub struct WebHdfsServer<B> {
     pub(crate) limits: Limits,
     pub(crate) metrics: WebMetrics,
     pub(crate) pages: Pages,
+    pub(crate) transfers: Transfers,
 }
 
 impl<B: Backend> WebHdfsServer<B> {
@@ -31,6 +33,14 @@ impl<B: Backend> WebHdfsServer<B> {
         router: Router,
     ) -> Arc<Self> {
         let impersonation = Impersonation::new("webhdfs");
-        Arc::new(Self { pages: Pages { router }, backend, impersonation, limits, metrics })
+        let transfers = Transfers::new();
+        Arc::new(Self {
+            pages: Pages { router },
+            backend,
+            impersonation,
+            limits,
+            metrics,
+            transfers,
+        })
     }
 }

@@ -26,17 +26,18 @@ use metafs_namespace::command::CreateOptions;
 use metafs_namespace::{Caller, ErrorKind, FsError, Mutation, Reply, Settings};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use crate::auth::routes::PREFIX;
 use crate::error::WebHdfsError;
 use crate::limits::Limits;
 use crate::ops::Op;
 use crate::redirect;
-use crate::request::{Answer, Call, Outcome, PREFIX};
+use crate::request::{Answer, Call, Outcome};
 use crate::server::WebHdfsServer;
 use crate::write;
 
 /// Bytes per second that a body must have on average. The client may be a program that writes a
 /// line from time to time.
-const MIN_BODY_RATE: u32 = 16;
+pub(crate) const MIN_BODY_RATE: u32 = 16;
 
 /// Runs a CREATE or an APPEND with its data.
 pub(crate) async fn run<B: Backend>(
@@ -61,20 +62,28 @@ pub(crate) async fn run<B: Backend>(
     };
     let panics = call.server.metrics.port.panics.clone();
     let task = tokio::spawn(async move { catch_panic(&panics, upload.run(operation)).await });
-    // A task that panics or is aborted at shutdown has no result. The client may retry.
-    task.await.ok().flatten().ok_or_else(|| {
-        FsError::new(ErrorKind::Retriable, "The server stopped while it received the data")
-    })??;
-    Ok(match call.op {
+    task.await.ok().flatten().ok_or_else(stopped)??;
+    Ok(outcome(&call))
+}
+
+/// A task that panics or is aborted at shutdown has no result. The client may retry.
+pub(crate) fn stopped() -> FsError {
+    FsError::new(ErrorKind::Retriable, "The server stopped while it received the data")
+}
+
+/// Returns the answer to a successful upload.
+pub(crate) fn outcome<B>(call: &Call<'_, B>) -> Outcome {
+    match call.op {
         Op::Create => {
             let name = &call.settings.nameservice;
-            let mut location = format!("webhdfs://{name}");
+            let scheme = if call.origin.is_tls { "swebhdfs" } else { "webhdfs" };
+            let mut location = format!("{scheme}://{name}");
             let path = call.uri.path();
             redirect::push_ascii(&mut location, path.strip_prefix(PREFIX).unwrap_or(path));
             Outcome::new(Answer::Created(location)).with_status_of(&call.path)
         }
         _ => Outcome::empty(),
-    })
+    }
 }
 
 enum Operation {
@@ -281,7 +290,7 @@ impl<B: Backend> Upload<B> {
 }
 
 /// Returns a lease holder for one request, in the form that Hadoop's `DFSClient` uses.
-fn new_lease_holder() -> String {
+pub(crate) fn new_lease_holder() -> String {
     format!("DFSClient_WEBHDFS_{:016x}{:016x}", rand::random::<u64>(), rand::random::<u64>())
 }
 

@@ -1,6 +1,7 @@
-//! Redirects to DataNodes, and fsck.
+//! Redirects to DataNodes, fsck, and secure clusters.
 
 mod common;
+mod secure;
 
 use std::time::Instant;
 

@@ -6,7 +6,7 @@ import http from "node:http";
 import { createRequire } from "node:module";
 import { pipeline } from "node:stream";
 
-import { HOSTS, TIMEOUT_MS, WORK, eventually, leader } from "./cluster.mjs";
+import { HOSTS, TIMEOUT_MS, TOKEN, WORK, eventually, leader } from "./cluster.mjs";
 
 const PREFIX = "/some/prefix";
 export const require = createRequire(import.meta.url);
@@ -16,7 +16,7 @@ export const ingress = { host: "", stripsPrefix: true, holdsUploads: false };
 
 export async function useStandby() {
   const leading = await leader();
-  ingress.host = HOSTS.find((host) => host !== leading);
+  ingress.host = HOSTS.find((each) => each !== leading);
   return leading;
 }
 
@@ -34,15 +34,23 @@ const proxy = http.createServer((request, response) => {
   } else request.pipe(upstream);
 });
 proxy.keepAliveTimeout = 0;
-await once(proxy.listen(0, "127.0.0.1"), "listening");
+// The browser asks for a ticket for the host in its address.
+const host = TOKEN ? HOSTS[0] : "127.0.0.1";
+await once(proxy.listen(0, host), "listening");
 await useStandby();
-export const BASE = `http://127.0.0.1:${proxy.address().port}${PREFIX}/`;
+export const BASE = `http://${host}:${proxy.address().port}${PREFIX}/`;
 
-const browser = await require("playwright-core").chromium.launch({
-  executablePath: process.env.CHROMIUM,
-  args: ["--disable-gpu", "--disable-quic", "--no-proxy-server"],
-});
 export const WIDE = { width: 1280, height: 800 };
+const { chromium } = require("playwright-core");
+const launch = {
+  executablePath: process.env.CHROMIUM,
+  args: ["--disable-gpu", "--disable-quic", "--no-proxy-server", `--auth-server-allowlist=${host}`],
+  env: { ...process.env, KRB5CCNAME: `${WORK}/security/alice.cache` },
+};
+// Chromium sends no ticket from a private window.
+const browser = await (TOKEN
+  ? chromium.launchPersistentContext(`${WORK}/profile`, { ...launch, viewport: WIDE })
+  : chromium.launch(launch));
 export const page = await browser.newPage({ viewport: WIDE });
 page.setDefaultTimeout(TIMEOUT_MS);
 

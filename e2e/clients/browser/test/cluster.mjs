@@ -9,6 +9,8 @@ import { promisify } from "node:util";
 export const TIMEOUT_MS = Number(process.env.BROWSER_TIMEOUT_MS ?? 90000);
 export const HOSTS = process.env.HOSTS.split(",");
 export const WORK = process.env.METAFS_CLUSTER;
+/** The superuser's delegation token, in a secure cluster. */
+export const TOKEN = process.env.METAFS_TOKEN;
 
 export const program = (name) => `${process.env.PROGRAM_DIR}/${name}`;
 export const metactl = (...words) =>
@@ -28,6 +30,7 @@ export async function eventually(step) {
 
 export function webhdfs(host, op, path, parameters = {}) {
   const query = new URLSearchParams({ op, "user.name": "hdfs", ...parameters });
+  if (TOKEN) query.set("delegation", TOKEN);
   return `http://${host}:9870/webhdfs/v1${path.split("/").map(encodeURIComponent).join("/")}?${query}`;
 }
 
@@ -64,6 +67,27 @@ export const status = (path) => get("GETFILESTATUS", path);
 export const leader = () => status("/").then(() => leading);
 export const names = async (path) =>
   (await get("LISTSTATUS", path)).FileStatus.map((entry) => entry.pathSuffix);
+
+/** Calls WebHDFS at the leader over HTTPS, with the ticket of a user. */
+export async function negotiate(user, target, ...options) {
+  const env = { ...process.env, KRB5CCNAME: `${WORK}/security/${user}.cache` };
+  const words = [
+    "-sSL",
+    "--fail-with-body",
+    "--noproxy",
+    "*",
+    "--negotiate",
+    "-u",
+    ":",
+    ...options,
+  ];
+  words.push(
+    "--cacert",
+    `${WORK}/security/ca.pem`,
+    `https://${await leader()}:9871/webhdfs/v1${target}`,
+  );
+  return (await promisify(execFile)("curl", words, { env })).stdout;
+}
 
 export const write = (path, content, parameters) =>
   call("PUT", "CREATE", path, { data: true, overwrite: true, ...parameters }, content);

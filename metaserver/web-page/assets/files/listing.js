@@ -1,7 +1,7 @@
 // The table of a directory, with its order, filter and pages.
 
 import { address, join } from "../lib/address.js";
-import { url } from "../lib/api.js";
+import { SIGN_IN, url } from "../lib/api.js";
 import { div, fill, h, span } from "../lib/dom.js";
 import { bytes, count, counted, mode, time, visible } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
@@ -13,6 +13,8 @@ import { PAGE, scan } from "./scan.js";
 /** @typedef {{sort?: string, descending: boolean, filter: string}} Order */
 
 const TYPING_MS = 250;
+/** A secure cluster also hides the totals above a directory that the user may not list. */
+const HIDDEN = SIGN_IN ? "not shown" : "no access";
 
 /** The address of the page before each one that was seen. @type {Map<string, string>} */
 const pagesBefore = new Map();
@@ -22,7 +24,7 @@ function row(parent, entry, details) {
   const [path, name, { usage }] = [join(parent, entry.name), visible(entry.name), entry];
   const title = `Download ${name}`;
   const download = { href: url("content", { path }), download: true, title, "aria-label": title };
-  const share = (usage?.bytes ?? 0) / (details.entry.usage?.bytes ?? 0);
+  const share = (usage?.bytes ?? 0) / (details.entry.usage?.bytes ?? Infinity);
   return [
     h(
       "a",
@@ -31,7 +33,7 @@ function row(parent, entry, details) {
       h("bdi", { class: "name" }, name),
       entry.open && badge("notice", "open"),
     ),
-    usage ? div("share", bytes(usage.bytes), bar(share)) : span("muted", "no access"),
+    usage ? div("share", bytes(usage.bytes), bar(share)) : span("muted", HIDDEN),
     entry.directory && usage && count(usage.files),
     h("span", { class: "owner", title: `${entry.owner}:${entry.group}` }, visible(entry.owner)),
     mode(entry.mode) + (entry.acl ? "+" : ""),

@@ -10,6 +10,10 @@ const POLL_MS = 2000;
 const RETRY_MS = 1000;
 const CHANGE_ATTEMPTS = 60;
 export const CSRF_HEADER = "X-XSRF-Header";
+/** The ways to sign in, separated by spaces. An open cluster has none. */
+export const SIGN_IN = document.body.dataset.signIn ?? "";
+/** An event of the window: the server does not accept the session. */
+export const SESSION_ENDED = "sessionended";
 
 /** Its name is that of a Java exception. */
 export class ApiError extends Error {
@@ -73,6 +77,7 @@ async function send(target, options) {
   const body = await response?.arrayBuffer().catch(() => undefined);
   options.signal?.throwIfAborted();
   if (!response || !body) throw new ApiError(0, "");
+  if (response.status === 401) dispatchEvent(new Event(SESSION_ENDED));
   if (!response.ok) throw new ApiError(response.status, new TextDecoder().decode(body));
   return body;
 }
@@ -100,6 +105,15 @@ export async function change(op, path, parameters = {}) {
     if (is(error, "Retriable")) error.message += "\nCheck whether the change was made.";
     throw error;
   });
+}
+
+/** Reads, starts or ends the session. Returns its user.
+ * @param {"GET" | "POST" | "DELETE"} method @param {string} [token] @returns {Promise<string>} */
+export async function session(method, token) {
+  const headers = new Headers({ [CSRF_HEADER]: "1" });
+  if (token) headers.set("Authorization", `Bearer ${token}`);
+  const attempt = () => send("ui/api/session", { method, headers });
+  return JSON.parse(new TextDecoder().decode(await retry(attempt, ["Standby", "Retriable"]))).user;
 }
 
 /** Repeats `step` while the view is open and the tab is visible.

@@ -90,7 +90,7 @@ async function drawMap(box, path, options, signal) {
   } = await read("entry", { path }, signal);
   if (!directory) return location.replace(address("files", path));
   const order = { sort: options.by ?? "size", descending: true };
-  const total = (options.by ? usage?.files : usage?.bytes) ?? 0;
+  let total = (options.by ? usage?.files : usage?.bytes) ?? 0;
   if (usage && total === 0)
     return fill(box, div("empty", icon("space"), "Nothing takes space here."));
   const [map, status] = [div("treemap"), div("")];
@@ -104,11 +104,14 @@ async function drawMap(box, path, options, signal) {
   for await (const step of scan({ path, ...order }, children, signal)) {
     if (!map.isConnected) fill(box, status, map);
     rows = step.rows;
+    if (!usage) total = rows.reduce((sum, row) => sum + row.key, 0);
     update(
       status,
       step.status ||
         note(
-          `${bytes(usage?.bytes ?? 0)} in ${counted(usage?.files ?? 0, "file")}.`,
+          usage
+            ? `${bytes(usage.bytes)} in ${counted(usage.files, "file")}.`
+            : "Only the entries whose totals you may see are shown.",
           " Choose a directory to descend into it.",
         ),
     );

@@ -6,6 +6,7 @@ use axum::body::Bytes;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use futures::future::{join, join_all};
+use metafs_frontend::Visitor;
 use metafs_namespace::FsError;
 use metafs_types::{MemberFields, Phase, Role};
 use serde_json::{Value, json};
@@ -31,12 +32,13 @@ impl Overview {
         host: &dyn Host,
         relay: &Relay,
         activity: &Activity,
+        visitor: &Visitor,
     ) -> Result<Response, FsError> {
         let mut last = self.0.lock().await;
         let bytes = match &*last {
             Some((time, bytes)) if time.elapsed() < MAX_AGE => bytes.clone(),
             _ => {
-                let bytes = Bytes::from(gather(host, relay, activity).await?.to_string());
+                let bytes = Bytes::from(gather(host, relay, activity, visitor).await?.to_string());
                 last.insert((Instant::now(), bytes)).1.clone()
             }
         };
@@ -44,13 +46,18 @@ impl Overview {
     }
 }
 
-async fn gather(host: &dyn Host, relay: &Relay, activity: &Activity) -> Result<Value, FsError> {
+async fn gather(
+    host: &dyn Host,
+    relay: &Relay,
+    activity: &Activity,
+    visitor: &Visitor,
+) -> Result<Value, FsError> {
     let own = host.status().await.ok_or_else(|| not_now("The server is starting."))?;
     let mut others: Vec<&MemberFields> = own.members.values().map(|known| &known.member).collect();
     others.retain(|member| member.name != own.own.name);
     let mut questions = Vec::new();
     for MemberFields { admin, web, .. } in &others {
-        questions.push(join(host.status_of(admin), relay.ask_member(web, "activity")));
+        questions.push(join(host.status_of(admin), relay.ask_member(visitor, web, "activity")));
     }
     let (statuses, samples): (Vec<_>, Vec<_>) = join_all(questions).await.into_iter().unzip();
     let all = statuses.iter().flatten().chain([&own]);
@@ -58,7 +65,7 @@ async fn gather(host: &dyn Host, relay: &Relay, activity: &Activity) -> Result<V
     let best = leader.unwrap_or(&own);
     let remote = match best.node_id == own.node_id {
         true => None,
-        false => relay.ask_member(&best.own.web, "local/storage").await,
+        false => relay.ask_member(visitor, &best.own.web, "local/storage").await,
     };
     let storage = remote.unwrap_or_else(|| storage::totals(host.datanodes()));
 

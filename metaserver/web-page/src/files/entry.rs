@@ -1,12 +1,17 @@
 //! Describes a file or a directory, with the totals of all that is below it.
 
 use metafs_namespace::inode::Inode;
-use metafs_namespace::{Failure, path};
+use metafs_namespace::{Failure, ListCheck, path};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::reader::Scope;
 use crate::error::missing;
+
+/// Entries that are read to check the permissions below the path of a request.
+const OWN_CHECK: usize = 50_000;
+/// The same for each entry of a listing.
+const CHILD_CHECK: usize = 5000;
 
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -19,7 +24,7 @@ pub(crate) struct Entry {
     acl: bool,
     modified: i64,
     open: bool,
-    /// `None`: a directory that the caller may not list.
+    /// `None`: a directory that the caller may not list, or whose check takes too long.
     pub usage: Option<Usage>,
 }
 
@@ -55,6 +60,24 @@ impl Entry {
 impl Usage {
     /// Returns what `getContentSummary` tells the caller, so that the page reveals no more.
     pub fn of(at: Scope<'_, '_>) -> Result<Option<Self>, Failure> {
+        Self::checked(at, OWN_CHECK, &mut 0)
+    }
+
+    fn checked(
+        at: Scope<'_, '_>,
+        budget: usize,
+        cost: &mut usize,
+    ) -> Result<Option<Self>, Failure> {
+        if at.is_secure {
+            let mut check = ListCheck::default();
+            let result = at.view.check_listable(at.caller, at.path, &mut check, budget);
+            *cost += check.cost;
+            match result {
+                Ok(true) => {}
+                Ok(false) | Err(Failure::Fs(_)) => return Ok(None),
+                Err(failure) => return Err(failure),
+            }
+        }
         match at.view.content_summary(at.caller, at.path) {
             Ok(summary) => Ok(Some(Self {
                 bytes: summary.length,
@@ -83,7 +106,7 @@ impl Usage {
         }
         let path = &path::join(at.path, &child.name);
         *cost += path::components(path).count();
-        Self::of(Scope { path, ..at })
+        Self::checked(Scope { path, ..at }, CHILD_CHECK, cost)
     }
 }
 

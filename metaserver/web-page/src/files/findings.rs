@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use metafs_namespace::inode::Inode;
 use metafs_namespace::{Failure, path};
 use serde::Serialize;
 
@@ -50,6 +51,11 @@ fn has_small_files(usage: &Usage) -> bool {
     usage.files >= MANY_FILES && usage.bytes / usage.files < SMALL_BYTES
 }
 
+/// Stands for totals that the caller may not see. The search descends, but this is no finding.
+fn hidden(directories: u64) -> Usage {
+    Usage { directories, ..Usage::default() }
+}
+
 impl Findings {
     /// `explained`: the files of the largest subdirectory that has many small files itself. If they
     /// are the majority, that subdirectory is the better finding.
@@ -90,6 +96,17 @@ impl Search {
         }
     }
 
+    /// `None`: the caller may not list the subdirectory.
+    fn usage(&mut self, at: Scope<'_, '_>, child: &Inode) -> Result<Option<Usage>, Failure> {
+        Ok(match Usage::of_child(at, child, &mut self.cost)? {
+            None if at.is_secure => {
+                Usage::of_child(Scope { is_secure: false, ..at }, child, &mut 0)?
+                    .map(|usage| hidden(usage.directories))
+            }
+            usage => usage,
+        })
+    }
+
     /// Judges a directory, and adds its subdirectories until the cost reaches `limit`.
     fn visit(&mut self, at: Scope<'_, '_>, usage: Usage, limit: usize) -> Result<(), Failure> {
         let (mut unseen, mut explained, mut last) = (usage.directories - 1, 0, String::new());
@@ -99,10 +116,13 @@ impl Search {
         {
             self.cost += page.entries().len() + 1;
             for (inode, name) in page.entries() {
+                if at.is_secure && self.cost >= limit {
+                    break;
+                }
                 name.clone_into(&mut last);
                 unseen = unseen.saturating_sub(inode.usage().directories);
                 if inode.is_directory()
-                    && let Some(below) = Usage::of_child(at, inode, &mut self.cost)?
+                    && let Some(below) = self.usage(at, inode)?
                 {
                     if has_small_files(&below) {
                         explained = below.files.max(explained);
@@ -118,9 +138,9 @@ impl Search {
 }
 
 pub(crate) fn search(at: Scope<'_, '_>, budget: usize) -> Result<Findings, Failure> {
-    at.view.content_summary(at.caller, at.path)?;
+    let directories = at.view.content_summary(at.caller, at.path)?.directories;
     let mut search = Search::default();
-    search.add(at.path.to_owned(), Usage::of(at)?.unwrap_or_default());
+    search.add(at.path.to_owned(), Usage::of(at)?.unwrap_or(hidden(directories)));
     while let Some(((_, path), usage)) = search.waiting.pop_last() {
         // One huge directory must leave something for the others.
         let limit = budget.min(search.cost + budget / 2);

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use axum::response::Response;
 use metafs_datanodes::Datanodes;
-use metafs_frontend::{CommittedView, Visitor, audit};
+use metafs_frontend::{CommittedView, Visitor, audit, groups};
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError};
 use serde::Serialize;
 use tokio::sync::{Mutex, Semaphore};
@@ -33,6 +33,8 @@ pub(crate) struct Scope<'a, 'v> {
     pub datanodes: &'a Datanodes,
     pub caller: &'a Caller,
     pub path: &'a str,
+    /// Totals need the permission to list all directories below.
+    pub is_secure: bool,
 }
 
 pub(crate) struct Reader {
@@ -54,8 +56,8 @@ impl Reader {
         read: impl FnOnce(Scope<'_, '_>) -> Result<T, Failure> + Send + 'static,
     ) -> Result<Response, FsError> {
         let settings = self.host.settings()?;
-        let result =
-            self.scan(settings.caller(&visitor.identity.user), path.to_owned(), read).await;
+        let caller = groups::caller(self.host.groups(), &settings, &visitor.identity.user).await;
+        let result = self.scan(caller, path.to_owned(), read).await;
         let is_denied = result.as_ref().is_err_and(|e| e.kind == ErrorKind::AccessControl);
         if (result.is_ok() || is_denied) && settings.audit_log && audit::enabled() {
             let ip = visitor.client.peer().ip();
@@ -86,8 +88,9 @@ impl Reader {
             let (started, mut found) = (Instant::now(), None);
             let result = host.scan(Box::new(|view| {
                 view.check_readable()?;
-                let datanodes = host.datanodes();
-                found = Some(read(Scope { view, datanodes, caller: &caller, path: &path })?);
+                let (datanodes, is_secure) = (host.datanodes(), host.security().is_on());
+                let (caller, path) = (&caller, path.as_str());
+                found = Some(read(Scope { view, datanodes, caller, path, is_secure })?);
                 Ok(())
             }));
             // So all visitors together take half a core at most.

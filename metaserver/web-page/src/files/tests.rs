@@ -40,7 +40,7 @@ impl Tree {
 
     fn read<T>(&self, path: &str, read: impl FnOnce(Scope<'_, '_>) -> Result<T, Failure>) -> T {
         let (caller, datanodes) = (&Settings::default().caller("ann"), self.0.datanodes());
-        self.0.peek(|view| read(Scope { view, datanodes, caller, path })).unwrap()
+        self.0.peek(|view| read(Scope { view, datanodes, caller, path, is_secure: false })).unwrap()
     }
 
     /// Reads all pages in small steps, and merges these as the browser does.
@@ -109,6 +109,21 @@ fn a_directory_that_the_caller_may_not_list_reveals_no_totals() {
     assert!(step.rows[0].entry.usage.is_none() && step.rows[0].key == 0, "{step:?}");
     let found = tree.read("/", |at| findings::search(at, findings::BUDGET));
     assert_eq!(paths(&found.small_files), ["/d"]);
+}
+
+#[test]
+fn in_a_secure_cluster_the_directories_above_a_closed_one_reveal_no_totals_either() {
+    let tree = Tree::new();
+    tree.fill("/d/secret", 300);
+    tree.fill("/d/public", 120);
+    tree.change(Mutation::SetPermission { path: "/d/secret".into(), permission: 0o711 });
+    let query = Query { sort: Sort::Size, ..Query::default() };
+    let (step, found) = tree.read("/", |at| {
+        let at = Scope { is_secure: true, ..at };
+        Ok((listing::step(at, &query, listing::STEP)?, findings::search(at, findings::BUDGET)?))
+    });
+    assert!(step.rows[0].entry.usage.is_none() && step.rows[0].key == 0, "{step:?}");
+    assert_eq!(paths(&found.small_files), ["/d/public"]);
 }
 
 #[test]

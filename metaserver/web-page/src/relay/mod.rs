@@ -87,18 +87,27 @@ impl Relay {
         Self { host, transfers, calls }
     }
 
+    async fn member(&self, visitor: &Visitor, address: &str) -> Result<Upstream, FsError> {
+        Upstream::connect_with(address, self.host.tls(), visitor.pass.clone()).await
+    }
+
     async fn leader(&self, visitor: &Visitor) -> Result<Upstream, FsError> {
         match self.host.leader().ok_or_else(|| not_now("No server leads at the moment."))? {
-            Leader::ThisServer => Upstream::connect(&visitor.client.local().to_string()).await,
-            Leader::Other(address) => Upstream::connect(&address).await,
+            Leader::ThisServer => self.member(visitor, &visitor.client.local().to_string()).await,
+            Leader::Other(address) => self.member(visitor, &address).await,
         }
     }
 
     /// Reads from the page's API at a member; `None`: it is down, slow, or too old for that.
-    pub async fn ask_member<T: DeserializeOwned>(&self, web: &str, name: &str) -> Option<T> {
+    pub async fn ask_member<T: DeserializeOwned>(
+        &self,
+        visitor: &Visitor,
+        web: &str,
+        name: &str,
+    ) -> Option<T> {
         let ask = async {
             let _permit = admit(&self.calls).await.ok()?;
-            let member = Upstream::connect(web).await.ok()?;
+            let member = self.member(visitor, web).await.ok()?;
             let answer = member.call(Method::GET, &format!("/ui/api/{name}")).await.ok();
             answer.filter(|answer| answer.status().is_success())?.json().await.ok()
         };
@@ -183,6 +192,11 @@ impl Relay {
 
     /// Asks the leader who has or takes the content, and connects there.
     async fn locate(&self, visitor: &Visitor, verb: Method, url: &str) -> Result<Located, FsError> {
+        if self.host.security().is_on() || self.host.tls().is_some() {
+            // The leader takes the place of the DataNode, which so needs no credentials.
+            let url = format!("{url}&redirected=relay&data=true");
+            return Ok(Located::At(self.leader(visitor).await?, url));
+        }
         let mut failed = Vec::<String>::new();
         while failed.len() < ATTEMPTS {
             let excluded = rules::encode(&failed.join(",")).to_string();

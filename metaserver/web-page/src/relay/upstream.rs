@@ -4,13 +4,14 @@ use std::io;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
-use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE, HOST};
-use axum::http::{Method, Request, StatusCode};
+use axum::http::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, HOST};
+use axum::http::{HeaderValue, Method, Request, StatusCode};
 use axum::response::{IntoResponse, Response};
 use futures::{Stream, StreamExt as _, stream};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
 use metafs_namespace::{ErrorKind, FsError};
+use metafs_tls::{Tls, host_of};
 use serde::de::DeserializeOwned;
 use tokio::net::TcpStream;
 use tokio::sync::OwnedSemaphorePermit;
@@ -28,6 +29,7 @@ const BUFFER_BYTES: usize = 128 << 10;
 /// A connection. It closes when this is dropped.
 pub(super) struct Upstream {
     address: String,
+    pass: Option<HeaderValue>,
     sender: SendRequest<Body>,
     _task: AbortOnDropHandle<hyper::Result<()>>,
 }
@@ -45,9 +47,24 @@ pub(super) fn no_answer(address: &str, reason: impl std::fmt::Display) -> FsErro
 
 impl Upstream {
     pub async fn connect(address: &str) -> Result<Self, FsError> {
+        Self::connect_with(address, None, None).await
+    }
+
+    /// `pass` is the header `Authorization`, which only a member may get.
+    pub async fn connect_with(
+        address: &str,
+        tls: Option<&Tls>,
+        pass: Option<HeaderValue>,
+    ) -> Result<Self, FsError> {
         let connect = async {
             let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
             stream.set_nodelay(true)?;
+            let stream = match tls {
+                Some(tls) => {
+                    timeout(CONNECT_TIMEOUT, tls.connect_web(stream, host_of(address))).await??
+                }
+                None => stream.into(),
+            };
             let mut options = http1::Builder::new();
             let handshake = options.max_buf_size(BUFFER_BYTES).handshake(TokioIo::new(stream));
             handshake.await.map_err(io::Error::other)
@@ -55,7 +72,7 @@ impl Upstream {
         let (sender, connection) =
             connect.await.map_err(|e| not_now(format!("Cannot connect to {address}: {e}.")))?;
         let _task = AbortOnDropHandle::new(tokio::spawn(connection));
-        Ok(Self { address: address.to_owned(), sender, _task })
+        Ok(Self { address: address.to_owned(), pass, sender, _task })
     }
 
     pub fn address(&self) -> &str {
@@ -78,7 +95,9 @@ impl Upstream {
     ) -> Result<Answer, FsError> {
         let request = Request::builder().method(method).uri(url).header(HOST, &self.address);
         let request = request.header(CONTENT_LENGTH, length).body(body);
-        let request = request.map_err(|e| invalid(format!("Cannot relay the request: {e}.")))?;
+        let mut request =
+            request.map_err(|e| invalid(format!("Cannot relay the request: {e}.")))?;
+        request.headers_mut().extend(self.pass.take().map(|pass| (AUTHORIZATION, pass)));
         let response = self.sender.send_request(request).await;
         let response = response.map_err(|error| no_answer(&self.address, error))?;
         Ok(Answer { response: response.map(Body::new), upstream: self })

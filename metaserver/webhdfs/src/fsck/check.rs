@@ -60,7 +60,8 @@ impl<B: Backend> Fsck<B> {
         let (user, ip, path) = (&self.caller.user, self.ip, &self.options.path);
         let now = Timestamp::now();
         out.write(&format!(
-            "FSCK started by {user} (auth:SIMPLE) from /{ip} for path {path} at {now:.0}\n\n"
+            "FSCK started by {user} (auth:{}) from /{ip} for path {path} at {now:.0}\n\n",
+            self.identity.method.name()
         ))
         .await?;
         match &self.options.mode {

@@ -13,19 +13,16 @@ use std::sync::Arc;
 use http::Method;
 use http::request::Parts;
 use metafs_frontend::port::catch_panic;
-use metafs_frontend::{Backend, Client, Freshness, audit};
-use metafs_namespace::principal::check_name;
+use metafs_frontend::{Backend, Client, Freshness, Identity, audit, groups};
 
 use crate::csrf;
 use crate::error::WebHdfsError;
 use crate::params::Params;
-use crate::request::{Answer, DEFAULT_USER, identity_of};
+use crate::request::Answer;
 use crate::server::WebHdfsServer;
 use check::{Fsck, require_superuser};
 use options::{Mode, Options};
 use output::Output;
-
-pub(crate) const PATH: &str = "/fsck";
 
 /// Memory for one step, which may end with a file that has the maximum number of blocks.
 const MEMORY: usize = 2 << 20;
@@ -34,26 +31,22 @@ const MEMORY: usize = 2 << 20;
 pub(crate) async fn start<B: Backend>(
     server: &WebHdfsServer<B>,
     request: &Parts,
+    params: &Params<'_>,
+    identity: Identity,
     client: &Client,
 ) -> Result<Answer, WebHdfsError> {
     if request.method != Method::GET {
         return Err(WebHdfsError::method_not_allowed("fsck needs the method GET"));
     }
-    let params = Params::parse(request.uri.query().unwrap_or_default())?;
-    let options = Options::parse(&params)?;
+    let options = Options::parse(params)?;
     if options.delete && server.limits.rest_csrf {
         csrf::check(&Method::DELETE, &request.headers)?;
     }
-    // Old clients add groups after a comma.
-    let ugi = params.get("ugi").and_then(|ugi| ugi.split(',').next());
-    let user = params.user()?.or(ugi).unwrap_or(DEFAULT_USER);
-    check_name(user)?;
-    let (identity, ip) = (identity_of(user, &params)?, client.peer().ip());
-    server.impersonation.authorize(&*server.backend, &identity, ip).await?;
+    let ip = client.peer().ip();
     let backend = Arc::clone(&server.backend);
     let pool = backend.query(Freshness::Linearizable, |view| Ok(view.block_pool()?)).await?;
     let settings = backend.settings()?;
-    let caller = settings.caller(&identity.user);
+    let caller = groups::caller(backend.groups(), &settings, &identity.user).await;
     if options.mode == Mode::ListCorrupt {
         // The client would take an error in the report for the name of a file.
         require_superuser(&caller, &settings)?;

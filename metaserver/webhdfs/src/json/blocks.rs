@@ -22,6 +22,8 @@ pub(crate) struct LocatedBlock {
     pub(crate) hosts: Vec<Host>,
     /// All hosts have corrupt replicas.
     pub(crate) is_corrupt: bool,
+    /// The block token, as for a URL.
+    pub(crate) token: String,
 }
 
 /// A DataNode, or this server for an inline file.
@@ -32,6 +34,7 @@ pub(crate) struct Host {
     pub(crate) rack: String,
     pub(crate) data_port: u32,
     pub(crate) http_port: u32,
+    pub(crate) https_port: u32,
     pub(crate) rpc_port: u32,
 }
 
@@ -52,7 +55,7 @@ impl Serialize for List<'_> {
 
 /// GETFILEBLOCKLOCATIONS.
 pub(crate) fn block_locations(file: &LocatedFile<'_>) -> Vec<u8> {
-    let location = |LocatedBlock { offset, block, hosts, is_corrupt }: &LocatedBlock| {
+    let location = |LocatedBlock { offset, block, hosts, is_corrupt, .. }: &LocatedBlock| {
         let each = |text: fn(&Host) -> String| hosts.iter().map(text).collect::<Vec<_>>();
         json!({
             "cachedHosts": [],
@@ -79,7 +82,7 @@ pub(crate) fn located_blocks(file: &LocatedFile<'_>) -> Vec<u8> {
         last_located_block: Option<Value>,
         located_blocks: List<'a>,
     }
-    let located = |LocatedBlock { offset, block, hosts, is_corrupt }: &LocatedBlock| {
+    let located = |LocatedBlock { offset, block, hosts, is_corrupt, token }: &LocatedBlock| {
         json!({
             "block": {
                 "blockId": block.id,
@@ -87,7 +90,7 @@ pub(crate) fn located_blocks(file: &LocatedFile<'_>) -> Vec<u8> {
                 "generationStamp": block.generation_stamp,
                 "numBytes": block.length,
             },
-            "blockToken": {"urlString": "AAAAAA"},
+            "blockToken": {"urlString": token},
             "cachedLocations": [],
             "isCorrupt": is_corrupt,
             "locations": hosts.iter().map(datanode).collect::<Vec<_>>(),
@@ -113,7 +116,7 @@ fn datanode(host: &Host) -> Value {
         "dfsUsed": 0,
         "hostName": host.name,
         "infoPort": host.http_port,
-        "infoSecurePort": 0,
+        "infoSecurePort": host.https_port,
         "ipAddr": host.ip,
         "ipcPort": host.rpc_port,
         "lastUpdate": 0,

@@ -300,7 +300,7 @@ pub(crate) fn file_checksum(checksum: &FileChecksum) -> Vec<u8> {
 }
 
 /// GETSERVERDEFAULTS (`FsServerDefaults`). The checksum type 2 is CRC32C.
-pub(crate) fn server_defaults(settings: &Settings) -> Vec<u8> {
+pub(crate) fn server_defaults(settings: &Settings, encrypt_data_transfer: bool) -> Vec<u8> {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
     struct Defaults<'a> {
@@ -320,7 +320,7 @@ pub(crate) fn server_defaults(settings: &Settings) -> Vec<u8> {
         bytes_per_checksum: 512,
         checksum_type: 2,
         default_storage_policy_id: storage_policy::HOT_ID,
-        encrypt_data_transfer: false,
+        encrypt_data_transfer,
         file_buffer_size: 4096,
         key_provider_uri: "",
         replication: settings.default_replication,

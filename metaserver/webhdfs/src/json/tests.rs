@@ -157,7 +157,7 @@ fn small_documents_match_hadoop() {
          \"id\":7,\"name\":\"HOT\",\"replicationFallbacks\":[\"ARCHIVE\"],\
          \"storageTypes\":[\"DISK\"]}}"
     );
-    let defaults = text(server_defaults(&Settings::default()));
+    let defaults = text(server_defaults(&Settings::default(), false));
     assert!(defaults.contains("\"encryptDataTransfer\":false,"), "{defaults}");
     let space = Space { capacity: 10, used: 3, remaining: 7 };
     assert_eq!(

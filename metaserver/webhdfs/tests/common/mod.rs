@@ -61,23 +61,23 @@ pub fn start_with(settings: Settings, limits: Limits) -> Server {
 }
 
 /// Enough for all tests that do not test the capacity.
-const CAPACITY: Capacity = Capacity { connections: 1000, memory: 64 << 20 };
+pub const CAPACITY: Capacity = Capacity { connections: 1000, memory: 64 << 20 };
 
 pub fn start_with_capacity(settings: Settings, limits: Limits, capacity: Capacity) -> Server {
-    let server = start_server(limits, capacity);
+    let server = start_backend(MemoryBackend::default(), limits, capacity);
     server.backend.apply(Op::SetSettings(Box::new(settings))).unwrap();
     server.put("/?op=SETPERMISSION&permission=1777&user.name=hdfs").expect(200);
     server
 }
 
 pub fn start_unformed(limits: Limits) -> Server {
-    start_server(limits, CAPACITY)
+    start_backend(MemoryBackend::default(), limits, CAPACITY)
 }
 
-fn start_server(limits: Limits, capacity: Capacity) -> Server {
+pub fn start_backend(backend: MemoryBackend, limits: Limits, capacity: Capacity) -> Server {
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-    let backend = Arc::new(MemoryBackend::default());
+    let backend = Arc::new(backend);
     let metrics = WebMetrics::default();
     let server = WebHdfsServer::new(Arc::clone(&backend), limits, metrics.clone());
     let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();

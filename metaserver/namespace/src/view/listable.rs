@@ -1,0 +1,125 @@
+//! Checks that a caller may list every directory of a tree, as HDFS does before it counts.
+//!
+//! The check runs in steps, and the tree may change between them. It skips each tree whose
+//! directories are alike ([`crate::differences`]), and the files after the last subdirectory.
+
+use crate::access::Access;
+use crate::caller::Caller;
+use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::inode::{Inode, Kind};
+use crate::resolve::{Committed, Tree as _};
+use crate::rows::{Rows, read_entries};
+use crate::{path, permission, survey};
+
+use super::View;
+
+/// Entries that are read together. Those after a directory that needs a visit are read again.
+const PAGE: usize = 32;
+/// Limits the memory of a check. Only renames make a deeper tree.
+const MAX_DEPTH: usize = 1000;
+
+/// The progress of [`View::check_listable`].
+#[derive(Debug, Default)]
+pub struct ListCheck {
+    /// The directories from the top to the present one.
+    levels: Vec<Level>,
+    /// Number of entries that were read.
+    pub cost: usize,
+}
+
+#[derive(Debug)]
+struct Level {
+    directory: u64,
+    /// The entry that was checked last.
+    last: Vec<u8>,
+    /// No more than this number of directories are at and below the later entries.
+    unseen: u64,
+}
+
+impl ListCheck {
+    fn path(&self, top: &str) -> String {
+        let names = self.levels.iter().map(|level| String::from_utf8_lossy(&level.last));
+        path::join(top, &Vec::from_iter(names).join("/"))
+    }
+}
+
+impl<R: Rows + ?Sized> View<'_, R> {
+    /// Continues the check for about `budget` entries. Returns whether it is complete.
+    ///
+    /// # Errors
+    /// AccessControl, with the first directory that the caller may not list.
+    pub fn check_listable(
+        &self,
+        caller: &Caller,
+        path: &str,
+        check: &mut ListCheck,
+        budget: usize,
+    ) -> Result<bool, Failure> {
+        if self.effective_caller(caller)?.superuser {
+            return Ok(true);
+        }
+        let Some(top) = self.find(caller, path)?.filter(|top| top.is_directory()) else {
+            return Ok(true);
+        };
+        permission::check_inode_access(caller, &top, Access::READ_EXECUTE, path)?;
+        if check.levels.first().is_some_and(|level| level.directory == top.id) {
+            // New directories must not make the check end early.
+            check.levels.iter_mut().for_each(|level| level.unseen = u64::MAX);
+        } else {
+            check.levels = Vec::from_iter(self.level_for(caller, &top)?);
+        }
+        let limit = check.cost.saturating_add(budget);
+        while !check.levels.is_empty() && check.cost < limit {
+            self.check_page(caller, path, check)?;
+            if check.levels.len() > MAX_DEPTH {
+                let message = format!("{path} is too deep to check the permissions below it");
+                return Err(FsError::new(ErrorKind::AccessControl, message).into());
+            }
+        }
+        Ok(check.levels.is_empty())
+    }
+
+    /// Checks the next entries of the present directory, up to one that needs a visit.
+    fn check_page(&self, caller: &Caller, top: &str, check: &mut ListCheck) -> Result<(), Failure> {
+        let Some(level) = check.levels.last_mut() else { return Ok(()) };
+        let entries = match level.unseen {
+            0 => Vec::new(),
+            _ => read_entries(self.rows, level.directory, &level.last, PAGE)?,
+        };
+        check.cost += entries.len() + 1;
+        let is_last_page = entries.len() < PAGE;
+        for (name, entry) in entries {
+            level.last = name;
+            if entry.kind == Kind::File {
+                continue;
+            }
+            let Some(child) = self.rows.inode_of(level.directory, &level.last, entry)? else {
+                continue;
+            };
+            level.unseen = level.unseen.saturating_sub(child.usage().directories);
+            if !permission::has_access(caller, &child, Access::READ_EXECUTE) {
+                let (access, path) = (Access::READ_EXECUTE, check.path(top));
+                return Ok(permission::check_inode_access(caller, &child, access, &path)?);
+            }
+            if let Some(below) = self.level_for(caller, &child)? {
+                check.levels.push(below);
+                return Ok(());
+            }
+        }
+        if is_last_page {
+            check.levels.pop();
+        }
+        Ok(())
+    }
+
+    /// `None`: the caller, who may list `directory`, may certainly list all below it.
+    fn level_for(&self, caller: &Caller, directory: &Inode) -> Result<Option<Level>, RowsError> {
+        let (unseen, tree) =
+            (directory.usage().directories.saturating_sub(1), &mut Committed(self.rows));
+        // A mark that allows a removal proves that no directory grants less than the top.
+        let is_proven = unseen == 0
+            || survey::position(tree)?.is_none()
+                && tree.differences_below(directory)?.allow_removal(caller, directory);
+        Ok((!is_proven).then(|| Level { directory: directory.id, last: Vec::new(), unseen }))
+    }
+}

@@ -1,0 +1,81 @@
+//! Opens the ports for clients and DataNodes.
+
+use std::sync::Arc;
+
+use metafs_consensus::KeyFile;
+use metafs_frontend::Connections;
+use metafs_rpc::{RpcMetrics, RpcServer};
+use metafs_webhdfs::{Encryption, WebHdfsServer, WebMetrics, serve_with};
+
+use crate::backend::RaftBackend;
+use crate::listen::listen_for;
+use crate::read_wait_queue::{ObserverMetrics, ReadWaitQueue};
+use crate::replica::Replica;
+use crate::run_error::RunError;
+use crate::security::Access;
+use crate::shutdown::Frontends;
+use crate::state::ServerState;
+use crate::tasks::Tasks;
+use crate::web_page::PageHost;
+use crate::{monitoring, token_housekeeping};
+
+/// What the frontends need in the background goes to `tasks`.
+pub(crate) fn open_frontends(
+    server: &Arc<ServerState>,
+    node: &Arc<Replica>,
+    key: Arc<KeyFile>,
+    access: Access,
+    connections: Arc<Connections>,
+    (web_metrics, rpc_metrics, observer_metrics): (WebMetrics, RpcMetrics, ObserverMetrics),
+    tasks: &mut Tasks,
+) -> Result<Frontends, RunError> {
+    let config = server.config();
+    let waiting_reads = ReadWaitQueue::new(node.applied(), observer_metrics);
+    tasks.spawn("the queue of waiting reads", waiting_reads.clone().run());
+
+    let web_listener = listen_for("WebHDFS", config.web)?;
+    let https_listener = config.https.map(|at| listen_for("WebHDFS with TLS", at)).transpose()?;
+    let rpc_listener = listen_for("Hadoop RPC", config.rpc)?;
+    let datanode_listener = config.datanodes.map(|at| listen_for("DataNodes", at)).transpose()?;
+    tracing::info!(name = config.own.name, id = format!("{:016x}", node.id()), "serving");
+    let backend = RaftBackend::new(server.clone(), node.clone(), key, access, waiting_reads);
+    tasks.spawn("the housekeeping of tokens", token_housekeeping::run(backend.clone()));
+    let backend = Arc::new(backend);
+    let web_limits = metafs_webhdfs::Limits {
+        rest_csrf: config.webhdfs.rest_csrf_enabled,
+        ports: (config.web.port(), config.rpc.port()),
+        ..Default::default()
+    };
+    let activity = Arc::new(metafs_web_page::Activity::default());
+    let calls = [rpc_metrics.calls().clone(), web_metrics.calls().clone()];
+    tasks.spawn("the charts of the web page", activity.clone().record(calls));
+    let pages = metafs_web_page::router(Arc::new(PageHost(backend.clone())), activity);
+    let pages =
+        pages.merge(monitoring::router(server.clone(), backend.clone(), rpc_metrics.clone()));
+    let web = WebHdfsServer::with_pages(backend.clone(), web_limits, web_metrics, pages);
+    let rpc = RpcServer::new(backend, Default::default(), rpc_metrics);
+
+    let mut frontends = Frontends::default();
+    // Members know only each other's port for WebHDFS, so that one accepts TLS too.
+    let https_only = config.security.tls.as_ref().is_some_and(|tls| tls.https_only);
+    let https = https_listener.map(|listener| ("WebHDFS with TLS", listener, true));
+    for (name, listener, is_required) in
+        https.into_iter().chain([("WebHDFS", web_listener, https_only)])
+    {
+        let tls = server.peers().tls().map(|tls| Encryption { tls: tls.clone(), is_required });
+        let port = serve_with(listener, connections.clone(), web.clone(), tls, frontends.closing());
+        frontends.tasks.spawn(name, port);
+    }
+    if let Some(listener) = datanode_listener {
+        let port = metafs_rpc::serve_datanodes(
+            listener,
+            connections.clone(),
+            rpc.clone(),
+            frontends.closing(),
+        );
+        frontends.tasks.spawn("the port for DataNodes", port);
+    }
+    let rpc = metafs_rpc::serve(rpc_listener, connections, rpc, frontends.closing());
+    frontends.tasks.spawn("Hadoop RPC", rpc);
+    Ok(frontends)
+}

@@ -1,0 +1,174 @@
+//! Reads a range of a file, or its checksum. If a replica fails, the next one continues.
+
+use std::collections::VecDeque;
+use std::io;
+use std::ops::Range;
+use std::time::Instant;
+
+use bytes::Bytes;
+use metafs_datanodes::Location;
+use metafs_frontend::checksum::FileChecksum;
+use metafs_frontend::data_transfer::Mode;
+use metafs_frontend::data_transfer::framing::{BLOCK_CHECKSUM, READ_BLOCK};
+use metafs_hadoop_proto::hdfs::{
+    ChecksumProto, ClientReadStatusProto, OpBlockChecksumProto, OpBlockChecksumResponseProto,
+    OpReadBlockProto, Status,
+};
+use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_namespace::{ErrorKind, FsError};
+use prost::Message as _;
+
+use super::link::{Cluster, Link, step};
+use super::packet::Packet;
+
+/// The replicas of a block that have not failed yet.
+struct Replicas {
+    block: Block,
+    left: VecDeque<Location>,
+    failure: String,
+}
+
+impl Replicas {
+    fn of(cluster: &dyn Cluster, block: &FileBlock) -> Self {
+        let left = metafs_frontend::locate(cluster.datanodes(), block, Instant::now()).into();
+        Self { block: block.block, left, failure: "no live DataNode has it".to_owned() }
+    }
+
+    fn first(&self) -> Result<&Location, FsError> {
+        self.left.front().ok_or_else(|| {
+            let Self { block, failure, .. } = self;
+            FsError::new(ErrorKind::Io, format!("Could not obtain block {block}: {failure}"))
+        })
+    }
+
+    fn fail(&mut self, failure: String) {
+        self.left.pop_front();
+        self.failure = failure;
+    }
+}
+
+/// The rest of a range of one block.
+struct Part {
+    block: Block,
+    range: Range<u64>,
+    open: Option<(Link, ChecksumProto)>,
+}
+
+async fn open(mut link: Link, range: &Range<u64>) -> io::Result<(Link, ChecksumProto)> {
+    let Range { start, end } = *range;
+    let header = link.client_header();
+    let request =
+        OpReadBlockProto { header, offset: start, len: end - start, ..Default::default() };
+    let info = link.call(READ_BLOCK, request).await?.read_op_checksum_info;
+    Ok((link, info.ok_or_else(|| io::Error::other("the answer has no checksum"))?.checksum))
+}
+
+impl Part {
+    /// Closes the connection if it fails.
+    async fn read(&mut self, cluster: &dyn Cluster, from: &Location) -> io::Result<Bytes> {
+        let (mut link, checksum) = match self.open.take() {
+            Some(open) => open,
+            None => open(cluster.connect(from, self.block, Mode::Read).await?, &self.range).await?,
+        };
+        let packet = Packet::read(&mut link.stream).await?;
+        if !packet.is_intact(&checksum) {
+            let (block, datanode) = (self.block, &from.datanode.registration.uuid);
+            if cluster.datanodes().mark_damaged(datanode, &block, Instant::now()) {
+                tracing::warn!(%block, datanode, "a replica is corrupt");
+            }
+            return Err(io::Error::other("the replica is corrupt"));
+        }
+        // A DataNode sends whole chunks.
+        let sent = packet.offset..packet.offset + packet.data.len() as u64;
+        if !sent.contains(&self.range.start) {
+            return Err(io::Error::other("the replica ends too early"));
+        }
+        let (start, end) = (self.range.start, self.range.end.min(sent.end));
+        if end < self.range.end {
+            self.open = Some((link, checksum));
+        } else if Packet::read(&mut link.stream).await.is_ok() {
+            // Otherwise the DataNode counts a network error.
+            let done = ClientReadStatusProto { status: Status::ChecksumOk.into() };
+            let _ = link.send(&done.encode_length_delimited_to_vec()).await;
+        }
+        self.range.start = end;
+        Ok(packet.data.slice((start - sent.start) as usize..(end - sent.start) as usize))
+    }
+}
+
+pub(super) struct Reader {
+    cluster: Box<dyn Cluster>,
+    /// Each with its offset in the file.
+    blocks: std::vec::IntoIter<(u64, FileBlock)>,
+    range: Range<u64>,
+    current: Option<(Replicas, Part)>,
+}
+
+impl Reader {
+    pub fn new(
+        cluster: Box<dyn Cluster>,
+        blocks: Vec<(u64, FileBlock)>,
+        range: Range<u64>,
+    ) -> Self {
+        Self { cluster, blocks: blocks.into_iter(), range, current: None }
+    }
+
+    /// Returns the next bytes, which match their checksums; `None`: the range has ended.
+    pub async fn next(&mut self) -> Result<Option<Bytes>, FsError> {
+        loop {
+            if let Some((replicas, part)) = &mut self.current
+                && !part.range.is_empty()
+            {
+                let (from, was_open) = (replicas.first()?, part.open.is_some());
+                match step(from, part.read(&*self.cluster, from)).await {
+                    Ok(bytes) => return Ok(Some(bytes)),
+                    // The DataNode may have closed the connection because the client is slow.
+                    Err(_) if was_open && replicas.left.len() == 1 => {}
+                    Err(failure) => replicas.fail(failure),
+                }
+                continue;
+            }
+            let Some((offset, stored)) = self.blocks.next() else { return Ok(None) };
+            let within = |position: u64| position.saturating_sub(offset).min(stored.block.length);
+            let range = within(self.range.start)..within(self.range.end);
+            let part = Part { block: stored.block, range, open: None };
+            self.current = Some((Replicas::of(&*self.cluster, &stored), part));
+        }
+    }
+}
+
+/// Combines the checksums that DataNodes compute for the blocks of a file.
+pub(super) async fn checksum(
+    cluster: &dyn Cluster,
+    blocks: &[(u64, FileBlock)],
+) -> Result<FileChecksum, FsError> {
+    let mut all = Vec::new();
+    for (_, block) in blocks {
+        all.push(block_checksum(cluster, block).await?);
+    }
+    FileChecksum::of_blocks(&all).ok_or_else(|| {
+        FsError::new(ErrorKind::Io, "The blocks of the file have different kinds of checksums")
+    })
+}
+
+async fn block_checksum(
+    cluster: &dyn Cluster,
+    block: &FileBlock,
+) -> Result<OpBlockChecksumResponseProto, FsError> {
+    let mut replicas = Replicas::of(cluster, block);
+    loop {
+        let from = replicas.first()?;
+        let ask = async {
+            let mut link = cluster.connect(from, block.block, Mode::Read).await?;
+            let header = link.header.clone();
+            let request = OpBlockChecksumProto { header, block_checksum_options: None };
+            let answer = link.call(BLOCK_CHECKSUM, request).await?.checksum_response;
+            let answer = answer.filter(|answer| answer.block_checksum.len() == 16);
+            answer.ok_or_else(|| io::Error::other("the answer has no checksum"))
+        };
+        match step(from, ask).await {
+            Ok(answer) => return Ok(answer),
+            Err(failure) => replicas.fail(failure),
+        }
+    }
+}

@@ -1,0 +1,210 @@
+//! Writes a file to DataNodes, with the mutations of an `hdfs://` client.
+
+use std::time::{Duration, Instant};
+
+use bytes::BytesMut;
+use metafs_datanodes::placement;
+use metafs_namespace::blocks::Block;
+use metafs_namespace::command::CreateOptions;
+use metafs_namespace::reply::FileStatus;
+use metafs_namespace::{ErrorKind, FsError, Mutation, Reply};
+
+use super::block_writer::{BlockWriter, target};
+use super::link::Cluster;
+use super::packet;
+
+/// Maximum number of replicas that the server writes. DataNodes copy further ones.
+const MAX_REPLICAS: u16 = 3;
+/// Sets of DataNodes that are tried for a new block.
+const ATTEMPTS: usize = 3;
+const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for which a mutation is repeated while no server leads, and the interval.
+const FAILOVER_TIMEOUT: Duration = Duration::from_secs(20);
+const FAILOVER_INTERVAL: Duration = Duration::from_millis(200);
+
+pub(super) struct Writer {
+    cluster: Box<dyn Cluster>,
+    path: String,
+    holder: String,
+    status: FileStatus,
+    is_new: bool,
+    /// The last block before `current`, or the one that an append continues.
+    last: Option<Block>,
+    current: Option<BlockWriter>,
+    /// Less than a packet.
+    pending: BytesMut,
+    excluded: Vec<String>,
+}
+
+fn failure(message: impl Into<String>) -> FsError {
+    FsError::new(ErrorKind::Io, message)
+}
+
+/// Applies a mutation that may be repeated, through a failover.
+async fn repeat(cluster: &dyn Cluster, mutation: Mutation) -> Result<Reply, FsError> {
+    let started = Instant::now();
+    loop {
+        match cluster.mutate(mutation.clone()).await {
+            Err(FsError { kind: ErrorKind::Standby | ErrorKind::Retriable, .. })
+                if started.elapsed() < FAILOVER_TIMEOUT => {}
+            result => return result,
+        }
+        tokio::time::sleep(FAILOVER_INTERVAL).await;
+    }
+}
+
+impl Writer {
+    /// Creates the file, or without options opens it for an append.
+    pub async fn open(
+        cluster: Box<dyn Cluster>,
+        path: String,
+        holder: String,
+        options: Option<CreateOptions>,
+    ) -> Result<Self, FsError> {
+        let is_new = options.is_some();
+        let open = match (path.clone(), holder.clone(), options) {
+            (path, holder, Some(options)) => Mutation::Create { path, options, holder },
+            (path, holder, None) => Mutation::Append { path, holder, create: None },
+        };
+        let Reply::Opened(status) = cluster.mutate(open).await? else {
+            return Err(failure("The file was opened without a status"));
+        };
+        let end = if is_new { None } else { cluster.file_end(status.inode).await? };
+        let (status, last) = (*status, end.and_then(|end| end.last).map(|last| last.block));
+        let (pending, excluded) = Default::default();
+        Ok(Self { cluster, path, holder, status, is_new, last, current: None, pending, excluded })
+    }
+
+    fn names(&self) -> (String, u64, String) {
+        (self.path.clone(), self.status.inode, self.holder.clone())
+    }
+
+    /// The block that gets the next byte, unless that is a new one.
+    fn unfinished(&self) -> Option<Block> {
+        let block = self.current.as_ref().map(|current| current.block).or(self.last);
+        block.filter(|block| block.length < self.status.block_size)
+    }
+
+    pub async fn write(&mut self, data: &[u8]) -> Result<(), FsError> {
+        self.pending.extend_from_slice(data);
+        loop {
+            let length = self.unfinished().map_or(0, |block| block.length);
+            match packet::next_size(length, self.status.block_size) {
+                size if size <= self.pending.len() => self.send(size).await?,
+                _ => return Ok(()),
+            }
+        }
+    }
+
+    async fn send(&mut self, size: usize) -> Result<(), FsError> {
+        let current = match (self.unfinished(), self.current.take()) {
+            (_, Some(current)) => current,
+            (Some(last), None) => self.continue_block(last).await?,
+            (None, None) => self.add_block().await?,
+        };
+        self.current.insert(current).write(&self.pending.split_to(size)).await?;
+        if self.unfinished().is_none() {
+            self.end_block().await?;
+        }
+        Ok(())
+    }
+
+    async fn continue_block(&mut self, previous: Block) -> Result<BlockWriter, FsError> {
+        let (cluster, holder) = (&*self.cluster, self.holder.clone());
+        let mut locations = cluster.datanodes().locations(&previous, Instant::now());
+        locations.retain(|location| !location.is_corrupt);
+        locations.truncate(MAX_REPLICAS.into());
+        let renew = Mutation::NewGenerationStamp { holder: holder.clone(), block: previous.id };
+        let Reply::GenerationStamp(stamp) = repeat(cluster, renew).await? else {
+            return Err(failure("The generation stamp was not returned"));
+        };
+        let writer = BlockWriter::open(cluster, previous, Some(stamp), locations).await;
+        writer.check()?;
+        let (next, pipeline) = (writer.block, writer.targets());
+        cluster.mutate(Mutation::UpdatePipeline { holder, previous, next, pipeline }).await?;
+        Ok(writer)
+    }
+
+    async fn add_block(&mut self) -> Result<BlockWriter, FsError> {
+        let cluster = &*self.cluster;
+        let mut error = failure(format!("No live DataNode has room for a block of {}", self.path));
+        for _ in 0..ATTEMPTS {
+            let request = placement::Request {
+                replicas: self.status.replication.min(MAX_REPLICAS).into(),
+                block_size: self.status.block_size,
+                excluded: self.excluded.clone(),
+                ..placement::Request::default()
+            };
+            let locations = cluster.datanodes().choose(&request, Instant::now());
+            if locations.is_empty() {
+                break;
+            }
+            let (previous, pipeline) = (self.last, locations.iter().map(target).collect());
+            let (path, inode, holder) = self.names();
+            let add = Mutation::AddBlock { path, inode, holder, previous, pipeline };
+            let Reply::BlockAdded(added) = repeat(cluster, add).await? else {
+                return Err(failure("The block was added without a reply"));
+            };
+            let mut writer = BlockWriter::open(cluster, added.block, None, locations).await;
+            let Err(rejected) = writer.check() else { return Ok(writer) };
+            error = rejected;
+            self.excluded.append(&mut writer.failed);
+            let ((path, inode, holder), block) = (self.names(), added.block.id);
+            repeat(cluster, Mutation::AbandonBlock { path, inode, holder, block }).await?;
+        }
+        Err(error)
+    }
+
+    async fn end_block(&mut self) -> Result<(), FsError> {
+        let Some(mut current) = self.current.take() else { return Ok(()) };
+        current.write(&[]).await?;
+        // Only the next block avoids them, so that a rolling restart does not exclude all.
+        self.excluded = current.failed;
+        self.last = Some(current.block);
+        match self.cluster.datanodes().wait_for_replica(&current.block, REPORT_TIMEOUT).await {
+            true => Ok(()),
+            false => Err(failure(format!("No DataNode has reported {}", current.block))),
+        }
+    }
+
+    /// Keeps the lease and the connections.
+    pub async fn keep_alive(&mut self) -> Result<(), FsError> {
+        if let Some(current) = &mut self.current {
+            current.keep_alive().await?;
+        }
+        repeat(&*self.cluster, Mutation::RenewLease { holder: self.holder.clone() }).await.map(drop)
+    }
+
+    pub async fn close(&mut self) -> Result<(), FsError> {
+        if !self.pending.is_empty() {
+            self.send(self.pending.len()).await?;
+        }
+        self.end_block().await?;
+        let ((path, inode, holder), last) = (self.names(), self.last);
+        match repeat(&*self.cluster, Mutation::CompleteBlocks { path, inode, holder, last }).await?
+        {
+            Reply::Bool(false) => Err(failure(format!("Cannot close {}", self.path))),
+            _ => Ok(()),
+        }
+    }
+
+    /// Removes a new file. After an append, a recovery keeps what the DataNodes have.
+    pub async fn give_up(mut self) {
+        self.current = None;
+        let (path, inode, holder) = self.names();
+        let mutation = match self.is_new {
+            true => Mutation::Abandon { path, inode, holder },
+            false => {
+                // Another writer may have the file by now, or another file the path.
+                let end = self.cluster.file_end(inode).await.ok().flatten();
+                if end.and_then(|end| end.file.lease).is_none_or(|open| open.holder != holder) {
+                    return;
+                }
+                Mutation::RecoverLease { path: format!("/.reserved/.inodes/{inode}"), holder }
+            }
+        };
+        if let Err(error) = self.cluster.mutate(mutation).await {
+            tracing::debug!(path = self.path, %error, "cannot close a failed upload");
+        }
+    }
+}
