@@ -20,7 +20,9 @@ import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.hdfs.DFSOutputStream;
 import org.apache.hadoop.hdfs.DistributedFileSystem;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
+import org.apache.hadoop.hdfs.client.HdfsDataInputStream;
 import org.apache.hadoop.hdfs.protocol.DatanodeInfo;
+import org.apache.hadoop.hdfs.protocol.LocatedBlock;
 import org.apache.hadoop.hdfs.protocol.LocatedBlocks;
 import org.apache.hadoop.security.UserGroupInformation;
 import org.junit.BeforeClass;
@@ -61,8 +63,8 @@ public class BlockTokensTest {
     return fs.getClient().getLocatedBlocks(path.toString(), 0);
   }
 
-  private static int keyOf(Path path) throws IOException {
-    return locate(path).get(0).getBlockToken().decodeIdentifier().getKeyId();
+  private static int keyOf(LocatedBlock block) throws IOException {
+    return block.getBlockToken().decodeIdentifier().getKeyId();
   }
 
   private static void await(Callable<Boolean> condition) throws Exception {
@@ -120,10 +122,14 @@ public class BlockTokensTest {
     Path path = write("/old", DATA);
     try (FSDataInputStream large = fs.open(path);
         FSDataInputStream small = fs.open(new Path("/inline"))) {
-      int first = keyOf(path);
-      await(() -> keyOf(path) - first > 6);
+      int first = keyOf(locate(path).get(0));
+      await(() -> keyOf(locate(path).get(0)) - first > 6);
       assertArrayEquals(DATA, large.readAllBytes());
       assertArrayEquals(inline, small.readAllBytes());
+      // The client replaces a token only after it was refused.
+      for (FSDataInputStream in : List.of(large, small)) {
+        assertTrue(keyOf(((HdfsDataInputStream) in).getAllBlocks().get(0)) - first > 6);
+      }
     }
     // For this copy a DataNode makes a token itself.
     fs.setReplication(path, (short) 3);
