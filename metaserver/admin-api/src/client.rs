@@ -14,6 +14,7 @@ use futures::{Stream, StreamExt as _, TryStreamExt as _};
 use http_body_util::BodyExt as _;
 use metafs_cluster_key::{ClusterKey, Purpose, Secret};
 use metafs_namespace::settings::DatanodeSettings;
+use metafs_tls::Tls;
 use parking_lot::Mutex;
 use reqwest::{Method, header, redirect};
 use serde::Serialize;
@@ -21,6 +22,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::body::{CODING, Chain, sign_stream, verify_stream};
+use crate::credentials::Credentials;
 use crate::relay::{RelayRequest, Relayed};
 use crate::signature::{RequestLine, is_token, sign};
 use crate::{
@@ -51,7 +53,7 @@ pub enum ClientError {
         error: Box<ApiError>,
     },
     /// The server did not answer, or not with HTTP.
-    #[error("{address}: {source}")]
+    #[error("{address}: {}", explain(source))]
     Transport {
         /// Address of the server.
         address: String,
@@ -66,6 +68,12 @@ pub enum ClientError {
         /// What is wrong with the response.
         reason: String,
     },
+}
+
+/// The text of the HTTP client does not say that TLS has failed, or why.
+fn explain(error: &reqwest::Error) -> String {
+    metafs_tls::cause(error)
+        .map_or_else(|| error.to_string(), |cause| format!("TLS fails: {cause}"))
 }
 
 impl ClientError {
@@ -87,6 +95,7 @@ impl ClientError {
 #[derive(Clone, Debug)]
 pub struct Client {
     http: reqwest::Client,
+    scheme: &'static str,
     address: String,
     secret: Secret,
     timeout: Duration,
@@ -117,16 +126,33 @@ impl Client {
         key: impl Into<ClusterKey>,
         timeout: Duration,
     ) -> Result<Self, ClientError> {
-        let address = address.into();
+        Self::with_tls(address, key, timeout, None)
+    }
+
+    /// Like [`Self::new`], but with mutual TLS if the mode of `tls` calls with it.
+    ///
+    /// # Errors
+    /// The HTTP client cannot be created.
+    pub fn with_tls(
+        address: impl Into<String>,
+        key: impl Into<ClusterKey>,
+        timeout: Duration,
+        tls: Option<&Tls>,
+    ) -> Result<Self, ClientError> {
+        let (address, builder) = (address.into(), reqwest::Client::builder());
+        let (scheme, builder) = match tls.and_then(Tls::member_client) {
+            Some(config) => ("https", builder.use_preconfigured_tls(config)),
+            None => ("http", builder.tls_built_in_root_certs(false)),
+        };
         // Members are reached directly, even if the environment sets a proxy.
-        let http = reqwest::Client::builder()
+        let http = builder
             .connect_timeout(timeout)
             .redirect(redirect::Policy::none())
             .no_proxy()
             .build()
             .map_err(|source| ClientError::Transport { address: address.clone(), source })?;
         let secret = key.into().secret(Purpose::Admin);
-        Ok(Self { http, address, secret, timeout, challenge: Arc::default() })
+        Ok(Self { http, scheme, address, secret, timeout, challenge: Arc::default() })
     }
 
     /// Signs with another key, and keeps the connections.
@@ -146,6 +172,11 @@ impl Client {
     /// All calls return a [`ClientError`].
     pub async fn status(&self) -> Result<Status, ClientError> {
         self.get_truncated("/v1/status").await
+    }
+
+    /// Gets the fingerprints of the keys and certificates that the server has loaded.
+    pub async fn credentials(&self) -> Result<Credentials, ClientError> {
+        self.get_truncated("/v1/credentials").await
     }
 
     async fn get_truncated<A: DeserializeOwned>(&self, path: &str) -> Result<A, ClientError> {
@@ -361,7 +392,7 @@ impl Client {
     /// Gets the server's challenge with an unsigned request, which the server rejects.
     async fn fetch_challenge(&self, deadline: Instant) -> Result<String, ClientError> {
         let timeout = self.timeout.min(deadline.saturating_duration_since(Instant::now()));
-        let request = self.http.get(format!("http://{}/v1/status", self.address));
+        let request = self.http.get(format!("{}://{}/v1/status", self.scheme, self.address));
         let response = request.timeout(timeout).send().await;
         let response = response.map_err(|source| self.transport(source))?;
         self.remember_challenge(&response).ok_or_else(|| {
@@ -387,7 +418,7 @@ impl Client {
     ) -> Result<SignedResponse, ClientError> {
         let request = self
             .http
-            .request(method.clone(), format!("http://{}{path}", self.address))
+            .request(method.clone(), format!("{}://{}{path}", self.scheme, self.address))
             .timeout(deadline.saturating_duration_since(Instant::now()))
             .header(VERSION_HEADER, VERSION)
             .header(header::CONTENT_TYPE, "application/json")

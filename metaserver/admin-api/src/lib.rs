@@ -2,8 +2,8 @@
 //!
 //! The API is JSON over HTTP/1.1. The operator, `metactl` and the other servers call it. Callers
 //! prove that they hold the cluster key, which is never sent: requests and answers are signed with
-//! a secret that is derived from it. Nothing is encrypted. `docs/admin-api.md` describes the
-//! format.
+//! a secret that is derived from it. With mutual TLS, callers also need a certificate of the
+//! cluster. `docs/admin-api.md` describes the format.
 //!
 //! Every request carries the header [`VERSION_HEADER`]. A server rejects other versions than its
 //! own.
@@ -11,6 +11,7 @@
 //! | method and path | request -> response | answered by |
 //! |---|---|---|
 //! | GET /v1/status | -> [`Status`] | every server |
+//! | GET /v1/credentials | -> [`Credentials`] | every server |
 //! | POST /v1/init | [`InitRequest`] -> [`Done`] | a server with an unused volume |
 //! | POST /v1/learners | [`LearnerRequest`] -> [`Done`] | the leader |
 //! | PUT /v1/voters | [`VotersRequest`] -> [`Done`] | the leader |
@@ -44,15 +45,17 @@
 
 mod body;
 mod client;
+mod credentials;
 mod relay;
 mod server;
 mod signature;
 
 pub use client::{Client, ClientError, sign_request};
+pub use credentials::{Credentials, TlsStatus};
 pub use metafs_cluster_key::ClusterKey;
 pub use metafs_types::*;
 pub use relay::{RelayRequest, Relayed};
-pub use server::{ForgedRequest, Guard, KeyInClear, authenticate};
+pub use server::{Certified, ForgedRequest, Guard, KeyInClear, authenticate};
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -21,9 +21,15 @@ pub struct Guard {
     key: Box<dyn Fn() -> Result<ClusterKey, String> + Send + Sync>,
     challenges: Mutex<Challenges>,
     allows_key_in_clear: bool,
+    requires_certificate: bool,
 }
 
-/// Response extension for a request with a wrong or replayed signature.
+/// Extension of a request whose connection has mutual TLS with a certificate of the cluster.
+#[derive(Clone, Copy, Debug)]
+pub struct Certified;
+
+/// Response extension for a request with a wrong or replayed signature, or without the certificate
+/// that the server requires.
 ///
 /// A response that only reports a missing or expired challenge does not have it, as every client
 /// starts with such a request.
@@ -43,6 +49,10 @@ const KEY_IN_CLEAR_ERROR: &str = "the request has the cluster's key in clear, an
 const WRONG_KEY_ERROR: &str = "the request does not have the key of this cluster: use the key that \
     its servers have (in Kubernetes: Secret NAME-cluster)";
 
+const NO_CERTIFICATE_ERROR: &str = "the server accepts only calls with mutual TLS, because \
+    security.allowSignedAdminCalls is false: give metactl --tls-cert-file, --tls-key-file and \
+    --tls-ca-file, or the configuration of a server";
+
 /// Why a request is not authenticated.
 enum AuthError {
     /// The server cannot read its own key.
@@ -52,16 +62,21 @@ enum AuthError {
     KeyInClear,
     /// It has another key in clear.
     WrongKey,
+    NoCertificate,
 }
 
 impl AuthError {
     fn response(self) -> Response {
-        let forged =
-            matches!(self, Self::Signature(SignatureError::WrongKey | SignatureError::Replayed));
+        let forged = matches!(
+            self,
+            Self::NoCertificate
+                | Self::Signature(SignatureError::WrongKey | SignatureError::Replayed)
+        );
         let (code, message) = match self {
             Self::NoKey(error) => (ErrorCode::Internal, error),
             Self::Signature(error) => (ErrorCode::Unauthorized, error.message().to_owned()),
             Self::KeyInClear => (ErrorCode::Unauthorized, KEY_IN_CLEAR_ERROR.to_owned()),
+            Self::NoCertificate => (ErrorCode::Unauthorized, NO_CERTIFICATE_ERROR.to_owned()),
             Self::WrongKey => (ErrorCode::Unauthorized, WRONG_KEY_ERROR.to_owned()),
         };
         let status = StatusCode::from_u16(code.http_status());
@@ -82,12 +97,18 @@ impl Guard {
             key: Box::new(key),
             challenges: Mutex::new(Challenges::new(Instant::now())),
             allows_key_in_clear: false,
+            requires_certificate: false,
         }
     }
 
     /// Sets whether a request may have the key itself in place of a signature.
     pub fn allow_key_in_clear(self, allows_key_in_clear: bool) -> Self {
         Self { allows_key_in_clear, ..self }
+    }
+
+    /// Sets whether a request must also be [`Certified`].
+    pub fn require_certificate(self, requires_certificate: bool) -> Self {
+        Self { requires_certificate, ..self }
     }
 
     /// Verifies a key that was sent in clear. The time depends on no byte of the cluster's key.
@@ -136,6 +157,9 @@ pub async fn authenticate(
     let authorization = request.headers().get(header::AUTHORIZATION);
     let key = authorization.and_then(|value| value.as_bytes().strip_prefix(b"Bearer "));
     let mut response = match key.map(ClusterKey::new) {
+        _ if guard.requires_certificate && request.extensions().get::<Certified>().is_none() => {
+            AuthError::NoCertificate.response()
+        }
         Some(key) => answer_in_clear(&guard, &key, request, next).await,
         None => answer_signed(&guard, request, next).await,
     };

@@ -24,8 +24,8 @@ pub enum KeyError {
     },
     /// The key is too short.
     #[error(
-        "the key file {} has less than {MIN_LENGTH} bytes: write the key of the cluster's servers \
-         into it",
+        "the key file {} has less than {MIN_LENGTH} bytes for a key: write the key of the \
+         cluster's servers into it",
         .0.display()
     )]
     TooShort(PathBuf),
@@ -50,10 +50,11 @@ impl KeyFile {
     pub fn read(&self) -> Result<ClusterKey, KeyError> {
         let content = std::fs::read(&self.path)
             .map_err(|source| KeyError::Io { path: self.path.clone(), source })?;
-        if content.trim_ascii().len() < MIN_LENGTH {
+        let key = ClusterKey::new(&content);
+        if key.0.iter().map(Vec::len).min() < Some(MIN_LENGTH) {
             return Err(KeyError::TooShort(self.path.clone()));
         }
-        Ok(ClusterKey::new(&content))
+        Ok(key)
     }
 
     /// Reads the key and derives the secret for a protocol.
@@ -75,8 +76,10 @@ mod tests {
         let path = dir.path().join("key");
         let file = KeyFile::new(&path);
         assert!(matches!(file.read(), Err(KeyError::Io { .. })));
-        std::fs::write(&path, "short\n").unwrap();
-        assert!(matches!(file.read(), Err(KeyError::TooShort(_))));
+        for content in ["", "short\n", "0123456789abcdef\n---\nshort\n"] {
+            std::fs::write(&path, content).unwrap();
+            assert!(matches!(file.read(), Err(KeyError::TooShort(_))));
+        }
         let code = || file.secret(Purpose::Raft).unwrap().mac(&[b"x"]);
         std::fs::write(&path, "0123456789abcdef\n").unwrap();
         let old = code();

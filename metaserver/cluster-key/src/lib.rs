@@ -3,6 +3,9 @@
 //! The key is never sent. Each protocol derives its own secret from it ([`ClusterKey::secret`],
 //! HMAC-SHA256), and sends only message authentication codes that are made with that secret. So an
 //! attack on one protocol does not help against the other.
+//!
+//! While the key is changed, its file has several keys with a line `---` between them. The first
+//! one signs and seals, and all are accepted.
 
 mod file;
 
@@ -15,9 +18,12 @@ use subtle::ConstantTimeEq;
 
 pub use file::{KeyError, KeyFile};
 
-/// The cluster's key. Its debug output does not show it.
+/// The line between two keys. A line break is not enough, as one key may have several lines.
+const SEPARATOR: &[u8] = b"---";
+
+/// The cluster's key, and after it the other accepted ones. Its debug output shows none.
 #[derive(Clone)]
-pub struct ClusterKey(Arc<[u8]>);
+pub struct ClusterKey(Arc<[Vec<u8>]>);
 
 /// The protocol that a secret is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,6 +32,10 @@ pub enum Purpose {
     Raft,
     /// The admin API.
     Admin,
+    /// The encryption of the replicated keys of tokens.
+    Seal,
+    /// The cookies of HTTP clients.
+    Cookie,
 }
 
 /// A secret that is derived from the key for one protocol. Its debug output does not show it.
@@ -33,40 +43,66 @@ pub enum Purpose {
 pub struct Secret([u8; 32]);
 
 impl ClusterKey {
-    /// Removes white space around the key, as most files end with a newline.
-    pub fn new(key: &[u8]) -> Self {
-        Self(key.trim_ascii().into())
+    /// Parses a key file. Removes white space around each key, as most files end with a newline.
+    pub fn new(file: &[u8]) -> Self {
+        let lines = Vec::from_iter(file.split_inclusive(|byte| *byte == b'\n'));
+        let keys = lines.split(|line| line.trim_ascii() == SEPARATOR);
+        let keys = keys.map(|lines| lines.concat().trim_ascii().to_vec());
+        Self(keys.filter(|key| !key.is_empty()).collect())
     }
 
-    /// Derives the secret for a protocol.
+    /// Returns the content of a file with these keys. metafs 0.1.0 would take it for one key.
+    pub fn join(keys: &[&[u8]]) -> Vec<u8> {
+        keys.join(&[b"\n", SEPARATOR, b"\n"].concat()[..])
+    }
+
+    /// Derives the secret for a protocol from the first key.
     pub fn secret(&self, purpose: Purpose) -> Secret {
-        let label: &[u8] = match purpose {
-            Purpose::Raft => b"metafs raft",
-            Purpose::Admin => b"metafs admin",
-        };
-        Secret(hmac(&self.0, &[label]))
+        derive(self.0.first().map_or(&[], Vec::as_slice), purpose)
     }
 
-    /// The secrets that a server accepts: those of this key with and without a byte order mark.
-    ///
-    /// For metafs 0.1.0 the mark is a part of the key, so removing it would split a cluster during
-    /// its upgrade. Instead, a client signs with the key as its file has it, and the server answers
-    /// with the secret that the client has used.
+    /// The secrets that a server accepts, with [`Self::secret`] first. The server answers with the
+    /// secret that the client has used.
     pub fn accepted_secrets(&self, purpose: Purpose) -> impl Iterator<Item = Secret> + use<> {
-        let mut keys = vec![self.clone()];
-        let text = metafs_settings_file::text::decode(&self.0).unwrap_or_default();
-        let bare = text.trim_ascii();
-        if !bare.is_empty() {
-            let marked = format!("\u{feff}{bare}");
-            keys.extend([Self::from(bare), Self::from(&marked)]);
-            // Windows PowerShell writes UTF-16, in which `new` does not find the end of the line.
-            keys.extend(["\r\n", "\n", ""].map(|end| {
-                let units = marked.encode_utf16().chain(end.encode_utf16());
-                Self(units.flat_map(u16::to_le_bytes).collect())
-            }));
-        }
-        keys.into_iter().map(move |key| key.secret(purpose))
+        let keys = Vec::from_iter(self.0.iter().flat_map(|key| encodings(key)));
+        keys.into_iter().map(move |key| derive(&key, purpose))
     }
+
+    /// A name for each key that tells no more about it than a signature does.
+    pub fn fingerprints(&self) -> Vec<String> {
+        let codes = self.0.iter().map(|key| hmac(key, &[b"metafs fingerprint"]));
+        codes.map(|code| code[..8].iter().map(|byte| format!("{byte:02x}")).collect()).collect()
+    }
+}
+
+fn derive(key: &[u8], purpose: Purpose) -> Secret {
+    let label: &[u8] = match purpose {
+        Purpose::Raft => b"metafs raft",
+        Purpose::Admin => b"metafs admin",
+        Purpose::Seal => b"metafs seal",
+        Purpose::Cookie => b"metafs cookie",
+    };
+    Secret(hmac(key, &[label]))
+}
+
+/// Returns a key as it is, and then with and without a byte order mark.
+///
+/// For metafs 0.1.0 the mark is a part of the key, so removing it would split a cluster during its
+/// upgrade. Instead, a client signs with the key as its file has it.
+fn encodings(key: &[u8]) -> Vec<Vec<u8>> {
+    let mut keys = vec![key.to_vec()];
+    let text = metafs_settings_file::text::decode(key).unwrap_or_default();
+    let bare = text.trim_ascii();
+    if !bare.is_empty() {
+        let marked = format!("\u{feff}{bare}");
+        keys.extend([bare, &marked].map(Vec::from));
+        // Windows PowerShell writes UTF-16, in which `new` does not find the end of the line.
+        keys.extend(["\r\n", "\n", ""].map(|end| {
+            let units = marked.encode_utf16().chain(end.encode_utf16());
+            units.flat_map(u16::to_le_bytes).collect()
+        }));
+    }
+    keys
 }
 
 impl From<&str> for ClusterKey {
@@ -137,6 +173,19 @@ mod tests {
         assert!(!same_mac(&one, &secret("key", Purpose::Raft).mac(&[b"ab", b"c"])));
         assert!(!same_mac(&one, &one[..31]));
         assert!(!same_mac(&[], &[]));
+    }
+
+    #[test]
+    fn the_first_key_signs_and_all_are_accepted() {
+        let secret = |key: &str| derive(key.as_bytes(), Purpose::Raft).0;
+        let joined = ClusterKey::join(&[b"two\nlines\n", b"old"]);
+        for key in [ClusterKey::new(&joined), "---\ntwo\nlines\r\n---\r\nold\n---\n".into()] {
+            let accepted = Vec::from_iter(key.accepted_secrets(Purpose::Raft).map(|one| one.0));
+            assert_eq!([key.secret(Purpose::Raft).0, accepted[0]], [secret("two\nlines"); 2]);
+            assert!(accepted.contains(&secret("old")));
+            assert!(!["", "---", "two"].iter().any(|other| accepted.contains(&secret(other))));
+            assert_eq!(key.fingerprints()[1..], ClusterKey::from("old").fingerprints());
+        }
     }
 
     #[test]

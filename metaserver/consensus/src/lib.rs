@@ -41,6 +41,7 @@ mod volume;
 pub use fatal::FatalReason;
 pub use machine::{Observers, OnProgress, Pace, StateMachine, Verdict, spawn_verification};
 pub use metafs_cluster_key::{KeyError, KeyFile};
+pub use net::Transport;
 pub use net::protocol::version as protocol_version;
 pub use node::{
     Applied, ClusterError, LogLimits, MAX_COMMAND, Member, Node, NodeConfig, PeerProgress,

@@ -14,9 +14,9 @@ use hyper::rt::{Sleep, Timer};
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
 use hyper_util::rt::TokioIo;
+use metafs_tls::Stream;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -47,7 +47,7 @@ pub struct HttpLimits {
 /// # Errors
 /// Invalid HTTP, a timeout, or a failure of the socket.
 pub async fn serve<S, B>(
-    stream: TcpStream,
+    stream: impl Into<Stream>,
     connection: &Connection,
     limits: HttpLimits,
     service: S,
@@ -66,7 +66,8 @@ where
             response.await.map(|response| response.map(|body| GuardedBody { body, _guard: guard }))
         }
     });
-    let io = TokioIo::new(WriteTimeoutStream::new(stream, client.clone(), limits.write_timeout));
+    let io =
+        TokioIo::new(WriteTimeoutStream::new(stream.into(), client.clone(), limits.write_timeout));
     let mut http = pin!(
         http1::Builder::new()
             .timer(HeaderTimer::new(limits.header_timeout))
@@ -155,7 +156,7 @@ impl<B: Body + Unpin> Body for GuardedBody<B> {
 /// The timer runs only while a write waits. So a fast client costs nothing. Responses are sent in a
 /// [`Burst`].
 struct WriteTimeoutStream {
-    stream: TcpStream,
+    stream: Stream,
     client: Client,
     timeout: TransferTimeout,
     timer: Option<DeadlineTimer>,
@@ -166,7 +167,7 @@ struct WriteTimeoutStream {
 }
 
 impl WriteTimeoutStream {
-    fn new(stream: TcpStream, client: Client, grace: Duration) -> Self {
+    fn new(stream: Stream, client: Client, grace: Duration) -> Self {
         let timeout = TransferTimeout::new(grace, MIN_TRANSFER_RATE);
         Self { stream, client, timeout, timer: None, waiting: None, burst: Burst::default() }
     }
@@ -233,15 +234,57 @@ impl AsyncWrite for WriteTimeoutStream {
         self.stream.is_write_vectored()
     }
 
-    /// Stops the timeout: hyper flushes only after it has written everything.
+    /// Stops the timeout: hyper flushes only after it has written everything. TLS may still have
+    /// to wait for the client here.
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if Pin::new(&mut self.stream).poll_flush(cx)?.is_pending() {
+            return self.check_timeout(cx, Poll::Pending).map_ok(drop);
+        }
         if self.waiting.take().is_some() {
             self.timeout.finish();
         }
-        Pin::new(&mut self.stream).poll_flush(cx)
+        Poll::Ready(Ok(()))
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(cx)
+        let closed = Pin::new(&mut self.stream).poll_shutdown(cx);
+        self.check_timeout(cx, closed.map_ok(|()| 0)).map_ok(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::SystemTime;
+
+    use metafs_tls::{Issued, Mode, Pem, Tls, Usage, issue, issue_authority};
+    use tokio::io::AsyncWriteExt as _;
+    use tokio::net::TcpSocket;
+
+    use super::*;
+    use crate::connections::{Capacity, Connections};
+
+    #[tokio::test]
+    async fn an_unread_response_in_the_buffer_of_tls_times_out() {
+        let (now, life) = (SystemTime::now(), Duration::from_secs(600));
+        let ca = issue_authority("test", now, life).unwrap();
+        let Issued { certificate, key } =
+            issue(&ca, &["a".into()], Usage::WebOnly, now, life).unwrap();
+        let pem = Pem { certificate, key, authorities: ca.certificate };
+        let tls = Tls::new(&pem, &[], Mode::Require).unwrap();
+        let [server, client] = [(); 2].map(|()| TcpSocket::new_v4().unwrap());
+        server.set_send_buffer_size(4096).and(client.set_recv_buffer_size(4096)).unwrap();
+        server.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let listener = server.listen(1).unwrap();
+        let client = client.connect(listener.local_addr().unwrap()).await.unwrap();
+        let (server, peer) = listener.accept().await.unwrap();
+        let (_client, server) = tokio::join!(tls.connect_web(client, "a"), tls.accept_web(server));
+        let connections = Connections::new(Capacity { connections: 1, memory: 0 });
+        let connection = connections.admit(peer, peer, &Default::default()).unwrap();
+        let (client, grace) = (connection.client().clone(), Duration::from_millis(50));
+        let mut stream = WriteTimeoutStream::new(server.unwrap(), client, grace);
+
+        stream.write_all(&[0; 60_000]).await.unwrap();
+        let flushed = tokio::time::timeout(Duration::from_secs(30), stream.flush()).await;
+        assert_eq!(flushed.unwrap().unwrap_err().kind(), io::ErrorKind::TimedOut);
     }
 }

@@ -11,6 +11,9 @@ use futures::future::join_all;
 use metafs_admin_api::{Client, ClusterKey, Member, NodeId, Role, Status};
 use metafs_cluster_key::KeyFile;
 use metafs_config::{Config, Overrides};
+use metafs_tls::Tls;
+
+use crate::tls_options::TlsOptions;
 
 /// Interval at which a new leader is looked for.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
@@ -45,6 +48,8 @@ pub struct ConnectionOptions {
     /// Timeout of each request in seconds.
     #[arg(long, global = true, default_value_t = 5)]
     timeout: u64,
+    #[command(flatten)]
+    tls: TlsOptions,
 }
 
 /// A client for all servers of a cluster.
@@ -53,6 +58,7 @@ pub struct ClusterClient {
     servers: Vec<String>,
     key: ClusterKey,
     timeout: Duration,
+    tls: Option<Tls>,
 }
 
 /// Does not show the key.
@@ -86,7 +92,7 @@ impl ConnectionOptions {
     /// # Errors
     /// The options and the configuration file have no server or no key.
     pub fn connect(self) -> anyhow::Result<ClusterClient> {
-        let ConnectionOptions { servers, key_file, config, name, timeout } = self;
+        let ConnectionOptions { servers, key_file, config, name, timeout, tls } = self;
         let needs_config = servers.is_empty() || key_file.is_none();
         let config = match Config::load(&config, Overrides { name, data_dir: None }) {
             Ok(config) => Some(config),
@@ -102,19 +108,20 @@ impl ConnectionOptions {
             .or_else(|| config.as_ref().map(|config| config.key_file.clone()))
             .ok_or_else(|| anyhow!("pass --key-file"))?;
         let key = KeyFile::new(key_file).read()?;
+        let tls = tls.load(config.as_ref())?;
         let servers = if servers.is_empty() {
             config.map(|config| vec![config.own.admin]).unwrap_or_default()
         } else {
             servers
         };
-        Ok(ClusterClient::new(servers, key, Duration::from_secs(timeout)))
+        Ok(ClusterClient { servers, key, timeout: Duration::from_secs(timeout), tls })
     }
 }
 
 impl ClusterClient {
     /// `servers` has the address of the admin API of at least one server.
     pub fn new(servers: Vec<String>, key: ClusterKey, timeout: Duration) -> Self {
-        Self { servers, key, timeout }
+        Self { servers, key, timeout, tls: None }
     }
 
     /// The addresses that the client was created with.
@@ -124,7 +131,7 @@ impl ClusterClient {
 
     /// Creates a client for one server.
     pub fn server(&self, address: &str) -> anyhow::Result<Client> {
-        Ok(Client::new(address, self.key.clone(), self.timeout)?)
+        Ok(Client::with_tls(address, self.key.clone(), self.timeout, self.tls.as_ref())?)
     }
 
     /// Gets the status of all servers: the given ones, and the members that they know.

@@ -2,7 +2,9 @@
 
 mod backup;
 mod backup_status;
+mod certificates;
 pub mod cluster_client;
+mod credentials;
 mod datanodes;
 mod export;
 mod format;
@@ -12,6 +14,8 @@ mod progress;
 mod render;
 mod settings_file;
 mod survivors;
+pub mod tls_options;
+mod token;
 mod verify;
 
 use std::path::PathBuf;
@@ -134,6 +138,14 @@ enum Command {
     },
     /// Lists, deletes and reinstates the backups in a Tablestore instance.
     Backup(backup::Command),
+    /// Shows the fingerprints of the cluster keys and certificates that each server has loaded.
+    Credentials,
+    /// Issues or renews one certificate for all servers of a standalone cluster.
+    ///
+    /// It writes tls.crt and tls.key. The first run also creates an authority: ca.crt and ca.key.
+    IssueCertificate(certificates::Args),
+    /// Exchanges the token of a ServiceAccount for a delegation token, and keeps renewing that.
+    Token(token::Args),
     /// Shows the versions of metactl and of each server.
     Version,
     /// Prints the script with which a shell completes commands and flags.
@@ -176,6 +188,8 @@ async fn run_command(cli: Cli) -> anyhow::Result<String> {
         Command::Version => return version(connection.connect().ok(), output).await,
         Command::Completions { shell } => return completions(shell),
         Command::Backup(command) => return backup::run(connection, command, output).await,
+        Command::IssueCertificate(args) => return output.confirm(certificates::run(args)?),
+        Command::Token(args) => return token::run(args).await.map(|()| String::new()),
         command => command,
     };
     let cluster = connection.connect()?;
@@ -281,7 +295,12 @@ async fn run_command(cli: Cli) -> anyhow::Result<String> {
         Command::Recovery { watch } => backup_status::recovery(&cluster, watch, output).await,
         Command::Export { file } => output.confirm(export::export(&cluster, &file).await?),
         Command::Import { file } => output.confirm(export::import(&cluster, &file).await?),
-        Command::Backup(_) | Command::Version | Command::Completions { .. } => {
+        Command::Credentials => credentials::show(&cluster, output).await,
+        Command::Backup(_)
+        | Command::IssueCertificate(_)
+        | Command::Token(_)
+        | Command::Version
+        | Command::Completions { .. } => {
             unreachable!("handled above")
         }
     }

@@ -68,7 +68,7 @@ async fn send(
     request: &RelayRequest,
 ) -> Result<Relayed, ProposeError> {
     let ProposeError::NotLeader { leader: Some((_, leader)) } = &error else { return Err(error) };
-    let Ok(client) = server.peers().client(&leader.admin).await else { return Err(error) };
+    let Ok(client) = server.peers().client(&leader.admin) else { return Err(error) };
     client.relay(request).await.map_err(|failure| {
         let reason = format!("Cannot relay the request to the leader: {failure}");
         let is_unsent =

@@ -12,16 +12,16 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use metafs_tls::{Stream, WriteHalf};
 use parking_lot::Mutex;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
-use tokio::net::tcp::OwnedWriteHalf;
 use tokio::sync::{mpsc, oneshot};
 
-use super::Context;
 use super::frame::{self, MAX_FRAME};
-use super::handshake::{self, HandshakeError};
+use super::handshake::HandshakeError;
 use super::message::answer;
+use super::{Context, transport};
 use crate::metrics::ConsensusMetrics;
 
 /// Length of the queue of frames for the socket.
@@ -203,7 +203,7 @@ impl Connection {
 /// Writes queued frames until the queue or the socket is closed. Joins frames into larger writes.
 pub async fn write_frames(
     mut queue: mpsc::Receiver<Vec<u8>>,
-    mut socket: OwnedWriteHalf,
+    mut socket: WriteHalf,
     metrics: ConsensusMetrics,
 ) {
     let mut buffer = Vec::new();
@@ -216,23 +216,22 @@ pub async fn write_frames(
             buffer.extend_from_slice(&frame);
         }
         metrics.network_sent_bytes.inc_by(buffer.len() as u64);
-        if socket.write_all(&buffer).await.is_err() {
+        if socket.write_all(&buffer).await.is_err() || socket.flush().await.is_err() {
             return;
         }
         if buffer.capacity() > 4 * WRITE_BUFFER {
             buffer = Vec::new();
         }
     }
+    let _ = socket.shutdown().await;
 }
 
 /// Connects to the member with node id `to`, performs the handshake and returns the stream.
-pub async fn dial(context: &Context, to: u64, addr: &str) -> Result<TcpStream, HandshakeError> {
+pub async fn dial(context: &Context, to: u64, addr: &str) -> Result<Stream, HandshakeError> {
     let timeout = |_| io::Error::from(io::ErrorKind::TimedOut);
     let attempt = async {
-        let mut stream = first_answer(|| TcpStream::connect(addr)).await?;
-        stream.set_nodelay(true)?;
-        handshake::connect(context, &mut stream, to).await?;
-        Ok(stream)
+        let socket = first_answer(|| TcpStream::connect(addr)).await?;
+        Ok(transport::connect(context, socket, to, addr).await?.0)
     };
     tokio::time::timeout(context.request_timeout, attempt).await.map_err(timeout)?
 }

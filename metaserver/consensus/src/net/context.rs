@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use metafs_cluster_key::KeyFile;
+use metafs_tls::Tls;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -19,6 +21,7 @@ use crate::types::{LogId, Vote};
 pub struct Context {
     pub identity: Arc<Identity>,
     pub key: Arc<KeyFile>,
+    pub transport: Transport,
     /// Time without progress after which a connection with unanswered requests is closed.
     pub request_timeout: Duration,
     /// Longest time between attempts to connect. A member that is back must be reached well within
@@ -38,6 +41,14 @@ pub struct Context {
     pub space: Box<dyn Fn() -> io::Result<Space> + Send + Sync>,
     pub replication_error: ReplicationError,
     pub purge_target: PurgeTarget,
+}
+
+/// How connections are protected. The default is clear text.
+#[derive(Clone, Debug, Default)]
+pub struct Transport {
+    pub tls: Option<Tls>,
+    /// Gets the address of each rejected caller, and what it lacks: `CERTIFICATE` or `KEY`.
+    pub audit: Option<fn(IpAddr, &str)>,
 }
 
 /// The log index up to which the node has asked Raft to purge the log.
@@ -98,7 +109,7 @@ impl AdvertisedCommit {
 #[derive(Debug)]
 pub struct LeaderContact {
     started: Instant,
-    /// Time of the last contact, in milliseconds after `started`.
+    /// Time of the last contact, in milliseconds after `started`; 0 before the first one.
     millis: AtomicU64,
     time_ms: AtomicI64,
 }
@@ -113,7 +124,11 @@ impl LeaderContact {
     /// Records a contact now.
     pub fn record(&self) {
         let millis = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
-        self.millis.store(millis, Ordering::Relaxed);
+        self.millis.store(millis.max(1), Ordering::Relaxed);
+    }
+
+    pub fn has_happened(&self) -> bool {
+        self.millis.load(Ordering::Relaxed) > 0
     }
 
     /// The time since the last contact, or since the start if there was none.

@@ -4,8 +4,7 @@
 //! [`protocol`], and check the other side's identity. After it they exchange length-prefixed
 //! [`frame`]s, with many requests in flight.
 //!
-//! The connection is not encrypted. The key only controls who can connect: an attacker who can read
-//! the network traffic can read the data.
+//! The key only controls who can connect. All this is encrypted if the [`transport`] has TLS.
 
 mod admission;
 mod append_stream;
@@ -21,8 +20,9 @@ pub mod protocol;
 pub mod server;
 #[cfg(test)]
 pub(crate) mod testing;
+pub mod transport;
 
 pub use context::{
     AdvertisedCommit, Context, LeaderContact, LostLeader, PurgeTarget, ReplicationError,
-    SnapshotTransfer, SnapshotTransfers,
+    SnapshotTransfer, SnapshotTransfers, Transport,
 };

@@ -18,7 +18,6 @@ use tokio::io::BufReader;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 
-use super::Context;
 use super::admission::Admission;
 use super::connection::write_frames;
 use super::frame::{self, Frame, MAX_FRAME};
@@ -26,6 +25,7 @@ use super::handshake::{self, HandshakeError};
 use super::message::{
     self, AppendAnswer, SnapshotAnswer, TransferMessage, VoteAnswer, VoteMessage, answer, request,
 };
+use super::{Context, transport};
 use crate::codec::VoteCode;
 use crate::log::LogStore;
 use crate::machine::StateMachine;
@@ -104,16 +104,15 @@ impl Server {
         }
     }
 
-    async fn handle(&self, mut stream: TcpStream, from: IpAddr) -> io::Result<()> {
-        stream.set_nodelay(true)?;
+    async fn handle(&self, socket: TcpStream, from: IpAddr) -> io::Result<()> {
         let mut permit = self.admission.admit(from);
         let accepted = tokio::select! {
-            accepted = handshake::accept(&self.context, &mut stream) => accepted,
+            accepted = transport::accept(&self.context, socket, from) => accepted,
             () = permit.evicted() => return Ok(()),
             () = tokio::time::sleep(HANDSHAKE_TIMEOUT) => return Ok(()),
         };
-        let peer = match accepted {
-            Ok(peer) => peer,
+        let (stream, peer) = match accepted {
+            Ok(accepted) => accepted,
             Err(error) => {
                 self.log_rejection(from, &error);
                 return Ok(());

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use super::{
     AdvertisedCommit, Context, LeaderContact, LostLeader, PurgeTarget, ReplicationError,
-    SnapshotTransfers,
+    SnapshotTransfers, Transport,
 };
 use crate::identity::Identity;
 use crate::metrics::ConsensusMetrics;
@@ -38,6 +38,7 @@ pub fn context(identity: Identity, key: Arc<KeyFile>) -> Context {
     Context {
         identity: Arc::new(identity),
         key,
+        transport: Transport::default(),
         request_timeout: Duration::from_secs(5),
         max_backoff: Duration::from_millis(50),
         metrics: ConsensusMetrics::default(),

@@ -9,6 +9,7 @@ use openraft::{Config, SnapshotPolicy};
 use tokio::net::TcpListener;
 
 use crate::identity::IdentityError;
+use crate::net::Transport;
 use crate::net::pacing::MAX_ENTRIES;
 use crate::types::Peer;
 use crate::volume::REPAIR;
@@ -64,6 +65,7 @@ pub struct NodeConfig {
     /// Accepts connections from other members.
     pub listener: TcpListener,
     pub key: Arc<KeyFile>,
+    pub transport: Transport,
     pub timings: Timings,
     pub limits: LogLimits,
 }

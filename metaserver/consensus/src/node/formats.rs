@@ -7,8 +7,8 @@ use metafs_format::Format;
 use tokio::net::TcpStream;
 
 use super::Node;
-use crate::net::handshake::{self, HandshakeError, Rejection};
-use crate::net::protocol;
+use crate::net::handshake::{HandshakeError, Rejection};
+use crate::net::{protocol, transport};
 use crate::types::Peer;
 
 /// Below the timeouts of `metactl` and the operator, which wait for the result.
@@ -29,8 +29,10 @@ impl Node {
             return Ok(Format::NEWEST);
         }
         let asked = tokio::time::timeout(TIMEOUT, async {
-            let mut stream = TcpStream::connect(&peer.raft).await?;
-            handshake::connect(&self.context, &mut stream, id).await
+            let socket = TcpStream::connect(&peer.raft).await?;
+            transport::connect(&self.context, socket, id, &peer.raft)
+                .await
+                .map(|(_, format)| format)
         });
         match asked.await.unwrap_or_else(|_| Err(io::Error::from(io::ErrorKind::TimedOut).into())) {
             Err(HandshakeError::RejectedByPeer(Rejection::Version { ours, theirs }))

@@ -95,7 +95,7 @@ impl Node {
         volume: Volume,
         state: Arc<dyn StateMachine>,
     ) -> Result<Arc<Self>, StartError> {
-        let NodeConfig { own, listener, key, timings, limits } = config;
+        let NodeConfig { own, listener, key, transport, timings, limits } = config;
         let raft_config = Arc::new(config::raft_config(timings)?);
         let Volume { identity, fatal, metrics } = volume.clone();
         if let Some(successor) = continuation::successor(identity.dir()) {
@@ -122,6 +122,7 @@ impl Node {
         let context = Arc::new(Context {
             identity: identity.clone(),
             key,
+            transport,
             request_timeout: timings.request_timeout(),
             max_backoff: timings.heartbeat(),
             metrics: metrics.clone(),
@@ -297,6 +298,8 @@ impl Node {
             election_max: self.timings.election_max(),
             applied: self.machine.last_applied(),
             has_settings: self.machine.state().observers().is_some(),
+            awaits_first_call: self.context.transport.tls.is_some()
+                && !self.context.leader_contact.has_happened(),
             flushed: self.machine.flushed().last_log_id.map_or(0, |id| id.index),
             purged: self.log.purged().map_or(0, |id| id.index),
             sending: self.context.transfers.sending(),

@@ -157,6 +157,9 @@ pub(super) struct Local {
     pub election_max: Duration,
     pub applied: Option<LogId>,
     pub has_settings: bool,
+    /// Whether the node has TLS, and no leader has called it since its start. The leader in its
+    /// stored vote may reject its certificate, so it must not look ready.
+    pub awaits_first_call: bool,
     pub flushed: u64,
     pub purged: u64,
     pub sending: BTreeMap<u64, SnapshotTransfer>,
@@ -170,6 +173,7 @@ impl Status {
         let membership = &metrics.membership_config;
         let RoleState { role, term, leader } =
             role_state(metrics, local.applied, local.election_max);
+        let leader = leader.filter(|(id, _)| *id == metrics.id || !local.awaits_first_call);
         let committed = index(&metrics.cluster_committed.max(metrics.local_committed));
         let applied = index(&local.applied);
         let mut peers = BTreeMap::new();

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use metafs_tls::Stream;
 use openraft::error::{NetworkError, StreamingError, Unreachable};
 use openraft::raft::SnapshotResponse;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufWriter};
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -120,7 +120,7 @@ impl Drop for Checkpoint {
 
 async fn transmit(
     progress: &mut Progress<'_>,
-    stream: TcpStream,
+    stream: Stream,
     vote: Vote,
     machine: Arc<dyn StateMachine>,
 ) -> io::Result<SnapshotResponse<TypeConfig>> {
@@ -160,7 +160,7 @@ async fn wait_until_full(context: &Context) -> io::Error {
 /// If the receiver follows a newer leader, it rejects the snapshot, and this returns its answer.
 async fn send_checkpoint(
     progress: &mut Progress<'_>,
-    stream: &mut BufWriter<TcpStream>,
+    stream: &mut BufWriter<Stream>,
     vote: Vote,
     machine: Arc<dyn StateMachine>,
 ) -> io::Result<Option<SnapshotResponse<TypeConfig>>> {
@@ -213,7 +213,7 @@ async fn send_checkpoint(
 
 async fn send_file(
     progress: &mut Progress<'_>,
-    stream: &mut BufWriter<TcpStream>,
+    stream: &mut BufWriter<Stream>,
     dir: &Path,
     file: &FileEntry,
     chunk: &mut [u8],
@@ -237,14 +237,14 @@ fn unreadable(error: io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: {error}", answer::DAMAGED))
 }
 
-async fn write_frame(stream: &mut BufWriter<TcpStream>, kind: u8, body: &[u8]) -> io::Result<()> {
+async fn write_frame(stream: &mut BufWriter<Stream>, kind: u8, body: &[u8]) -> io::Result<()> {
     let frame = frame::encode(0, kind, body)?;
     timeout(SEND_TIMEOUT, stream.write_all(&frame)).await?
 }
 
 /// Flushes the stream and waits up to `answer_timeout` for an answer.
 async fn read_answer(
-    stream: &mut BufWriter<TcpStream>,
+    stream: &mut BufWriter<Stream>,
     answer_timeout: Duration,
 ) -> io::Result<SnapshotResponse<TypeConfig>> {
     timeout(SEND_TIMEOUT, stream.flush()).await??;
@@ -280,7 +280,7 @@ mod tests {
     use std::sync::atomic::{AtomicU64, Ordering};
 
     use openraft::vote::RaftLeaderId;
-    use tokio::net::TcpListener;
+    use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
     use crate::net::testing::{KEY, member};
@@ -301,7 +301,7 @@ mod tests {
         let checkpoints = || fs::read_dir(&snapshots).unwrap().count();
 
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap().into();
         let mut progress = Progress { context, to: 2, transfer: SnapshotTransfer::default() };
         let sending = transmit(&mut progress, stream, Vote::new_committed(1, 1), machine);
         // The receiver reads the first message and then stops reading.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use metafs_consensus::{
-    KeyFile, LogLimits, NodeConfig, Peer, ProposeError, RaftRole, StartError, Timings,
+    KeyFile, LogLimits, NodeConfig, Peer, ProposeError, RaftRole, StartError, Timings, Transport,
 };
 use tempfile::TempDir;
 use tokio::net::TcpListener;
@@ -104,7 +104,8 @@ async fn try_start_with(
         tokio::time::sleep(Duration::from_millis(10)).await;
     };
     let (own, key) = (peer.clone(), KeyFile::new(key));
-    start_replica(dir, NodeConfig { own, listener, key, timings, limits }).await
+    let transport = Transport::default();
+    start_replica(dir, NodeConfig { own, listener, key, transport, timings, limits }).await
 }
 
 pub struct Cluster {

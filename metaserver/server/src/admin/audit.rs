@@ -1,5 +1,5 @@
-//! Writes calls of the admin API to the audit log: changes of the cluster, exports, and calls with
-//! a wrong signature or with the key in clear.
+//! Writes calls of the admin API to the audit log: changes of the cluster, exports, calls without
+//! valid credentials, and calls with the key in clear.
 //!
 //! The setting `auditLog` does not affect this. Otherwise an administrator could switch the log off
 //! before a change.
@@ -7,10 +7,10 @@
 use std::net::SocketAddr;
 
 use axum::extract::{ConnectInfo, Request};
-use axum::http::{Method, StatusCode};
+use axum::http::{Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
-use metafs_admin_api::{ForgedRequest, KeyInClear};
+use metafs_admin_api::{Certified, ForgedRequest, KeyInClear};
 use metafs_frontend::audit::{self, Entry};
 
 /// The name for all callers with the cluster key, as the API has no users.
@@ -21,17 +21,27 @@ const UNKNOWN: &str = "unknown";
 pub async fn record(request: Request, next: Next) -> Response {
     let peer = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|info| info.0);
     let (method, path) = (request.method().clone(), request.uri().path().to_owned());
+    let certified = request.extensions().get::<Certified>().is_some();
+    // Every client gets its first challenge with an unsigned `GET /v1/status`.
+    let anonymous = !request.headers().contains_key(header::AUTHORIZATION)
+        && (method != Method::GET || path != "/v1/status");
     let response = next.run(request).await;
     let status = response.status();
     let allowed = status != StatusCode::UNAUTHORIZED;
     let forged = response.extensions().get::<ForgedRequest>().is_some();
     let in_clear = response.extensions().get::<KeyInClear>().is_some();
-    if audit::enabled() && (in_clear || forged || allowed && is_audited(&method, &path)) {
+    if audit::enabled()
+        && (in_clear || forged || anonymous || allowed && is_audited(&method, &path))
+    {
         audit::log(&Entry {
             allowed,
             user: if allowed { ADMIN } else { UNKNOWN },
             real_user: None,
-            auth: if in_clear { "KEY_IN_CLEAR" } else { "KEY" },
+            auth: match (in_clear, certified) {
+                (true, _) => "KEY_IN_CLEAR",
+                (false, true) => "KEY_AND_CERTIFICATE",
+                (false, false) => "KEY",
+            },
             ip: peer.map(|peer| peer.ip().to_canonical()),
             cmd: method.as_str(),
             options: (allowed && !status.is_success()).then_some("failed"),

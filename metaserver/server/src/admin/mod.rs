@@ -24,9 +24,10 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post, put};
 use metafs_admin_api::{
-    ApiError, Done, ErrorCode, Guard, Leader, LogLevel, NodeId, VERSION, VERSION_HEADER,
-    authenticate,
+    ApiError, Credentials, Done, ErrorCode, Guard, Leader, LogLevel, NodeId, VERSION,
+    VERSION_HEADER, authenticate,
 };
+use metafs_config::Config;
 use metafs_consensus::{ClusterError, KeyFile, Peer, ProposeError};
 use metafs_namespace::Op;
 use serde::de::DeserializeOwned;
@@ -35,6 +36,7 @@ pub use members::peer;
 pub use status::readiness;
 pub(crate) use status::server_status;
 
+use crate::certificates;
 use crate::logging::LogFilter;
 use crate::replica::Replica;
 use crate::state::ServerState;
@@ -122,10 +124,13 @@ impl From<ClusterError> for AdminError {
     }
 }
 
-pub fn router(admin: AdminState, key: Arc<KeyFile>, allow_key_in_clear: bool) -> Router {
-    let guard = guard(key).allow_key_in_clear(allow_key_in_clear);
+pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
+    let guard = guard(key)
+        .allow_key_in_clear(config.allow_key_in_clear)
+        .require_certificate(!config.security.allow_signed_admin_calls);
     Router::new()
         .route("/v1/status", get(status::get))
+        .route("/v1/credentials", get(credentials))
         .route("/v1/init", post(members::init))
         .route("/v1/learners", post(members::add_learner))
         .route("/v1/voters", put(members::set_voters))
@@ -192,6 +197,16 @@ fn parse<T: DeserializeOwned>(body: &Bytes) -> Result<T, AdminError> {
 
 fn done(applied_index: u64) -> axum::Json<Done> {
     axum::Json(Done { applied_index: Some(applied_index) })
+}
+
+async fn credentials(
+    State(admin): State<AdminState>,
+) -> Result<axum::Json<Credentials>, AdminError> {
+    let peers = admin.server.peers();
+    let key = peers.key().read();
+    let key = key.map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
+    let tls = peers.tls().and_then(certificates::status);
+    Ok(axum::Json(Credentials { keys: key.fingerprints(), tls }))
 }
 
 async fn verify(State(admin): State<AdminState>) -> Result<axum::Json<Done>, AdminError> {

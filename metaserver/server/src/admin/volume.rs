@@ -197,6 +197,6 @@ async fn former_members(admin: &AdminState, own: &Status) -> Result<Vec<Status>,
 }
 
 async fn stop(admin: &AdminState, former: &Status) -> anyhow::Result<Done> {
-    let client = admin.server.peers().client(&former.own.admin).await?;
+    let client = admin.server.peers().client(&former.own.admin)?;
     Ok(client.set_aside(&SetAsideRequest { node_id: former.node_id }).await?)
 }

@@ -11,7 +11,9 @@
 //! These messages never change, and a reader ignores bytes after those that it knows. So a server
 //! of metafs 0.1.0, which knows one version, reads only the oldest one.
 //!
-//! The secret is derived from the key for this protocol only ([`Purpose::Raft`]).
+//! The secret is derived from the key for this protocol only ([`Purpose::Raft`]). With TLS, the
+//! transcript ends with the session's `binding`. So a holder of a certificate without the key
+//! cannot pass the proofs on between two members.
 //!
 //! Each side compares the other's last log id with its high-water mark ([`crate::high_water`]). It
 //! reads the mark before it receives the log id, because the mark may rise in between. If the
@@ -50,7 +52,13 @@ pub const REJECTED: u8 = 5;
 #[derive(Debug, thiserror::Error)]
 pub enum HandshakeError {
     #[error(transparent)]
-    Io(#[from] io::Error),
+    Io(io::Error),
+    #[error("TLS fails: {0}")]
+    Tls(metafs_tls::Error),
+    #[error("the other server does not answer with TLS; it may lack security.tls: {0}")]
+    NoTls(io::Error),
+    #[error("members must call with TLS: the caller needs security.tls.mode prefer or require")]
+    ClearText,
     /// The bytes are of another protocol, or damaged.
     #[error("not a handshake between members: {0}")]
     Malformed(&'static str),
@@ -69,6 +77,12 @@ pub enum HandshakeError {
     /// A server without a cluster does not connect to others.
     #[error("this volume does not belong to a cluster yet")]
     NoCluster,
+}
+
+impl From<io::Error> for HandshakeError {
+    fn from(error: io::Error) -> Self {
+        metafs_tls::cause(&error).map_or(Self::Io(error), Self::Tls)
+    }
 }
 
 /// Why a server rejects a connection.
@@ -179,18 +193,20 @@ fn check_high_water(node: u64, confirmed: Option<LogId>, proof: &Proof) -> Optio
 pub async fn connect<S>(
     context: &Context,
     stream: &mut S,
+    binding: &[u8],
     to: u64,
 ) -> Result<Format, HandshakeError>
 where
     S: AsyncRead + AsyncWrite + Unpin,
 {
-    connect_with(protocol::offer(&context.identity), context, stream, to).await
+    connect_with(protocol::offer(&context.identity), context, stream, binding, to).await
 }
 
 async fn connect_with<S>(
     offer: FormatRange,
     context: &Context,
     stream: &mut S,
+    binding: &[u8],
     to: u64,
 ) -> Result<Format, HandshakeError>
 where
@@ -214,7 +230,7 @@ where
     if !offer.contains(agreed) {
         return Err(HandshakeError::Malformed("a version that was not offered"));
     }
-    let transcript = Transcript { secret, hello, challenge: challenge.body.to_vec() };
+    let transcript = Transcript { secret, hello, challenge: [&challenge.body, binding].concat() };
     let confirmed = context.high_water.get(to);
     send(stream, PROOF, &transcript.prove(b"client", context)?).await?;
     let welcome: Proof = match expect(&receive(stream).await?, WELCOME) {
@@ -239,17 +255,22 @@ pub fn decode_rejection(body: &[u8]) -> io::Result<Rejection> {
 }
 
 /// Performs the handshake as a server. Returns the node id of the client.
-pub async fn accept<S>(context: &Context, stream: &mut S) -> Result<u64, HandshakeError>
+pub async fn accept<S>(
+    context: &Context,
+    stream: &mut S,
+    binding: &[u8],
+) -> Result<u64, HandshakeError>
 where
     S: AsyncRead + AsyncWrite + Unpin,
 {
-    accept_with(protocol::offer(&context.identity), context, stream).await
+    accept_with(protocol::offer(&context.identity), context, stream, binding).await
 }
 
 async fn accept_with<S>(
     offer: FormatRange,
     context: &Context,
     stream: &mut S,
+    binding: &[u8],
 ) -> Result<u64, HandshakeError>
 where
     S: AsyncRead + AsyncWrite + Unpin,
@@ -294,7 +315,7 @@ where
         .map(|secret| Transcript {
             secret,
             hello: hello.body.to_vec(),
-            challenge: challenge.clone(),
+            challenge: [&challenge, binding].concat(),
         })
         .find(|transcript| matches!(transcript.is_valid(b"client", &proof), Ok(true)));
     let Some(transcript) = proven else { return reject(stream, Rejection::Key).await };
@@ -321,6 +342,17 @@ where
     }
     send(stream, WELCOME, &transcript.prove(b"server", context)?).await?;
     Ok(parsed.from)
+}
+
+/// Answers the HELLO of a client without TLS, so that its log has the cause.
+pub async fn reject_clear_text<S, T>(stream: &mut S) -> Result<T, HandshakeError>
+where
+    S: AsyncRead + AsyncWrite + Unpin,
+{
+    receive(stream).await?;
+    let error = HandshakeError::ClearText;
+    let _ = send(stream, REJECTED, &Rejection::Internal(error.to_string())).await;
+    Err(error)
 }
 
 async fn reject<S: AsyncWrite + Unpin, T>(

@@ -10,7 +10,7 @@ type Results = (Result<Format, HandshakeError>, Result<u64, HandshakeError>);
 
 async fn handshake(client: &Member, server: &Member, to: u64) -> Results {
     let (mut a, mut b) = tokio::io::duplex(4096);
-    tokio::join!(connect(&client.context, &mut a, to), accept(&server.context, &mut b))
+    tokio::join!(connect(&client.context, &mut a, &[], to), accept(&server.context, &mut b, &[]))
 }
 
 #[tokio::test]
@@ -63,7 +63,7 @@ async fn connection_to_another_volume_is_rejected() {
     ));
     assert_eq!(other.context.identity.cluster_id(), None);
     let (mut end, _other) = tokio::io::duplex(4096);
-    let without_cluster = connect(&other.context, &mut end, 1).await;
+    let without_cluster = connect(&other.context, &mut end, &[], 1).await;
     assert!(matches!(without_cluster, Err(HandshakeError::NoCluster)));
 }
 
@@ -95,8 +95,8 @@ async fn with_offers(client: (&Member, [u32; 2]), server: (&Member, [u32; 2])) -
         |[oldest, newest]: [u32; 2]| FormatRange { oldest: Format(oldest), newest: Format(newest) };
     let ((mut a, mut b), to) = (tokio::io::duplex(4096), server.0.context.identity.node_id());
     tokio::join!(
-        connect_with(offer(client.1), &client.0.context, &mut a, to),
-        accept_with(offer(server.1), &server.0.context, &mut b),
+        connect_with(offer(client.1), &client.0.context, &mut a, &[], to),
+        accept_with(offer(server.1), &server.0.context, &mut b, &[]),
     )
 }
 
@@ -134,7 +134,7 @@ async fn hello_of_0_1_0_gets_its_version_until_the_raise() {
         let hello = [&b"MFSR\x05\x03one\x01\x02"[..], &[0; 32]].concat();
         a.write_all(&frame::encode(0, HELLO, &hello).unwrap()).await.unwrap();
         a.shutdown().await.unwrap();
-        accept(&server.context, &mut b).await.unwrap_err();
+        accept(&server.context, &mut b, &[]).await.unwrap_err();
         expect(&receive(&mut a).await.unwrap(), CHALLENGE).map(|c: Challenge| c.version)
     };
     assert_eq!(answer().await.unwrap(), 5);
@@ -151,6 +151,15 @@ async fn bytes_of_another_protocol_are_an_error() {
         let (mut a, mut b) = tokio::io::duplex(4096);
         a.write_all(bytes).await.unwrap();
         a.shutdown().await.unwrap();
-        assert!(accept(&server.context, &mut b).await.is_err());
+        assert!(accept(&server.context, &mut b, &[]).await.is_err());
     }
+}
+
+#[tokio::test]
+async fn proof_from_another_tls_session_is_rejected() {
+    let [one, other] = [(); 2].map(|()| member(KEY, Some("one")));
+    let ((mut a, mut b), to) = (tokio::io::duplex(4096), other.context.identity.node_id());
+    let (_, server) =
+        tokio::join!(connect(&one.context, &mut a, b"1", to), accept(&other.context, &mut b, b"2"));
+    assert!(matches!(server, Err(HandshakeError::RejectedPeer(Rejection::Key))));
 }
