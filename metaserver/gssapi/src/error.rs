@@ -32,8 +32,9 @@ pub struct Error {
 ///
 /// Its numeric codes are of no use: they change when one occurs both with and without SPNEGO. The
 /// messages are in English, because the process sets no locale.
-const CAUSES: [(&str, ErrorKind); 8] = [
+const CAUSES: [(&str, ErrorKind); 9] = [
     ("keytab", ErrorKind::WrongKey),
+    ("decrypt integrity check failed", ErrorKind::WrongKey),
     ("password incorrect", ErrorKind::WrongKey),
     ("preauthentication failed", ErrorKind::WrongKey),
     ("clock skew", ErrorKind::Clock),

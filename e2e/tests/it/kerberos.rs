@@ -1,0 +1,169 @@
+//! The binding of GSSAPI and its mechanism of SASL, with a real KDC.
+//!
+//! The library takes its configuration from the environment. So each test starts a KDC, and then
+//! runs itself again in the KDC's directory.
+
+use std::time::Duration;
+use std::{env, fs, thread};
+
+use metafs_e2e::kdc::{Kdc, REALM};
+use metafs_gssapi::{Acceptor, AcceptorConfig, Context, ErrorKind};
+use metafs_sasl::Protection::{Authentication, Integrity, Privacy};
+use metafs_sasl::{SaslError, gssapi};
+use rand::rngs::StdRng;
+use rand::{Rng as _, SeedableRng as _};
+use tokio::process::Command;
+
+const ALICE: &str = "alice@METAFS.TEST";
+const RPC: &str = "nn/127.0.0.1@METAFS.TEST";
+const HTTP: &str = "HTTP/127.0.0.1@METAFS.TEST";
+
+async fn with_kdc(test: impl Future<Output = ()>) {
+    const INNER: &str = "METAFS_TEST_HAS_KDC";
+    if env::var_os(INNER).is_some() {
+        return test.await;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let kdc = Kdc::start(dir.path(), &[[127, 0, 0, 1].into()]).await.unwrap();
+    let mut command = kdc.command("alice", env::current_exe().unwrap().to_str().unwrap());
+    command.env(INNER, "1").args(["--ignored", "--exact", thread::current().name().unwrap()]);
+    let output = command.output().await.unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(text.contains("ok. 1 passed"), "{}: {text}", output.status);
+}
+
+fn config() -> AcceptorConfig {
+    AcceptorConfig {
+        keytab: "server.keytab".into(),
+        principal: RPC.into(),
+        http_principal: None,
+        replay_cache: Some("replays".into()),
+    }
+}
+
+fn ticket(service: &str) -> (Context, Vec<u8>) {
+    Context::initiate("alice.keytab".as_ref(), ALICE, service).unwrap()
+}
+
+async fn kadmin(query: &str) {
+    let output = Command::new("kadmin.local").args(["-r", REALM]).args(query.split(' ')).output();
+    let output = output.await.unwrap();
+    assert!(output.status.success(), "{output:?}");
+}
+
+#[tokio::test]
+#[ignore = "needs MIT's KDC"]
+async fn errors_name_the_keytab_or_the_principal_and_a_new_keytab_applies_at_once() {
+    with_kdc(async {
+        use ErrorKind::{Keytab, Library, Principal, WrongKey};
+        for (config, kind, text) in [
+            (AcceptorConfig { keytab: "none".into(), ..config() }, Keytab, "none: No such file"),
+            (AcceptorConfig { keytab: "krb5.conf".into(), ..config() }, Keytab, "format"),
+            (AcceptorConfig { keytab: "bob.keytab".into(), ..config() }, Principal, RPC),
+            (AcceptorConfig { principal: ALICE.into(), ..config() }, Principal, "SERVICE/HOST"),
+            (AcceptorConfig { http_principal: Some("H/a@R".into()), ..config() }, Principal, "H/a"),
+            (AcceptorConfig { replay_cache: Some("no/r".into()), ..config() }, Library, "replay"),
+        ] {
+            let error = Acceptor::new(config).unwrap_err();
+            assert!(error.kind == kind && error.message.contains(text), "{error:?}");
+        }
+        let acceptor = Acceptor::new(config()).unwrap();
+        acceptor.check_with_kdc().unwrap();
+        kadmin(&format!("ktadd -k new.keytab {RPC}")).await;
+        for flag in ["+requires_preauth", "-requires_preauth"] {
+            kadmin(&format!("modprinc {flag} {RPC}")).await;
+            let error = acceptor.check_with_kdc().unwrap_err();
+            assert_eq!(error.kind, WrongKey, "{error}");
+        }
+        let error = acceptor.accept(ticket(RPC).1).await.unwrap_err();
+        assert_eq!((error.kind, acceptor.last_problem()), (WrongKey, Some(error)));
+
+        fs::rename("new.keytab", "server.keytab").unwrap();
+        assert_eq!(acceptor.accept(ticket(RPC).1).await.unwrap().principal, ALICE);
+        assert_eq!((acceptor.last_problem(), acceptor.check_with_kdc()), (None, Ok(())));
+        kadmin(&format!("delprinc -force {RPC}")).await;
+        assert_eq!(acceptor.check_with_kdc().unwrap_err().kind, Principal);
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "needs MIT's KDC"]
+async fn a_ticket_is_accepted_once_in_time_whole_and_by_its_service() {
+    with_kdc(async {
+        let acceptor = Acceptor::new(config()).unwrap();
+        let [rpc, http, late] = [RPC, HTTP, RPC].map(|service| ticket(service).1);
+        assert_eq!(acceptor.accept(rpc.clone()).await.unwrap().principal, ALICE);
+        assert_eq!(acceptor.accept_http(http.clone()).await.unwrap().principal, ALICE);
+        for replay in [acceptor.accept(rpc).await, acceptor.accept_http(http.clone()).await] {
+            assert!(replay.unwrap_err().message.contains("replay"));
+        }
+        acceptor.accept(ticket(HTTP).1).await.unwrap_err();
+        assert!(acceptor.accept_http(ticket(RPC).1).await.unwrap_err().message.contains(RPC));
+
+        let mut random = StdRng::seed_from_u64(1);
+        for at in 0..http.len() {
+            let mut altered = http.clone();
+            altered[at] ^= random.random_range(1..=u8::MAX);
+            acceptor.accept_http(altered).await.unwrap_err();
+        }
+        for length in (0..late.len()).step_by(7) {
+            acceptor.accept(late[..length].to_vec()).await.unwrap_err();
+        }
+
+        let config = fs::read_to_string("krb5.conf").unwrap();
+        fs::write("krb5.conf", config.replace("rdns", "clockskew = 1\nrdns")).unwrap();
+        // The token must be older than the allowed difference.
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        let error = acceptor.accept(late).await.unwrap_err();
+        assert_eq!(error.kind, ErrorKind::Clock, "{error}");
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "needs MIT's KDC"]
+async fn a_client_gets_only_an_offered_protection_and_must_keep_to_it() {
+    with_kdc(async {
+        let acceptor = Acceptor::new(config()).unwrap();
+        let agree = async |allowed: &[_], choice: &[u8]| {
+            let (mut client, token) = ticket(RPC);
+            let mut accepted = acceptor.accept(token).await.unwrap();
+            client.unwrap(&gssapi::offer(&mut accepted, allowed).unwrap(), false).unwrap();
+            let choice = client.wrap(choice, false).unwrap();
+            gssapi::agree(accepted, allowed, &choice).map(|agreement| (client, agreement))
+        };
+        let all = [Authentication, Integrity, Privacy];
+        for (allowed, bits, expected) in [
+            (&all[..], 1, Some((None, true))),
+            (&all, 2, Some((Some(Integrity), false))),
+            // As the Go client.
+            (&all, 7, Some((Some(Privacy), true))),
+            (&[Privacy], 7, Some((Some(Privacy), false))),
+            (&[Privacy], 3, None),
+            (&all, 0, None),
+        ] {
+            let result = agree(allowed, &[bits, 1, 0, 0]).await.ok().map(|(_, agreement)| {
+                (agreement.layer.map(|layer| layer.protection()), agreement.allows_unwrapped)
+            });
+            assert_eq!(result, expected, "{bits} of {allowed:?}");
+        }
+        assert_eq!(agree(&all, b"\x04\x01\0\0hdfs").await.unwrap_err(), SaslError::OtherUser);
+        assert!(matches!(agree(&all, &[4]).await, Err(SaslError::Malformed(_))));
+
+        for fault in ["repeated", "skipped", "altered", "not encrypted"] {
+            let (mut client, agreement) = agree(&all, &[4, 1, 0, 0]).await.unwrap();
+            let mut server = agreement.layer.unwrap();
+            assert_eq!(client.unwrap(&server.wrap(b"text").unwrap(), true).unwrap(), b"text");
+            let mut wrapped = client.wrap(b"text", fault != "not encrypted").unwrap();
+            match fault {
+                "repeated" => assert_eq!(server.unwrap(&wrapped).unwrap(), b"text"),
+                "skipped" => wrapped = client.wrap(b"text", true).unwrap(),
+                "altered" => wrapped[20] ^= 1,
+                _ => {}
+            }
+            assert!(server.unwrap(&wrapped).is_err(), "{fault}");
+        }
+    })
+    .await;
+}
