@@ -9,6 +9,7 @@ impl Form for bool {}
 impl Form for u8 {}
 impl Form for u32 {}
 impl Form for u64 {}
+impl Form for i64 {}
 impl Form for String {}
 impl Form for Format {}
 

@@ -5,8 +5,12 @@ use std::sync::Arc;
 
 use metafs_datanodes::Datanodes;
 use metafs_namespace::blocks::{Block, BlockPool};
+use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{CallId, Caller, Failure, FsError, Mutation, Reply, Rows, Settings, View};
 use metafs_types::{Role, SafeMode};
+
+use crate::groups::GroupSource;
+use crate::security::settings::Security;
 
 /// A view of committed rows, independent of how they are stored.
 pub type CommittedView<'a> = View<'a, dyn Rows + 'a>;
@@ -127,4 +131,21 @@ pub trait Backend: Send + Sync + 'static {
     /// # Errors
     /// Standby or Retriable while there is none yet.
     fn block_pool(&self) -> impl Future<Output = Result<BlockPool, FsError>> + Send;
+
+    /// Returns how this server authenticates.
+    fn security(&self) -> &Security;
+
+    /// Returns where users have groups besides those in the settings.
+    fn groups(&self) -> Option<&dyn GroupSource> {
+        None
+    }
+
+    /// Returns the cluster time, ms since the epoch.
+    fn time_ms(&self) -> i64;
+
+    /// Replicates a change of delegation tokens or of their keys.
+    ///
+    /// # Errors
+    /// As [`Self::mutate`].
+    fn change_tokens(&self, op: TokenOp) -> impl Future<Output = Result<Reply, FsError>> + Send;
 }

@@ -6,6 +6,7 @@
 //! - [`Connections`]: the limits of connections and memory for all clients together.
 //! - [`burst`]: when a connection sends its responses.
 //! - [`Identity`] and [`Impersonation`]: who a client is, and for whom it may act.
+//! - [`security`]: how the server authenticates, delegation tokens, and the keys of tokens.
 //! - [`audit`]: the audit log.
 //! - [`checksum`], [`erasure_coding`], [`safe_mode`], [`snapshots`], [`storage_policy`], [`walk`]:
 //!   rules that both protocols need.
@@ -18,10 +19,12 @@ pub mod burst;
 mod call_metrics;
 pub mod checksum;
 mod connections;
+pub mod counts;
 pub mod data_transfer;
 mod datanodes;
 pub mod deadline;
 pub mod erasure_coding;
+pub mod groups;
 mod ha;
 mod host_names;
 pub mod http;
@@ -31,6 +34,7 @@ pub mod memory_backend;
 mod metrics;
 pub mod port;
 pub mod safe_mode;
+pub mod security;
 pub mod snapshots;
 pub mod storage_policy;
 mod superuser;
@@ -50,5 +54,6 @@ pub use identity::{AuthMethod, Identity};
 pub use impersonation::{Impersonation, ImpersonationError};
 pub use metafs_types::{Role, SafeMode};
 pub use metrics::{ActiveGauge, GaugeGuard, PortMetrics};
+pub use security::Security;
 pub use superuser::require_superuser;
 pub use visitor::Visitor;

@@ -2,17 +2,22 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use futures::FutureExt as _;
+use metafs_cluster_key::{ClusterKey, Purpose};
 use metafs_datanodes::Datanodes;
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
-    Batch, CallId, Caller, Command, ErrorKind, Failure, FsError, MemoryRows, Mutation, Op, Reply,
-    Rows, RowsError, Settings, View,
+    Batch, CallId, Caller, Command, ErrorKind, Failure, Format, FsError, MemoryRows, Mutation, Op,
+    Reply, Rows, RowsError, Settings, View,
 };
 use parking_lot::RwLock;
 
+use crate::groups::GroupSource;
+use crate::security::{Keyring, Security, housekeeping};
 use crate::{Backend, CommittedView, Freshness, HaError, HaService, Role, SafeMode, Space};
 
 /// A server without Raft. It is active unless a test changes its state.
@@ -27,6 +32,10 @@ pub struct MemoryBackend {
     query_pause: tokio::sync::RwLock<()>,
     datanodes: Datanodes,
     last_access: RwLock<Option<String>>,
+    pub(crate) security: Security,
+    groups: Option<Arc<dyn GroupSource>>,
+    /// Added to the wall clock.
+    time_offset: RwLock<Duration>,
 }
 
 fn storage_error(error: RowsError) -> FsError {
@@ -34,6 +43,25 @@ fn storage_error(error: RowsError) -> FsError {
 }
 
 impl MemoryBackend {
+    /// A server that authenticates. It has the newest format and keys, but no settings yet.
+    pub fn secure(security: Security) -> Self {
+        let keyring = Keyring::with(|| Ok(vec![ClusterKey::from("test").secret(Purpose::Seal)]));
+        let backend = Self { security: Security { keyring, ..security }, ..Self::default() };
+        assert_eq!(backend.apply(Op::RaiseFormat(Format::NEWEST)), Ok(Reply::Done));
+        assert_eq!(housekeeping::update_keys(&backend).now_or_never(), Some(Ok(())));
+        backend
+    }
+
+    /// Sets [`Backend::groups`].
+    pub fn with_groups(self, groups: Arc<dyn GroupSource>) -> Self {
+        Self { groups: Some(groups), ..self }
+    }
+
+    /// Moves the cluster time ahead.
+    pub fn advance_time(&self, by: Duration) {
+        *self.time_offset.write() += by;
+    }
+
     /// Changes the state. [`Role::None`] means that there is no leader.
     pub fn set_state(&self, state: Role) {
         *self.state.write() = Some(state);
@@ -59,8 +87,7 @@ impl MemoryBackend {
     /// # Errors
     /// The error of the namespace.
     pub fn apply(&self, op: Op) -> Result<Reply, FsError> {
-        let time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let time_ms = i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
+        let time_ms = self.time_ms();
         let mut rows = self.rows.write();
         let (result, changes) = {
             let mut batch = Batch::new(&*rows).map_err(storage_error)?;
@@ -202,6 +229,24 @@ impl Backend for MemoryBackend {
             gaps: Vec::new(),
         })))?;
         find()?.ok_or_else(|| FsError::new(ErrorKind::Retriable, "There is no block pool"))
+    }
+
+    fn security(&self) -> &Security {
+        &self.security
+    }
+
+    fn groups(&self) -> Option<&dyn GroupSource> {
+        self.groups.as_deref()
+    }
+
+    fn time_ms(&self) -> i64 {
+        let time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        i64::try_from((time + *self.time_offset.read()).as_millis()).unwrap_or(i64::MAX)
+    }
+
+    async fn change_tokens(&self, op: TokenOp) -> Result<Reply, FsError> {
+        self.check("WRITE", Freshness::Linearizable)?;
+        self.apply(Op::Tokens(op))
     }
 }
 

@@ -189,6 +189,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             Op::RaiseFormat(format) => self.raise_format(*format),
             Op::Survey(step) => self.housekeeping(|batch| batch.survey(step)),
             Op::RecordAccess { inode } => self.housekeeping(|batch| batch.record_access(*inode)),
+            Op::Tokens(op) => self.change_tokens(op),
         };
         match result {
             Ok(reply) => Ok(Ok(reply)),

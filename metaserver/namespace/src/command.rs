@@ -21,6 +21,7 @@ use crate::error::{ErrorKind, FsError};
 use crate::principal::check_name;
 use crate::settings::{DatanodeSettings, DeclaredRole, MAX_XATTR_SIZE, Settings};
 use crate::storage_type::StorageType;
+use crate::tokens::TokenOp;
 use crate::xattr::{self, XAttrName};
 
 /// An operation with the leader's time.
@@ -98,6 +99,7 @@ pub enum Op {
     RecordAccess {
         inode: u64,
     },
+    Tokens(TokenOp),
 }
 
 /// An operation with which the leader, a DataNode or an administrator manages blocks.

@@ -39,6 +39,8 @@ pub enum ErrorKind {
     TypeQuotaExceeded,
     /// A listing is to continue after an inode that was deleted.
     StartAfterNotFound,
+    /// A token has expired, was cancelled, or is forged. The client gives up.
+    InvalidToken,
 }
 
 impl ErrorKind {
@@ -74,6 +76,7 @@ impl ErrorKind {
             RecoveryInProgress => "org.apache.hadoop.hdfs.protocol.RecoveryInProgressException",
             LeaseExpired => "org.apache.hadoop.hdfs.server.namenode.LeaseExpiredException",
             Acl => "org.apache.hadoop.hdfs.protocol.AclException",
+            InvalidToken => "org.apache.hadoop.security.token.SecretManager$InvalidToken",
             Io => "java.io.IOException",
             Standby => "org.apache.hadoop.ipc.StandbyException",
             Retriable => "org.apache.hadoop.ipc.RetriableException",

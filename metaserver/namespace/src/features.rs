@@ -56,3 +56,6 @@ pub const RESERVED_PATHS: Feature = Feature { format: Format::V4, name: "A reser
 /// [`crate::Mutation::SetRollingUpgrade`].
 pub const ROLLING_UPGRADE: Feature =
     Feature { format: Format::V4, name: "A rolling upgrade of DataNodes" };
+
+/// Delegation tokens, and the keys of all tokens; see [`crate::tokens`].
+pub const TOKENS: Feature = Feature { format: Format::V4, name: "Authentication with tokens" };

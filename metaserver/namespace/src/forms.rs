@@ -12,7 +12,7 @@ use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::differences::Differences;
 use crate::features::{
     ACCESS_TIMES, BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH, MIN_BLOCK_SIZE, PROXY_USERS,
-    RESERVED_SPACE, ROLLING_UPGRADE, STORAGE_POLICY, TRASH_CHECKPOINTS, TYPE_QUOTA,
+    RESERVED_SPACE, ROLLING_UPGRADE, STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -20,6 +20,8 @@ use crate::reply::{FileStatus, Reply};
 use crate::settings::{DatanodeSettings, ProxyUser, Settings};
 use crate::state::{Lease, State};
 use crate::storage_type::StoredTypeQuotas;
+use crate::token_keys::Keys;
+use crate::tokens::StoredToken;
 
 form!(Settings {
     1 => min_block_size since MIN_BLOCK_SIZE,
@@ -28,7 +30,11 @@ form!(Settings {
     4 => trash_checkpoint_interval_minutes since TRASH_CHECKPOINTS,
     5 => proxy_users since PROXY_USERS,
 } from_format_1 heads::settings);
-form!(State { 1 => format since Feature::FORMAT_VERSION } from_format_1 heads::state);
+form!(State {
+    1 => format since Feature::FORMAT_VERSION,
+    2 => keys_version since TOKENS,
+    3 => tokens_from_ms since TOKENS,
+} from_format_1 heads::state);
 form!(Inode {
     1 => storage_policy since STORAGE_POLICY,
     2 => reserved since RESERVED_SPACE,
@@ -45,9 +51,11 @@ form!(Dentry);
 form!(Differences);
 form!(FileBlock);
 form!(Jump);
+form!(Keys);
 form!(Lease);
 form!(ProxyUser);
 form!(RestoreState);
+form!(StoredToken);
 form!(StoredTypeQuotas);
 form!(UploadProgress);
 
@@ -76,6 +84,7 @@ macro_rules! with_content {
             | Op::RaiseFormat(_)
             | Op::Survey(_)
             | Op::RecordAccess { .. }
+            | Op::Tokens(_)
             | Op::Blocks(
                 BlockOp::StartRecovery(_)
                 | BlockOp::CommitRecovery(_)
@@ -107,6 +116,7 @@ impl Form for Op {
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
             Op::Survey(_) => Some(DIFFERENCES),
             Op::RecordAccess { .. } => Some(ACCESS_TIMES),
+            Op::Tokens(_) => Some(TOKENS),
             _ => with_content!(self, content => content.needs(), None),
         }
     }

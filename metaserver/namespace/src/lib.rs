@@ -9,6 +9,7 @@
 //! - [`View`] answers queries. The frontends use it.
 //! - [`keys`] defines the keys of rows, `forms` the encoding of values and commands, and
 //!   [`features`] what needs which format version.
+//! - [`tokens`] has the delegation tokens, and [`token_keys`] the keys that sign tokens.
 //! - [`format_1`] reads what the first release stored.
 
 pub mod access;
@@ -49,6 +50,8 @@ pub mod subtree;
 pub mod survey;
 #[cfg(test)]
 mod test_inodes;
+pub mod token_keys;
+pub mod tokens;
 mod usage;
 mod view;
 pub mod xattr;
@@ -67,4 +70,4 @@ pub use rows::{
     read_state,
 };
 pub use settings::Settings;
-pub use view::{Page, View};
+pub use view::{ListCheck, Page, View};

@@ -49,6 +49,12 @@ pub struct State {
     /// The format version of the cluster. It never falls.
     #[serde(skip)]
     pub format: Format,
+    /// The version of the sealed keys of tokens; 0: there are none.
+    #[serde(skip)]
+    pub keys_version: u64,
+    /// No delegation token expires before this time. Scans start here, as at [`Self::reap_from`].
+    #[serde(skip)]
+    pub tokens_from_ms: i64,
 }
 
 /// The current generation of the retry cache.
@@ -111,6 +117,8 @@ impl State {
             subtree_checks: Arc::default(),
             admission: Admission::Undecided,
             format: Format::default(),
+            keys_version: 0,
+            tokens_from_ms: 0,
         }
     }
 

@@ -2,6 +2,8 @@
 //!
 //! Their JSON form is part of the admin API. A new field needs a default, because the operator and
 //! `metactl` also read the answers of older servers.
+//!
+//! [`token`] has the forms of delegation tokens, which the servers and `metactl` share.
 
 #![warn(missing_docs)]
 
@@ -10,8 +12,11 @@ mod continuation;
 mod datanodes;
 mod integrity;
 mod node_id;
+mod security;
 mod status;
+pub mod token;
 mod trash;
+pub mod writable;
 
 pub use backup::{
     Backup, BackupOwner, BackupStatus, Problem, ProblemReport, Progress, RecoveryState,
@@ -24,6 +29,7 @@ pub use datanodes::{
 pub use integrity::{Integrity, Verification};
 pub use metafs_format::{Feature, Format, FormatRange};
 pub use node_id::NodeId;
+pub use security::{SecurityProblem, SecurityReason};
 pub use status::{
     Build, Health, Leader, Member, MemberFields, MemberProgress, NamespaceStats, Phase, Role,
     Status,

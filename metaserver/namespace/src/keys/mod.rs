@@ -25,7 +25,7 @@ const USUAL_VALUE: usize = 96;
 
 /// Tags of the tables: the first byte of each key.
 pub mod table {
-    /// State, settings, retry cache and backup; not in the checksum.
+    /// State, settings, retry cache, tokens and backup; not in the checksum.
     pub const META: u8 = 0x00;
     /// (parent, name) -> dentry.
     pub const DENTRY: u8 = 0x01;
@@ -86,6 +86,14 @@ pub const SURVEY_KEY: &[u8] = b"\x00survey";
 pub(crate) const TRASH_KEY: &[u8] = b"\x00trash";
 /// Key of the start time of a rolling upgrade, while one is in progress.
 pub(crate) const ROLLING_UPGRADE_KEY: &[u8] = b"\x00rollingupgrade";
+/// Key of the sealed [`crate::token_keys::Keys`].
+pub const SEALED_KEYS_KEY: &[u8] = b"\x00sealed";
+/// Prefix of the keys of [`token`].
+const TOKEN_PREFIX: &[u8] = b"\x00tokenid";
+/// Prefix of the keys of [`token_expiry`].
+pub(crate) const TOKEN_EXPIRY_PREFIX: &[u8] = b"\x00tokenexpiry";
+/// Prefix of the keys of [`token_count`].
+const TOKEN_COUNT_PREFIX: &[u8] = b"\x00tokencount";
 /// Prefix of the keys of the retry cache.
 pub const RETRY_PREFIX: &[u8] = b"\x00retry";
 /// Value of rows whose key contains all information.
@@ -256,6 +264,27 @@ pub fn lease_time_parts(key: &[u8]) -> Option<(i64, &str)> {
     let sortable = u64::from_be_bytes(key.get(1..9)?.try_into().ok()?);
     let holder = std::str::from_utf8(key.get(9..)?).ok()?;
     Some(((sortable ^ (1 << 63)) as i64, holder))
+}
+
+/// Key of a [`crate::tokens::StoredToken`].
+pub(crate) fn token(id: &[u8; 16]) -> Vec<u8> {
+    [TOKEN_PREFIX, id].concat()
+}
+
+/// Key that sorts the tokens by their expiry.
+pub(crate) fn token_expiry(expires_ms: i64, id: &[u8; 16]) -> Vec<u8> {
+    [TOKEN_EXPIRY_PREFIX, &(expires_ms ^ i64::MIN).to_be_bytes(), id].concat()
+}
+
+/// Time and id in a key of [`token_expiry`]; `None` for other keys.
+pub(crate) fn token_expiry_parts(key: &[u8]) -> Option<(i64, [u8; 16])> {
+    let (time, id) = key.strip_prefix(TOKEN_EXPIRY_PREFIX)?.split_first_chunk()?;
+    Some((i64::from_be_bytes(*time) ^ i64::MIN, id.try_into().ok()?))
+}
+
+/// Key of the number of a user's tokens.
+pub(crate) fn token_count(owner: &str) -> Vec<u8> {
+    [TOKEN_COUNT_PREFIX, owner.as_bytes()].concat()
 }
 
 /// Prefix of the keys of one generation of the retry cache.

@@ -114,6 +114,8 @@ fn values_keep_their_bytes() {
         backup_checksum: 5,
         state_id_base: 300,
         leases_restarted_ms: 2,
+        keys_version: 0,
+        tokens_from_ms: 0,
         subtree_checks: Arc::from([SubtreeCheck {
             id: 16399,
             directory: 16390,

@@ -27,6 +27,7 @@ mod restore;
 mod roles;
 mod safe_mode;
 mod subtree_checks;
+mod tokens;
 mod truncate;
 mod xattrs;
 

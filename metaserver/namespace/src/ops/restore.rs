@@ -320,6 +320,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             subtree_checks: _,
             admission: _,
             format: _,
+            keys_version: _,
+            tokens_from_ms: _,
         } = &mut self.state;
         (*checksum, *backup_checksum, *open_files) = (0, 0, 0);
         (*reap_roots, *reap_from) = (0, u64::MAX);

@@ -5,6 +5,7 @@
 mod block_scan;
 mod blocks;
 mod inodes;
+mod listable;
 mod listing;
 
 use std::borrow::Cow;
@@ -32,6 +33,7 @@ use crate::state::State;
 use crate::usage::disk_consumed;
 use crate::xattr::{self, RequestedXAttrs, Scope, XAttr, XAttrName};
 
+pub use listable::ListCheck;
 pub use listing::Page;
 
 /// The committed namespace.
@@ -85,6 +87,11 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// The format version of the cluster.
     pub fn format(&self) -> Format {
         self.state.format
+    }
+
+    /// See [`State::keys_version`].
+    pub fn keys_version(&self) -> u64 {
+        self.state.keys_version
     }
 
     /// Replicated time, ms since the epoch.

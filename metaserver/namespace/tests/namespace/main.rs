@@ -19,4 +19,5 @@ mod rules;
 mod space;
 mod steps;
 mod subtree;
+mod tokens;
 mod tree;

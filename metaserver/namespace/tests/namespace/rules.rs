@@ -14,15 +14,15 @@ const DIGESTS: [(Format, u64); 2] =
     [(Format::V3, 15092254009651156054), (Format::V4, 17486245531889995699)];
 
 /// Hashes the replies, without the texts of errors, and the rows at the end of each history.
-fn digest(format: Format) -> u64 {
+fn digest(format: Format, histories: &[Vec<Vec<u8>>]) -> u64 {
     let mut digest = Xxh3::new();
-    for history in postcard::from_bytes::<Vec<Vec<&[u8]>>>(HISTORIES).unwrap() {
+    for history in histories {
         let mut rows = MemoryRows::default();
         let mut batch = Batch::new(&rows).unwrap();
         batch.apply(&Command { time_ms: 0, op: Op::RaiseFormat(format) }).unwrap().unwrap();
         for bytes in history {
             let command: Command = metafs_format::decode(bytes).unwrap();
-            assert_eq!(metafs_format::encode(&command).unwrap(), bytes, "{command:?}");
+            assert_eq!(metafs_format::encode(&command).unwrap(), *bytes, "{command:?}");
             let reply = batch.apply(&command).unwrap().map_err(|error| error.kind);
             digest.update(&postcard::to_stdvec(&reply).unwrap());
         }
@@ -35,5 +35,12 @@ fn digest(format: Format) -> u64 {
 #[test]
 fn recorded_commands_have_the_recorded_results_in_each_format() {
     let formats = (Format::OLDEST.0..=Format::NEWEST.0).map(Format);
-    assert_eq!(formats.map(|format| (format, digest(format))).collect::<Vec<_>>(), DIGESTS);
+    let histories: Vec<_> = postcard::from_bytes(HISTORIES).unwrap();
+    assert_eq!(Vec::from_iter(formats.map(|format| (format, digest(format, &histories)))), DIGESTS);
+}
+
+#[test]
+fn commands_about_tokens_have_the_recorded_results() {
+    let history = crate::tokens::history().map(|command| metafs_format::encode(&command).unwrap());
+    assert_eq!(digest(Format::V4, &[history.collect()]), 13779179459298756790);
 }

@@ -1,0 +1,89 @@
+//! Seals the keys of tokens with the cluster key, and keeps the opened ones in memory.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use metafs_cluster_key::{KeyError, KeyFile, Purpose, Secret};
+use metafs_namespace::features::TOKENS;
+use metafs_namespace::token_keys::Keys;
+use metafs_namespace::{ErrorKind, Failure, FsError, Rows, View, keys, tokens};
+use parking_lot::RwLock;
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+
+/// Returns the secrets that may open the keys. The first one seals them.
+type ReadSecrets = dyn Fn() -> Result<Vec<Secret>, KeyError> + Send + Sync;
+
+/// Opens the replicated keys. The default has no cluster key, and opens nothing.
+#[derive(Default)]
+pub struct Keyring {
+    secrets: Option<Box<ReadSecrets>>,
+    opened: RwLock<Option<Arc<Keys>>>,
+}
+
+impl Keyring {
+    pub fn new(file: Arc<KeyFile>) -> Self {
+        Self::with(move || Ok(file.read()?.accepted_secrets(Purpose::Seal).collect()))
+    }
+
+    pub(crate) fn with(
+        secrets: impl Fn() -> Result<Vec<Secret>, KeyError> + Send + Sync + 'static,
+    ) -> Self {
+        Self { secrets: Some(Box::new(secrets)), opened: RwLock::default() }
+    }
+
+    /// Returns the keys of `view`. Only the first call after a change reads and opens them.
+    ///
+    /// # Errors
+    /// Unsupported below format 4. Retriable while there are none that this server can open.
+    pub fn keys(&self, view: &View<'_, dyn Rows + '_>) -> Result<Arc<Keys>, Failure> {
+        if let Some(keys) = self.last_opened().filter(|keys| keys.version == view.keys_version()) {
+            return Ok(keys);
+        }
+        if view.settings().is_some() {
+            view.format().require(Some(TOKENS)).map_err(FsError::from)?;
+        }
+        let sealed = tokens::sealed_keys(view.rows())?
+            .ok_or_else(|| retriable("The leader has not created the keys of tokens yet"))?;
+        let keys = self.open(&self.secrets()?, &sealed);
+        Ok(keys
+            .ok_or_else(|| retriable("The keys of tokens are sealed with another cluster key"))?)
+    }
+
+    pub(super) fn last_opened(&self) -> Option<Arc<Keys>> {
+        self.opened.read().clone()
+    }
+
+    pub(super) fn secrets(&self) -> Result<Vec<Secret>, FsError> {
+        let secrets = self.secrets.as_ref().and_then(|read| read().ok());
+        secrets.ok_or_else(|| retriable("The server cannot read the cluster key"))
+    }
+
+    /// Opens the result of [`seal`] with any of the secrets, and keeps the keys.
+    pub(super) fn open(&self, secrets: &[Secret], sealed: &[u8]) -> Option<Arc<Keys>> {
+        let (nonce, body) = sealed.split_first_chunk()?;
+        let keys: Arc<Keys> = secrets.iter().find_map(|secret| {
+            let (nonce, mut body) = (Nonce::assume_unique_for_key(*nonce), body.to_vec());
+            let clear = cipher(secret)?.open_in_place(nonce, Aad::empty(), &mut body).ok()?;
+            keys::decode(keys::SEALED_KEYS_KEY, clear).ok().map(Arc::new)
+        })?;
+        *self.opened.write() = Some(keys.clone());
+        Some(keys)
+    }
+}
+
+/// Returns a random nonce, the encrypted keys and their tag. This is a stored form.
+pub(super) fn seal(secret: &Secret, keys: &Keys) -> Option<Bytes> {
+    let random: [u8; NONCE_LEN] = rand::random();
+    let mut body = keys::encode(keys).ok()?.to_vec();
+    let nonce = Nonce::assume_unique_for_key(random);
+    cipher(secret)?.seal_in_place_append_tag(nonce, Aad::empty(), &mut body).ok()?;
+    Some([&random[..], &body].concat().into())
+}
+
+fn cipher(secret: &Secret) -> Option<LessSafeKey> {
+    UnboundKey::new(&CHACHA20_POLY1305, &secret.mac(&[b"token keys"])).ok().map(LessSafeKey::new)
+}
+
+pub(super) fn retriable(reason: &str) -> FsError {
+    FsError::new(ErrorKind::Retriable, format!("{reason}; retry"))
+}
