@@ -59,6 +59,8 @@ pub fn settings(format: u32) -> Value {
         settings["accessTimePrecisionMs"] = (1_u64 << 45).into();
         settings["emptyTrash"] = false.into();
         settings["trashCheckpointIntervalMinutes"] = 15.into();
+        settings["proxyUsers"] =
+            json!({"hue": {"hosts": ["127.0.0.0/8"], "users": ["bob"], "groups": ["staff"]}});
     }
     settings
 }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::answers::Answers;
+use super::stored_tokens::StoredTokens;
 
 /// The prefix of the backup's table.
 pub const TABLE_PREFIX: &str = "sample";
@@ -56,6 +57,16 @@ impl Sample {
 
     pub fn answers(&self) -> anyhow::Result<Answers> {
         self.read("answers.json")
+    }
+
+    /// From format 4 on.
+    pub fn tokens(&self) -> anyhow::Result<StoredTokens> {
+        self.read("tokens.json")
+    }
+
+    pub(super) fn record_tokens(&self, tokens: &StoredTokens) -> anyhow::Result<()> {
+        let text = serde_json::to_string_pretty(tokens)? + "\n";
+        Ok(std::fs::write(self.dir.join("tokens.json"), text)?)
     }
 
     pub(super) fn record(&self, summary: &Summary, answers: &Answers) -> anyhow::Result<()> {

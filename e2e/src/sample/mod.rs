@@ -6,7 +6,9 @@
 pub mod answers;
 pub mod content;
 mod files;
+mod stored_tokens;
 mod writer;
 
 pub use files::{Sample, Summary, TABLE_PREFIX};
+pub use stored_tokens::StoredTokens;
 pub use writer::write;

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::answers;
 use super::content::{self, FLUSHED, LOGGED};
 use super::files::{Sample, Summary, TABLE_PREFIX};
+use super::stored_tokens::StoredTokens;
 use crate::binaries::Programs;
 use crate::cluster::{Cluster, Options, TIMEOUT};
 use crate::tablestore::{INSTANCE, KEY_ID, KEY_SECRET, TablestoreEmulator, write_files};
@@ -57,6 +58,9 @@ async fn fill(cluster: &mut Cluster, sample: &Sample, format: u32) -> anyhow::Re
     // A server flushes its rows when it stops.
     cluster.server_mut(0).terminate(TIMEOUT).await?;
     ensure!(has_flushed(cluster)?, "the server has not flushed {FLUSHED}");
+    if format >= 4 {
+        sample.record_tokens(&StoredTokens::issue(cluster.server_mut(0)).await?)?;
+    }
     cluster.server_mut(0).start()?;
     cluster.wait_until_ready().await?;
     set(cluster, &json!({"trashIntervalMinutes": 90})).await?;

@@ -56,6 +56,16 @@ fn the_sample_of_format_4_has_jumps_and_blocks_that_were_cut_back() {
     assert_eq!(answers.values().filter(|answer| answer["suspect"] == true).count(), ROOTS.len());
 }
 
+#[tokio::test]
+#[ignore = "needs a KDC"]
+async fn the_volume_of_format_4_keeps_its_tokens_and_their_keys() {
+    with_stopped_cluster(one_server(Format::NEWEST), TIMEOUT * 2, async |cluster| {
+        archive::unpack(&sample(4).volume(), &cluster.server(0).data_dir())?;
+        sample(4).tokens()?.ensure_known_by(cluster.server_mut(0)).await
+    })
+    .await;
+}
+
 fn sample(format: u32) -> Sample {
     Sample::of(&Path::new(env!("CARGO_MANIFEST_DIR")).join("samples"), format)
 }
