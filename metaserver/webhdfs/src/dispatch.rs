@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use http::header::{ALLOW, CONTENT_TYPE, EXPECT, HeaderValue, RETRY_AFTER};
+use http::header::{ALLOW, CONNECTION, CONTENT_TYPE, EXPECT, HeaderValue, RETRY_AFTER};
 use http::request::Parts;
 use http::{Method, Request, Response, StatusCode};
 use hyper::body::{Body as _, Incoming};
@@ -51,22 +51,35 @@ impl<B: Backend> WebHdfsServer<B> {
         } else {
             self.run(verb, &parts, &mut body, origin, &mut op_name).await
         };
-        // The operation did not read the body. A client that waits for "100 Continue" sends none.
-        if let Some(body) = body.filter(|body| !body.is_end_stream())
-            && !parts.headers.contains_key(EXPECT)
-        {
-            upload::discard(self, body);
-        }
-        let (response, result) = match result.and_then(|answer| answer.into_response(origin.client))
-        {
-            Ok(response) => (response, "ok"),
-            Err(error) => (error_response(&error), metric_result(&error)),
-        };
+        let (mut response, result) =
+            match result.and_then(|answer| answer.into_response(origin.client)) {
+                Ok(response) => (response, "ok"),
+                Err(error) => (error_response(&error), metric_result(&error)),
+            };
+        self.leave_unread(&parts, body, &mut response);
         if let Some(bytes) = response.body().len() {
             self.metrics.sent.inc_by(bytes);
         }
         self.metrics.requests.observe(op_name, result, started.elapsed());
         response
+    }
+
+    /// Disposes of a body that the operation has not read.
+    ///
+    /// A client that waits for "100 Continue" sends none, and its connection closes. Unless the
+    /// response says so, curl sends the body after SPNEGO all the same, and fails.
+    pub(crate) fn leave_unread(
+        &self,
+        head: &Parts,
+        body: Option<Incoming>,
+        response: &mut Response<Body>,
+    ) {
+        let Some(body) = body.filter(|body| !body.is_end_stream()) else { return };
+        if head.headers.contains_key(EXPECT) {
+            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+        } else {
+            upload::discard(self, body);
+        }
     }
 
     /// Finds out who sends a request. `named`: the user if an open cluster gets no `user.name`.

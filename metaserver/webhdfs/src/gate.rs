@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use http::header::{CACHE_CONTROL, EXPECT, HeaderValue, X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS};
+use http::header::{CACHE_CONTROL, HeaderValue, X_CONTENT_TYPE_OPTIONS, X_FRAME_OPTIONS};
 use http::request::Parts;
 use http::{Request, Response, StatusCode};
-use hyper::body::{Body as _, Incoming};
+use hyper::body::Incoming;
 use metafs_frontend::{Backend, audit};
 use metafs_namespace::ErrorKind;
 
@@ -21,7 +21,7 @@ use crate::ops::Op;
 use crate::params::Params;
 use crate::request::{Answer, Origin};
 use crate::server::WebHdfsServer;
-use crate::{csrf, json, tokens, upload};
+use crate::{csrf, json, tokens};
 
 impl<B: Backend> WebHdfsServer<B> {
     /// Answers a request, with headers that make browsers handle files safely.
@@ -56,12 +56,8 @@ impl<B: Backend> WebHdfsServer<B> {
         let (head, body) = request.into_parts();
         let mut body = Some(body);
         let result = self.admit(route, &head, &mut body, origin).await;
-        if let Some(body) = body.filter(|body| !body.is_end_stream())
-            && !head.headers.contains_key(EXPECT)
-        {
-            upload::discard(self, body);
-        }
         let mut response = result.unwrap_or_else(|error| error_response(&error));
+        self.leave_unread(&head, body, &mut response);
         response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
         response
     }

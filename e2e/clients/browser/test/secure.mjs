@@ -3,7 +3,8 @@
 import { finish } from "./browser.mjs";
 
 try {
-  for (const name of ["sign-in", "relay"]) await import(`./${name}.mjs`);
+  await import("./sign-in.mjs");
+  if (process.env.DATANODES > 0) await import("./relay.mjs");
 } finally {
   await finish();
 }

@@ -25,12 +25,13 @@ await test("a visitor sees only the form, which rejects a wrong token", async ()
 });
 
 await test("after SPNEGO the page uploads and downloads as the user, through a standby", async () => {
+  await directory("/home", "hdfs");
   await directory("/home/alice", "alice", "700");
   await press("Sign in with Kerberos");
   await isSignedIn("alice");
-  await card("Members").waitFor();
+  await card("Servers").waitFor();
   await open("files/home/alice");
-  const content = randomBytes(1_200_000);
+  const content = randomBytes(process.env.DATANODES > 0 ? 1_200_000 : 1000);
   await upload("large", content);
   await listed(["large"]);
   assert.equal((await status("/home/alice/large")).owner, "alice");

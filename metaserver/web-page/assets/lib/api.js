@@ -113,7 +113,10 @@ export async function session(method, token) {
   const headers = new Headers({ [CSRF_HEADER]: "1" });
   if (token) headers.set("Authorization", `Bearer ${token}`);
   const attempt = () => send("ui/api/session", { method, headers });
-  return JSON.parse(new TextDecoder().decode(await retry(attempt, ["Standby", "Retriable"]))).user;
+  const ask = () => retry(attempt, ["Standby", "Retriable"]);
+  // Chromium may leave the first challenge that it ever gets unanswered.
+  const attempts = method === "POST" && !token ? 3 : 1;
+  return JSON.parse(new TextDecoder().decode(await retry(ask, ["AccessControl"], attempts))).user;
 }
 
 /** Repeats `step` while the view is open and the tab is visible.

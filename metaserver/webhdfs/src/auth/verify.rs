@@ -92,6 +92,12 @@ impl<'a> Sender<'a> {
                 Identity::kerberos(&kerberos.rules, &principal, doas)?
             }
             (Credentials::Pass(text), ..) => signed(backend, Kind::Pass, text)?,
+            (Credentials::None, Some(_), _) if route == Route::SignIn => {
+                return Err(WebHdfsError::unauthenticated(
+                    "The browser has sent no Kerberos ticket. Run kinit, and allow SPNEGO for this \
+                     host in the browser's settings.",
+                ));
+            }
             _ => return Err(missing(backend)),
         };
         let sender = Self { identity, credentials, reply };

@@ -61,9 +61,23 @@ fn a_redirect_has_the_callers_token_or_one_for_an_hour() {
 }
 
 #[test]
+fn a_client_that_waits_with_its_body_is_told_that_the_connection_closes() {
+    let server = start();
+    for (credentials, status) in [(String::new(), 401), (account("ann"), 307)] {
+        let head = format!(
+            "PUT /webhdfs/v1/f?op=CREATE HTTP/1.1\r\nhost: x\r\nexpect: 100-continue\r\n\
+             content-length: 9\r\n{credentials}\r\n"
+        );
+        let answer = crate::common::parse(&server.send_raw(head.as_bytes())).expect(status);
+        assert_eq!(answer.headers["connection"], "close");
+    }
+}
+
+#[test]
 fn random_credentials_are_refused() {
     let server = start();
-    let header = "(authorization: (Bearer|Negotiate|metafs-pass) |cookie: (hadoop\\.auth|metafs\\.token)=)\
+    let header = "(authorization: (Bearer|Negotiate|metafs-pass) \
+        |cookie: (hadoop\\.auth|metafs\\.token)=)\
         ([A-Za-z0-9_é.=;\"% -]|&[ks]=){0,80}";
     proptest!(|(header in header)| {
         let answer = server.send("GET", "/fsck", &format!("{header}\r\n"), b"");
