@@ -43,7 +43,8 @@ need_programs() {
 }
 
 # start_servers OPTION...: runs `metafs-cluster up` until the script ends. Sets HOSTS to the
-# servers' hosts with commas, and configures `hadoop` and `metactl`.
+# servers' hosts with commas, and configures `hadoop` and `metactl`. With Kerberos, programs get
+# the ticket of the superuser.
 start_servers() {
   mkfifo "$WORK/ready"
   exec 7> >(exec "$STARTER" up "$@" >"$WORK/ready")
@@ -51,7 +52,12 @@ start_servers() {
   read -r HOSTS _ <"$WORK/ready" || true
   must "three servers form a cluster" test -n "$HOSTS"
   export HADOOP_CONF_DIR=$WORK METACTL_KEY_FILE=$WORK/key METACTL_SERVERS=${HOSTS//,/:8031,}:8031
+  if [[ -f $WORK/security/krb5.conf ]]; then
+    export KRB5_CONFIG=$WORK/security/krb5.conf KRB5CCNAME=$WORK/security/hdfs.cache
+  fi
 }
+
+packages_kerberos() { apt_install krb5-kdc krb5-admin-server krb5-user openssl; }
 
 # start_datanodes NUMBER...: starts those that do not run, and waits for their reports.
 start_datanodes() {

@@ -18,12 +18,11 @@ use tokio::sync::Semaphore;
 
 use crate::binaries::Programs;
 use crate::netns::Network;
+use crate::security::{self, Security};
+pub use crate::server::SUPERUSER;
 use crate::server::{Server, ServerConfig, Timings, ports};
 use crate::wait::eventually;
 use crate::{addresses, webhdfs};
-
-/// The superuser of test clusters.
-pub const SUPERUSER: &str = "hdfs";
 
 /// Timeout for starts, elections and catching up. It is long enough for busy machines.
 pub const TIMEOUT: Duration = Duration::from_secs(30);
@@ -66,6 +65,8 @@ pub struct Options {
     pub spares: usize,
     /// Whether the servers have 1, 2 and 4 threads in turn. Otherwise that depends on the cores.
     pub mixed_threads: bool,
+    /// Turns on TLS, and authentication if it says so.
+    pub security: Option<security::Options>,
 }
 
 impl Default for Options {
@@ -91,6 +92,7 @@ impl Default for Options {
             simulated_disks: false,
             spares: 0,
             mixed_threads: false,
+            security: None,
         }
     }
 }
@@ -109,6 +111,7 @@ pub struct Cluster {
     spares: Vec<Server>,
     // Dropped after the servers, which run in it.
     network: Option<Network>,
+    security: Option<Security>,
     dir: Option<TempDir>,
     settings: Settings,
     format: Option<Format>,
@@ -147,6 +150,7 @@ impl Cluster {
             simulated_disks,
             spares,
             mixed_threads,
+            security,
         } = options;
         let dir = match base_dir {
             Some(base) => TempDir::with_prefix_in("metafs-e2e-", base)?,
@@ -184,10 +188,14 @@ impl Cluster {
                 })
             })
             .collect::<anyhow::Result<Vec<_>>>()?;
+        let security = match security {
+            Some(options) => Some(secure(dir.path(), &servers, options).await?),
+            None => None,
+        };
         let spares = servers.split_off(servers.len() - spares);
         let observers = servers.iter().rev().take(observers).map(Server::name).collect();
         let settings = Settings { observers, ..settings };
-        Ok(Self { servers, spares, network, dir: Some(dir), settings, format })
+        Ok(Self { servers, spares, network, security, dir: Some(dir), settings, format })
     }
 
     /// Starts servers, forms a cluster of them, and waits until all are ready.
@@ -244,6 +252,11 @@ impl Cluster {
     /// The network, if the servers run in network namespaces.
     pub fn network(&self) -> Option<&Network> {
         self.network.as_ref()
+    }
+
+    /// The credentials of a secure cluster.
+    pub fn security(&self) -> Option<&Security> {
+        self.security.as_ref()
     }
 
     /// The temporary directory.
@@ -439,6 +452,18 @@ impl Drop for Cluster {
             self.show_logs();
         }
     }
+}
+
+async fn secure(
+    dir: &Path,
+    servers: &[Server],
+    options: security::Options,
+) -> anyhow::Result<Security> {
+    let hosts = Vec::from_iter(servers.iter().map(|server| server.rpc_address().ip()));
+    let security = Security::start(dir, &hosts, options).await?;
+    let config = security.server_config()?;
+    servers.iter().try_for_each(|server| server.configure(&config))?;
+    Ok(security)
 }
 
 /// Runs a test on a new cluster. Prints the logs and panics if it fails.

@@ -9,8 +9,8 @@ use std::net::IpAddr;
 use anyhow::{Context as _, ensure};
 
 use crate::addresses::Ports;
-use crate::hadoop::{Daemon, Hadoop};
-use crate::server::ports;
+use crate::daemon::Daemon;
+use crate::hadoop::Hadoop;
 
 /// Settings of DataNodes and clients for most tests.
 pub const TEST_SETTINGS: &[(&str, &str)] = &[
@@ -41,7 +41,7 @@ impl DataNodes {
         Ok(Self { hadoop, servers, running: BTreeMap::new(), ports: Ports::reserve()? })
     }
 
-    /// DataNode N has three ports from this one plus 3 N on: for data, HTTP and RPC.
+    /// DataNode N has three ports from this one plus 3 N on: for data, HTTP or HTTPS, and RPC.
     pub fn base_port(&self) -> u16 {
         self.ports.base
     }
@@ -60,6 +60,7 @@ impl DataNodes {
         command.arg("datanode").args([
             format!("-Ddfs.datanode.address=127.0.0.1:{port}"),
             format!("-Ddfs.datanode.http.address=127.0.0.1:{}", port + 1),
+            format!("-Ddfs.datanode.https.address=127.0.0.1:{}", port + 1),
             format!("-Ddfs.datanode.ipc.address=127.0.0.1:{}", port + 2),
             format!("-Ddfs.datanode.data.dir={}", self.hadoop.dir().join(&name).display()),
         ]);
@@ -98,6 +99,6 @@ impl DataNodes {
 }
 
 fn has_reported(log: &str, server: IpAddr) -> bool {
-    let to = format!("/{server}:{}", ports::RPC);
+    let to = format!("/{server}:");
     log.lines().any(|line| line.contains("Successfully sent block report") && line.contains(&to))
 }

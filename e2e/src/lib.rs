@@ -6,10 +6,13 @@
 //! - [`disk`] simulates a disk that loses power, fails or is full. [`volume`] inspects its files.
 //! - [`tablestore`] starts the Tablestore emulator.
 //! - [`hadoop`] runs Hadoop's programs: [`datanodes`], and a [`namenode`] for comparisons.
+//! - [`security`] makes both kinds of cluster secure, with a [`kdc`]. That is a [`daemon`], as
+//!   Hadoop's are.
 //! - [`starter`] is the program `metafs-cluster`, which offers all these to scripts and Java.
 //! - [`replication`] moves the leadership and causes snapshots. [`formats`] raises the format.
 //! - [`healing`] damages files, and follows the way out of damage and of a lost majority.
 //! - [`webhdfs`] and [`rpc`] are small clients for both protocols. [`http`] is below the first one.
+//!   [`sasl`] adds Kerberos to the second.
 //! - [`binaries`] finds the programs, and [`cleanup`] removes what a test process leaves.
 //!
 //! Campaigns of faults:
@@ -29,6 +32,7 @@ pub mod archive;
 pub mod binaries;
 pub mod cleanup;
 pub mod cluster;
+pub mod daemon;
 pub mod datanodes;
 pub mod directories;
 pub mod disk;
@@ -37,6 +41,7 @@ pub mod formats;
 pub mod hadoop;
 pub mod healing;
 pub mod http;
+pub mod kdc;
 pub mod linearizability;
 pub mod load;
 pub mod namenode;
@@ -46,12 +51,15 @@ pub mod procfs;
 pub mod replication;
 pub mod rpc;
 pub mod sample;
+pub mod sasl;
+pub mod security;
 pub mod server;
 pub mod sessions;
 pub mod simulated_datanode;
 pub mod soak;
 pub mod starter;
 pub mod tablestore;
+pub mod tokens;
 pub mod tree;
 pub mod volume;
 pub mod wait;

@@ -7,7 +7,9 @@ use std::net::{IpAddr, SocketAddr, TcpStream};
 use std::path::Path;
 
 use crate::addresses;
-use crate::hadoop::{Daemon, Hadoop, Site};
+use crate::daemon::Daemon;
+use crate::hadoop::{Hadoop, Site};
+use crate::security::{self, Security};
 use crate::server::ports;
 
 const NAMESERVICE: &str = "ns";
@@ -38,6 +40,8 @@ pub struct Options {
     pub network: Option<[u8; 3]>,
     /// Adds or replaces settings of `hdfs-site.xml`.
     pub site: Vec<(String, String)>,
+    /// Turns on Kerberos and HTTPS.
+    pub security: Option<security::Options>,
 }
 
 /// All its processes end when this is dropped.
@@ -47,6 +51,7 @@ pub struct NameNode {
     active: IpAddr,
     observer: Option<IpAddr>,
     daemons: Vec<Daemon>,
+    security: Option<Security>,
 }
 
 impl NameNode {
@@ -56,10 +61,20 @@ impl NameNode {
             Some([a, b, c]) => [1, 2, 11, 12, 13].map(|d| IpAddr::from([a, b, c, d])).into(),
             None => addresses::pick(5)?,
         };
+        let security = match options.security {
+            Some(options) => Some(Security::start(dir, &hosts, options).await?),
+            None => None,
+        };
+        let site_of = async |hosts: &[IpAddr]| match &security {
+            Some(security) => security.secure(Site::new(NAMESERVICE, hosts)).await,
+            None => Ok(Site::new(NAMESERVICE, hosts)),
+        };
         let (namenodes, journals) = hosts.split_at(2);
         let quorum = Vec::from_iter(journals.iter().map(|host| format!("{host}:{JOURNAL_PORT}")));
         let edits = format!("qjournal://{}/{NAMESERVICE}", quorum.join(";"));
-        let site = Site::new(NAMESERVICE, namenodes)
+        let site = site_of(namenodes)
+            .await?
+            .with(&security.as_ref().map(Security::namenode_settings).unwrap_or_default())
             .with(SETTINGS)
             .with(if options.observer { OBSERVER_SETTINGS } else { &[] })
             .with(&[("dfs.namenode.shared.edits.dir", edits)])
@@ -81,9 +96,13 @@ impl NameNode {
         }
         // The NameNode needs nn2 in its configuration. Its clients should not try a missing one.
         let running = Vec::from_iter([active].into_iter().chain(observer));
-        let site = Site::new(NAMESERVICE, &running).with(&options.site);
+        let site = site_of(&running).await?.with(&options.site);
         let hadoop = Hadoop::configure(dir, site).await?;
-        Ok(Self { hadoop, active, observer, daemons })
+        Ok(Self { hadoop, active, observer, daemons, security })
+    }
+
+    pub fn security(&self) -> Option<&Security> {
+        self.security.as_ref()
     }
 
     /// The configuration for its clients and DataNodes.
@@ -127,6 +146,7 @@ async fn start_journalnodes(hadoop: &Hadoop, hosts: &[IpAddr]) -> anyhow::Result
         command.env("HADOOP_OPTS", &jvm).arg("journalnode").args([
             format!("-Ddfs.journalnode.rpc-address={host}:{JOURNAL_PORT}"),
             format!("-Ddfs.journalnode.http-address={host}:8480"),
+            format!("-Ddfs.journalnode.https-address={host}:8481"),
             format!("-Ddfs.journalnode.edits.dir={}", hadoop.dir().join(&name).display()),
         ]);
         daemons.push(hadoop.spawn(&name, &mut command)?);

@@ -15,9 +15,11 @@ use metafs_rpc::proto::common::{
 use metafs_rpc::proto::hdfs::{CreateRequestProto, FsPermissionProto};
 use metafs_rpc::wire;
 use prost::Message;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
+
+use crate::sasl::{self, Login, Wrapper};
 
 /// The protocol of file system operations.
 pub const CLIENT_PROTOCOL: &str = "org.apache.hadoop.hdfs.protocol.ClientProtocol";
@@ -44,6 +46,7 @@ pub struct Session {
     /// The proxy user that acts for the user.
     pub real_user: Option<String>,
     user: String,
+    login: Option<Login>,
     client_id: [u8; 16],
     last_call_id: i32,
     /// The newest state id in any response. Requests contain it.
@@ -62,6 +65,7 @@ impl Session {
         Self {
             real_user: None,
             user: user.to_owned(),
+            login: None,
             client_id: *uuid::Uuid::new_v4().as_bytes(),
             last_call_id: 0,
             state_id: Some(i64::MIN),
@@ -81,6 +85,12 @@ impl Session {
         Self { client_id, state_id: None, context_retries: None, ..Self::new(user) }
     }
 
+    /// With a login, the client is its user, and uses Kerberos.
+    pub fn with_login(self, login: Option<Login>) -> Self {
+        let user = login.as_ref().map_or(self.user, |login| login.principal.to_owned());
+        Self { user, login, ..self }
+    }
+
     /// Returns the id of a new call. All its retries use the same id.
     pub fn new_call_id(&mut self) -> i32 {
         self.last_call_id += 1;
@@ -91,6 +101,8 @@ impl Session {
 #[derive(Debug)]
 pub struct Connection {
     stream: TcpStream,
+    wrapper: Option<Wrapper>,
+    input: BytesMut,
 }
 
 impl Connection {
@@ -99,7 +111,10 @@ impl Connection {
         let mut stream =
             timeout(session.timeout, TcpStream::connect(server)).await.context("connecting")??;
         stream.set_nodelay(true)?;
-        let mut out = BytesMut::from(&wire::connection_header()[..]);
+        let (wrapper, mut out) = match &session.login {
+            Some(login) => (Box::pin(login.authenticate(&mut stream)).await?, BytesMut::new()),
+            None => (None, BytesMut::from(&wire::connection_header()[..])),
+        };
         let context = IpcConnectionContextProto {
             user_info: Some(UserInformationProto {
                 effective_user: Some(session.user.clone()),
@@ -110,8 +125,9 @@ impl Connection {
         let mut header = wire::call_header(&session.client_id, wire::CONTEXT_CALL, -1);
         header.retry_count = session.context_retries;
         wire::put_request(&mut out, &header, &[&context.encode_to_vec()]);
-        stream.write_all(&out).await?;
-        Ok(Self { stream })
+        let mut connection = Self { stream, wrapper, input: BytesMut::new() };
+        connection.write(&out).await?;
+        Ok(connection)
     }
 
     /// Calls a method of [`CLIENT_PROTOCOL`].
@@ -171,14 +187,24 @@ impl Connection {
         header.state_id = session.state_id;
         let mut out = BytesMut::new();
         wire::put_call(&mut out, &header, protocol, method, &request.encode_to_vec());
-        Ok(self.stream.write_all(&out).await?)
+        self.write(&out).await
+    }
+
+    async fn write(&mut self, bytes: &[u8]) -> anyhow::Result<()> {
+        match &mut self.wrapper {
+            Some(wrapper) => wrapper.write(&mut self.stream, bytes).await,
+            None => Ok(self.stream.write_all(bytes).await?),
+        }
     }
 
     async fn receive(&mut self) -> anyhow::Result<(RpcResponseHeaderProto, Option<Bytes>)> {
-        let length = self.stream.read_u32().await? as usize;
-        let mut frame = vec![0; length];
-        self.stream.read_exact(&mut frame).await?;
-        let mut frame = Bytes::from(frame);
+        let mut frame = loop {
+            match (sasl::take_frame(&mut self.input), &mut self.wrapper) {
+                (Some(frame), _) => break frame,
+                (None, Some(wrapper)) => wrapper.read(&mut self.stream, &mut self.input).await?,
+                (None, None) => sasl::fill(&mut self.stream, &mut self.input).await?,
+            }
+        };
         let header: RpcResponseHeaderProto = wire::take_message(&mut frame)?;
         let body = if frame.is_empty() { None } else { Some(wire::take(&mut frame)?) };
         Ok((header, body))

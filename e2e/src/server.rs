@@ -10,12 +10,16 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use metafs_admin_api::{Client, Status};
 use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
 use tokio::process::{Child, Command};
 
 use crate::binaries::Programs;
 use crate::disk::{Disk, Lost};
 use crate::http::Connection;
 use crate::wait::eventually;
+
+/// The superuser of test clusters.
+pub const SUPERUSER: &str = "hdfs";
 
 /// The standard ports.
 pub mod ports {
@@ -24,6 +28,10 @@ pub mod ports {
     pub const RAFT: u16 = 8030;
     pub const ADMIN: u16 = 8031;
     pub const HEALTH: u16 = 9872;
+    pub const HTTPS: u16 = 9871;
+    /// Only in a secure cluster without Kerberos.
+    pub const DATANODES: u16 = 8022;
+    /// Those that every server has.
     pub const ALL: [u16; 5] = [RPC, WEBHDFS, RAFT, ADMIN, HEALTH];
 }
 
@@ -212,9 +220,13 @@ impl Server {
 
     /// Tells the other servers to reach this one at another address, from the next start on.
     pub fn advertise(&self, address: IpAddr) -> anyhow::Result<()> {
-        let text = std::fs::read_to_string(self.config_file())?;
-        let mut config: serde_yaml::Mapping = serde_yaml::from_str(&text)?;
-        config.insert("advertise".into(), address.to_string().into());
+        self.configure(&format!("advertise: '{address}'"))
+    }
+
+    /// Merges YAML into the configuration file, for the next start. `null` removes a key.
+    pub fn configure(&self, change: &str) -> anyhow::Result<()> {
+        let mut config = serde_yaml::from_str(&std::fs::read_to_string(self.config_file())?)?;
+        merge(&mut config, serde_yaml::from_str(change)?);
         Ok(std::fs::write(self.config_file(), serde_yaml::to_string(&config)?)?)
     }
 
@@ -387,5 +399,18 @@ impl Server {
         let pid = self.pid().and_then(|pid| Pid::from_raw(i32::try_from(pid).ok()?));
         let pid = pid.with_context(|| format!("{} does not run", self.name()))?;
         kill_process(pid, signal).with_context(|| format!("cannot signal {}", self.name()))
+    }
+}
+
+/// Merges maps key by key, and replaces all other values. `null` removes a key.
+pub fn merge(value: &mut Value, change: Value) {
+    match (value, change) {
+        (Value::Object(map), Value::Object(changes)) => {
+            for (key, change) in changes {
+                merge(map.entry(key).or_insert(Value::Null), change);
+            }
+            map.retain(|_, value| !value.is_null());
+        }
+        (value, change) => *value = change,
     }
 }

@@ -65,11 +65,20 @@ impl Reporter {
 
     /// Like [`Self::register`], with several disks. New replicas are on the first one.
     pub async fn with_disks(number: u32, disks: usize, server: SocketAddr) -> anyhow::Result<Self> {
+        Self::in_session(Session::new(SUPERUSER), number, disks, server).await
+    }
+
+    /// Like [`Self::with_disks`], as the user of `session`.
+    pub async fn in_session(
+        session: Session,
+        number: u32,
+        disks: usize,
+        server: SocketAddr,
+    ) -> anyhow::Result<Self> {
         let storage = |disk| DatanodeStorageProto {
             storage_uuid: format!("DS-{number}-{disk}"),
             ..Default::default()
         };
-        let session = Session::new(SUPERUSER);
         let mut reporter = Self {
             connection: Connection::open(&session, server).await?,
             session,

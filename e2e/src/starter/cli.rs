@@ -6,6 +6,8 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 use serde::{Deserialize, Serialize};
 
+use crate::security::{self, Authentication};
+
 /// Runs servers, DataNodes or Hadoop's NameNode for a test, on free loopback addresses and ports.
 #[derive(Debug, Parser)]
 #[command(name = "metafs-cluster")]
@@ -39,8 +41,24 @@ pub struct Up {
     /// A setting of Hadoop.
     #[arg(short = 'D', value_name = "NAME=VALUE", value_parser = setting)]
     pub site: Vec<(String, String)>,
+    /// Turns on TLS, and this authentication. The directory "security" gets the credentials.
+    #[arg(long, value_enum, conflicts_with = "block_pool")]
+    security: Option<Authentication>,
+    /// The protections of RPC and data transfer, with commas.
+    #[arg(long, default_value = "privacy", requires = "security")]
+    protection: String,
+    /// YAML that is merged into the section "security" of the servers' configuration.
+    #[arg(long, default_value = "", requires = "security", conflicts_with = "namenode")]
+    security_config: String,
     #[command(flatten)]
     pub metafs: Metafs,
+}
+
+impl Up {
+    pub fn security(&self) -> Option<security::Options> {
+        let (protection, more) = (self.protection.clone(), self.security_config.clone());
+        Some(security::Options { authentication: self.security?, protection, more })
+    }
 }
 
 #[derive(Clone, Debug, Args)]
@@ -99,6 +117,8 @@ pub enum ServerAction {
     Pause { host: IpAddr },
     /// Sends SIGCONT to a server.
     Resume { host: IpAddr },
+    /// Merges YAML into the configuration of the three servers, and restarts them together.
+    Configure { change: String },
     /// Kills the three servers, and empties their volumes.
     Destroy,
     /// After destroy, forms a new cluster with these lines of YAML as its settings.

@@ -13,7 +13,7 @@ use std::path::Path;
 use anyhow::{Context as _, bail};
 
 use crate::datanodes::{DataNodes, TEST_SETTINGS};
-use crate::hadoop::{Hadoop, Site};
+use crate::hadoop::Hadoop;
 use crate::namenode::{self, NameNode};
 pub use cli::Cli;
 use cli::{Action, Command, Up};
@@ -21,7 +21,7 @@ use servers::Servers;
 
 enum System {
     Metafs(Box<Servers>),
-    NameNode(NameNode),
+    NameNode(Box<NameNode>),
 }
 
 pub async fn run(Cli { dir, command }: Cli) -> anyhow::Result<()> {
@@ -38,12 +38,13 @@ async fn up(dir: &Path, options: Up) -> anyhow::Result<()> {
     let presets = presets.iter().map(|&(name, value)| (name.to_owned(), value.to_owned()));
     let site = Vec::from_iter(presets.chain(options.site.iter().cloned()));
     let (hosts, hadoop, mut system) = if options.namenode {
-        let options = namenode::Options { site, ..Default::default() };
-        let namenode = NameNode::start(dir, options).await?;
+        let options =
+            namenode::Options { site, security: options.security(), ..Default::default() };
+        let namenode = Box::new(NameNode::start(dir, options).await?);
         (vec![namenode.rpc_address().ip()], namenode.hadoop().clone(), System::NameNode(namenode))
     } else {
-        let servers = Servers::start(dir, &options.metafs).await?;
-        let site = Site::new(&options.metafs.nameservice, &servers.hosts()).with(&site);
+        let servers = Servers::start(dir, &options.metafs, options.security()).await?;
+        let site = servers.site().await?.with(&site);
         (servers.hosts(), Hadoop::configure(dir, site).await?, System::Metafs(Box::new(servers)))
     };
     let names = Vec::from_iter(hosts.iter().map(ToString::to_string)).join(",");

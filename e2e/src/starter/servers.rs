@@ -8,7 +8,9 @@ use anyhow::{Context as _, bail};
 
 use super::cli::{Metafs, ServerAction};
 use crate::cluster::{Cluster, Options, SUPERUSER, TIMEOUT};
+use crate::hadoop::Site;
 use crate::rpc::{Connection, Session};
+use crate::security;
 use crate::server::{Server, Timings};
 use crate::tablestore::{KEY_ID, KEY_SECRET};
 use crate::wait::eventually;
@@ -24,13 +26,18 @@ pub struct Servers {
 
 impl Servers {
     /// Forms a cluster. `dir` gets the files `key` and `HOST.log`. The caller removes it.
-    pub async fn start(dir: &Path, options: &Metafs) -> anyhow::Result<Self> {
+    pub async fn start(
+        dir: &Path,
+        options: &Metafs,
+        security: Option<security::Options>,
+    ) -> anyhow::Result<Self> {
         let mut cluster = Cluster::stopped(Options {
             timings: if options.quick_elections { QUICK } else { Timings::PRODUCTION },
             log_filter: options.log.clone(),
             observers: options.observer.into(),
             base_dir: Some(dir.to_owned()),
             spares: 1,
+            security,
             ..Options::default()
         })
         .await?;
@@ -38,6 +45,9 @@ impl Servers {
         cluster.put_credentials(KEY_ID, KEY_SECRET)?;
         let spare = cluster.take_spare().context("there is no spare")?;
         symlink(spare.dir().join("key"), dir.join("key"))?;
+        if let Some(security) = cluster.security() {
+            symlink(security.dir(), dir.join("security"))?;
+        }
         for server in cluster.servers().iter().chain([&spare]) {
             std::fs::write(server.log_file(), "")?;
             symlink(server.log_file(), dir.join(format!("{}.log", server.name())))?;
@@ -58,6 +68,15 @@ impl Servers {
         self.cluster.hosts()
     }
 
+    /// What Hadoop needs to use these servers.
+    pub async fn site(&self) -> anyhow::Result<Site> {
+        let site = Site::new(&self.options.nameservice, &self.hosts());
+        match self.cluster.security() {
+            Some(security) => security.secure(site).await,
+            None => Ok(site),
+        }
+    }
+
     pub async fn apply(&mut self, action: ServerAction) -> anyhow::Result<()> {
         match action {
             ServerAction::Start { host, advertise } => {
@@ -70,6 +89,14 @@ impl Servers {
             ServerAction::Kill { host } => self.find(host)?.kill().await,
             ServerAction::Pause { host } => self.find(host)?.freeze(),
             ServerAction::Resume { host } => self.find(host)?.thaw(),
+            ServerAction::Configure { change } => {
+                for host in self.hosts() {
+                    self.find(host)?.configure(&change)?;
+                    self.find(host)?.kill().await?;
+                }
+                self.cluster.start_all().await?;
+                self.cluster.wait_until_ready().await
+            }
             ServerAction::Destroy => {
                 for host in self.hosts() {
                     self.find(host)?.kill().await?;

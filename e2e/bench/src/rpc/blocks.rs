@@ -38,13 +38,22 @@ pub async fn run(
     for server in target.rpc_addresses() {
         for number in 0..DATANODES {
             let (queue, blocks) = unbounded_channel();
-            reporters.push(Reporter::register(number, server).await?.run(blocks));
+            let session = Session::new(SUPERUSER).with_login(target.login("dn"));
+            reporters.push(Reporter::in_session(session, number, 1, server).await?.run(blocks));
             queues.push(queue);
         }
     }
     let shared = Rc::new(Shared::default());
     let client = |number| {
-        write_files(root.to_owned(), number, target.active, queues.clone(), Rc::clone(&shared))
+        let session = Session::new(SUPERUSER).with_login(target.login(SUPERUSER));
+        write_files(
+            session,
+            root.to_owned(),
+            number,
+            target.active,
+            queues.clone(),
+            Rc::clone(&shared),
+        )
     };
     let (clients, pids) = ((0..clients).map(client).collect(), target.pids());
     // The reporters end with the last client.
@@ -54,13 +63,14 @@ pub async fn run(
 
 /// Writes files until the load is stopped. Returns their number.
 async fn write_files(
+    mut session: Session,
     root: String,
     client: usize,
     server: SocketAddr,
     reporters: Vec<UnboundedSender<BlockProto>>,
     shared: Rc<Shared>,
 ) -> anyhow::Result<u64> {
-    let session = &mut Session::new(SUPERUSER);
+    let session = &mut session;
     let mut connection = Connection::open(session, server).await?;
     let mut files = 0;
     while !shared.stop.get() {

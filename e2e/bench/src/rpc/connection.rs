@@ -9,6 +9,9 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use bytes::{Buf as _, BytesMut};
+use metafs_e2e::cluster::SUPERUSER;
+use metafs_e2e::sasl::{Login, Wrapper};
+use metafs_rpc::wire::HEADER_LEN;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
@@ -51,8 +54,10 @@ pub trait OperationSource {
     ) -> anyhow::Result<Option<(Rc<Method>, Destination)>>;
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct ConnectionConfig {
+    /// For a cluster with Kerberos.
+    pub login: Option<Login>,
     /// Address of the active server.
     pub active: SocketAddr,
     /// Address of an observer, for reads.
@@ -66,21 +71,36 @@ pub struct ConnectionConfig {
 /// A TCP connection with its buffers.
 struct Stream {
     stream: TcpStream,
+    wrapper: Option<Wrapper>,
     input: BytesMut,
     out: Vec<u8>,
 }
 
 impl Stream {
-    async fn connect(address: SocketAddr, encoder: &RequestEncoder) -> anyhow::Result<Self> {
-        let stream = TcpStream::connect(address).await.context("cannot connect")?;
+    async fn connect(
+        address: SocketAddr,
+        encoder: &RequestEncoder,
+        login: Option<&Login>,
+    ) -> anyhow::Result<Self> {
+        let mut stream = TcpStream::connect(address).await.context("cannot connect")?;
         stream.set_nodelay(true)?;
         let input = BytesMut::with_capacity(INPUT_SIZE);
-        Ok(Self { stream, input, out: encoder.connection_context() })
+        let (wrapper, out) = match login {
+            Some(login) => (
+                login.authenticate(&mut stream).await?,
+                encoder.connection_context(login.principal).split_off(HEADER_LEN),
+            ),
+            None => (None, encoder.connection_context(SUPERUSER)),
+        };
+        Ok(Self { stream, wrapper, input, out })
     }
 
     async fn flush(&mut self) -> anyhow::Result<()> {
         if !self.out.is_empty() {
-            self.stream.write_all(&self.out).await.context("the connection broke")?;
+            match &mut self.wrapper {
+                Some(wrapper) => wrapper.write(&mut self.stream, &self.out).await?,
+                None => self.stream.write_all(&self.out).await.context("the connection broke")?,
+            }
             self.out.clear();
         }
         Ok(())
@@ -89,6 +109,9 @@ impl Stream {
     async fn fill(&mut self) -> anyhow::Result<()> {
         // An empty buffer starts again at its beginning, which is still in the CPU's cache.
         let _ = self.input.is_empty() && self.input.try_reclaim(INPUT_SIZE);
+        if let Some(wrapper) = &mut self.wrapper {
+            return wrapper.read(&mut self.stream, &mut self.input).await;
+        }
         if self.stream.read_buf(&mut self.input).await.context("the connection broke")? == 0 {
             bail!("the server closed the connection");
         }
@@ -133,9 +156,9 @@ impl<S: OperationSource> Connection<S> {
         shared: Rc<Shared>,
     ) -> anyhow::Result<Self> {
         let encoder = RequestEncoder::default();
-        let active = Stream::connect(config.active, &encoder).await?;
+        let active = Stream::connect(config.active, &encoder, config.login.as_ref()).await?;
         let observer = match config.observer {
-            Some(address) => Some(Stream::connect(address, &encoder).await?),
+            Some(address) => Some(Stream::connect(address, &encoder, config.login.as_ref()).await?),
             None => None,
         };
         let slots = (0..config.window).map(|_| None).collect();
@@ -356,7 +379,7 @@ pub async fn run_load<S: OperationSource + 'static>(
     let stagger = config.interval.unwrap_or_default() / count;
     let mut clients = Vec::with_capacity(sources.len());
     for (source, number) in sources.into_iter().zip(0..) {
-        let connection = Connection::connect(config, source, Rc::clone(&shared)).await?;
+        let connection = Connection::connect(config.clone(), source, Rc::clone(&shared)).await?;
         clients.push(connection.run(stagger * number));
     }
     measure(clients, &shared, until, servers).await

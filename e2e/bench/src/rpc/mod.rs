@@ -116,9 +116,9 @@ pub async fn run(args: Args) -> anyhow::Result<()> {
 async fn generate_load(args: LoadArgs) -> anyhow::Result<()> {
     let LoadArgs { server, observer, operation, clients, window, rate, files, pids, .. } = args;
     let interval = rate.map(|rate| Duration::from_secs_f64(clients as f64 / rate));
-    let config = ConnectionConfig { active: server, observer, window, interval };
+    let config = ConnectionConfig { login: None, active: server, observer, window, interval };
     let create_files = async |names, count, window| {
-        let config = ConnectionConfig { observer: None, interval: None, window, ..config };
+        let config = ConnectionConfig { observer: None, interval: None, window, ..config.clone() };
         let workload =
             Workload { operation: Operation::Create, root: args.root.clone(), names, count };
         run_load(config, workload.clients(clients), Until::Done, &pids).await

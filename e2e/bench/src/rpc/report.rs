@@ -178,6 +178,8 @@ pub struct Report {
     turns: u32,
     seconds: f64,
     window: u32,
+    /// Of RPC, if the systems have Kerberos.
+    pub protection: Option<&'static str>,
     rows: Vec<Row>,
 }
 
@@ -193,6 +195,7 @@ impl Report {
             turns,
             seconds,
             window,
+            protection: None,
             rows: Vec::new(),
         }
     }
@@ -235,6 +238,9 @@ impl Report {
             self.seconds,
             self.window
         );
+        if let Some(protection) = self.protection {
+            let _ = writeln!(out, "with Kerberos, TLS and the protection {protection}");
+        }
         if self.load_before >= 0.5 {
             let _ = writeln!(
                 out,
@@ -278,6 +284,13 @@ impl Report {
                     let _ = write!(out, "|{}", "-".repeat(width + 2));
                 }
                 out.push_str("|\n");
+            }
+        }
+        for row in &self.rows {
+            let times = [System::Metafs, System::MetafsOpen].map(|system| row.median(system, cpu));
+            if let [Some(secure), Some(open)] = times {
+                let ratio = figure(secure / open);
+                let _ = write!(out, "\n{}: {ratio}x the CPU of an open cluster", row.name);
             }
         }
         out

@@ -3,7 +3,6 @@
 //! They contain the same as those of Hadoop's client. Only the order of the header's fields
 //! differs.
 
-use metafs_e2e::cluster::SUPERUSER;
 use metafs_e2e::rpc::CLIENT_PROTOCOL;
 use metafs_rpc::proto::common::{
     IpcConnectionContextProto, RequestHeaderProto, UserInformationProto,
@@ -93,11 +92,11 @@ impl Default for RequestEncoder {
 
 impl RequestEncoder {
     /// Returns what the client sends first on a connection.
-    pub fn connection_context(&self) -> Vec<u8> {
+    pub fn connection_context(&self, user: &str) -> Vec<u8> {
         let mut out = bytes::BytesMut::from(&wire::connection_header()[..]);
         let context = IpcConnectionContextProto {
             user_info: Some(UserInformationProto {
-                effective_user: Some(SUPERUSER.to_owned()),
+                effective_user: Some(user.to_owned()),
                 real_user: None,
             }),
             protocol: Some(CLIENT_PROTOCOL.to_owned()),

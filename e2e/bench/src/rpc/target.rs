@@ -10,6 +10,8 @@ use metafs_admin_api::Role;
 use metafs_e2e::cluster::{Cluster, Options, SUPERUSER, TIMEOUT};
 use metafs_e2e::namenode::{self, NameNode};
 use metafs_e2e::procfs;
+use metafs_e2e::sasl::{Kerberos, Login};
+use metafs_e2e::security::{self, Security};
 use metafs_e2e::server::{Server, Timings};
 use metafs_e2e::wait::eventually;
 use metafs_namespace::Settings;
@@ -28,6 +30,8 @@ pub enum System {
     NameNodeFine,
     /// Three metafs servers.
     Metafs,
+    /// Three more that stay open with --protection, to show what security costs.
+    MetafsOpen,
 }
 
 /// A running system.
@@ -40,6 +44,7 @@ pub struct Target {
     /// Name and process id of each server, starting with the active one.
     pub processes: Vec<(String, u32)>,
     running: Running,
+    kerberos: Option<Kerberos>,
 }
 
 enum Running {
@@ -49,15 +54,33 @@ enum Running {
 
 impl Target {
     /// Starts a system with its data in `base`.
-    pub async fn start(system: System, has_observer: bool, base: &Path) -> anyhow::Result<Self> {
+    pub async fn start(
+        system: System,
+        has_observer: bool,
+        kerberos: Option<Kerberos>,
+        base: &Path,
+    ) -> anyhow::Result<Self> {
         std::fs::create_dir_all(base)
             .with_context(|| format!("cannot create {}", base.display()))?;
         match system {
             System::NameNode | System::NameNodeFine => {
-                start_namenode(system, has_observer, base).await
+                start_namenode(system, has_observer, kerberos, base).await
             }
-            System::Metafs => start_metafs(has_observer, base).await,
+            System::Metafs => start_metafs(system, has_observer, kerberos, base).await,
+            System::MetafsOpen => start_metafs(system, has_observer, None, base).await,
         }
+    }
+
+    pub fn security(&self) -> Option<&Security> {
+        match &self.running {
+            Running::NameNode(namenode, _) => namenode.security(),
+            Running::Metafs(cluster) => cluster.security(),
+        }
+    }
+
+    /// `None` for an open system.
+    pub fn login(&self, user: &str) -> Option<Login> {
+        self.kerberos.as_ref()?.login(self.security()?, user)
     }
 
     /// The RPC addresses of all servers, starting with the active one.
@@ -121,14 +144,24 @@ async fn jcmd(pid: u32, command: &str) -> anyhow::Result<String> {
     Ok(String::from_utf8(output.stdout)?)
 }
 
-async fn start_namenode(system: System, has_observer: bool, base: &Path) -> anyhow::Result<Target> {
+fn security_options(kerberos: &Kerberos) -> security::Options {
+    security::Options { protection: kerberos.protection.name().into(), ..Default::default() }
+}
+
+async fn start_namenode(
+    system: System,
+    has_observer: bool,
+    kerberos: Option<Kerberos>,
+    base: &Path,
+) -> anyhow::Result<Target> {
     let lock = match system {
         System::NameNodeFine => "FineGrainedFSNamesystemLock",
         _ => "GlobalFSNamesystemLock",
     };
     let lock = format!("org.apache.hadoop.hdfs.server.namenode.fgl.{lock}");
     let site = vec![("dfs.namenode.lock.model.provider.class".to_owned(), lock.clone())];
-    let options = namenode::Options { observer: has_observer, network: None, site };
+    let security = kerberos.as_ref().map(security_options);
+    let options = namenode::Options { observer: has_observer, network: None, site, security };
     let dir = TempDir::with_prefix_in("namenode-", base)?;
     let namenode = NameNode::start(dir.path(), options).await?;
     let (active, observer) = (namenode.rpc_address(), namenode.observer_address());
@@ -138,10 +171,15 @@ async fn start_namenode(system: System, has_observer: bool, base: &Path) -> anyh
     let objects = jcmd(*pid, "GC.class_histogram -all").await?;
     ensure!(objects.contains(&lock), "the NameNode does not use {lock}");
     let running = Running::NameNode(Box::new(namenode), dir);
-    Ok(Target { system, active, observer, processes, running })
+    Ok(Target { system, active, observer, processes, running, kerberos })
 }
 
-async fn start_metafs(has_observer: bool, base: &Path) -> anyhow::Result<Target> {
+async fn start_metafs(
+    system: System,
+    has_observer: bool,
+    kerberos: Option<Kerberos>,
+    base: &Path,
+) -> anyhow::Result<Target> {
     let settings = Settings {
         generation: 1,
         superuser: SUPERUSER.into(),
@@ -154,6 +192,7 @@ async fn start_metafs(has_observer: bool, base: &Path) -> anyhow::Result<Target>
         log_filter: "info".into(),
         settings: settings.clone(),
         base_dir: Some(base.to_owned()),
+        security: kerberos.as_ref().map(security_options),
         ..Options::default()
     };
     let cluster = Cluster::formed(options).await.context("the cluster does not start")?;
@@ -175,5 +214,5 @@ async fn start_metafs(has_observer: bool, base: &Path) -> anyhow::Result<Target>
     let mut processes: Vec<_> = cluster.servers().iter().filter_map(process).collect();
     processes.rotate_left(leader);
     let running = Running::Metafs(Box::new(cluster));
-    Ok(Target { system: System::Metafs, active, observer, processes, running })
+    Ok(Target { system, active, observer, processes, running, kerberos })
 }

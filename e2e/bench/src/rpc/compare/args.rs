@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::ValueEnum;
+use metafs_e2e::sasl::Protection;
 
 use crate::rpc::load::Until;
 use crate::rpc::target::System;
@@ -41,6 +42,9 @@ pub struct Args {
     #[arg(long, value_enum, visible_alias = "side", value_delimiter = ',')]
     #[arg(default_value = "namenode,metafs")]
     pub system: Vec<System>,
+    /// Turns on Kerberos and TLS, with authentication, integrity or privacy for RPC.
+    #[arg(long, value_parser = protection)]
+    pub protection: Option<Protection>,
     /// The operations of NNThroughputBenchmark.
     #[arg(long, value_delimiter = ',', value_parser = OPERATIONS, default_values = OPERATIONS)]
     pub throughput_ops: Vec<String>,
@@ -56,6 +60,12 @@ pub struct Args {
     /// Directory for the servers' data, on a real disk. The default is that of this program.
     #[arg(long)]
     pub data_dir: Option<PathBuf>,
+}
+
+fn protection(name: &str) -> Result<Protection, &'static str> {
+    let all = [Protection::Authentication, Protection::Integrity, Protection::Privacy];
+    let found = all.into_iter().find(|protection| protection.name() == name);
+    found.ok_or("expected authentication, integrity or privacy")
 }
 
 /// Groups of rows.
@@ -94,7 +104,7 @@ pub struct Scale {
 
 impl Args {
     pub fn scale(&self, system: System) -> Scale {
-        let share = if system == System::Metafs { 0.25 } else { 1.0 };
+        let share = if matches!(system, System::Metafs | System::MetafsOpen) { 0.25 } else { 1.0 };
         let seconds = Duration::from_secs_f64;
         if self.quick {
             Scale {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
+use metafs_e2e::cluster::SUPERUSER;
 use metafs_e2e::paths;
 
 use super::args::{Args, Group, Scale};
@@ -28,6 +29,7 @@ const READ_GOALS: Goals = Goals::rate(1.6, Some(0.5));
 const LISTING_GOALS: Goals = Goals::rate(1.5, Some(0.6));
 const BLOCK_GOALS: Goals = Goals::rate(2.0, None);
 const SINGLE_GOALS: Goals = Goals::rate(1.3, None);
+const SECURE_GOALS: Goals = Goals::rate(1.0, None);
 const THROUGHPUT_GOALS: Goals = Goals::rate(1.1, None);
 
 /// One turn of a running system.
@@ -59,6 +61,7 @@ impl<'a> Turn<'a> {
 
     fn config(&self) -> ConnectionConfig {
         ConnectionConfig {
+            login: self.target.login(SUPERUSER),
             active: self.target.active,
             observer: None,
             window: self.args.window,
@@ -85,6 +88,8 @@ impl<'a> Turn<'a> {
     }
 
     fn add(&mut self, name: &str, unit: &'static str, goals: Goals, sample: Sample) {
+        let is_secure_rate = self.args.protection.is_some() && goals.at_least.is_some();
+        let goals = if is_secure_rate { SECURE_GOALS } else { goals };
         self.report.add(name, unit, goals, self.target.system, sample);
     }
 
@@ -191,7 +196,7 @@ impl<'a> Turn<'a> {
         let (server, active) = floor::start().await?;
         let (operation, root) = (Operation::FileInfo, root.to_owned());
         let clients = Workload { operation, root, names, count: None }.clients(CLIENTS);
-        let config = ConnectionConfig { active, ..self.config() };
+        let config = ConnectionConfig { active, login: None, ..self.config() };
         let outcome = run_load(config, clients, self.scale.until, server.id().as_slice()).await?;
         let name = format!("a server that does no work, {CLIENTS} clients");
         self.add(&name, "/s", Goals::default(), Sample::rate(&outcome.measurement));
@@ -217,7 +222,7 @@ impl<'a> Turn<'a> {
                 "open" | "fileStatus" => self.scale.throughput_reads,
                 _ => self.scale.throughput_writes,
             };
-            let rate = throughput::run(self.target.active, operation, files).await?;
+            let rate = throughput::run(self.target, operation, files).await?;
             let name = format!("NNThroughputBenchmark {operation}, 64 threads");
             self.add(&name, "/s", THROUGHPUT_GOALS, Sample::new(rate));
         }

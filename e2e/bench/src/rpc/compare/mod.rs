@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
+use metafs_e2e::sasl::{Kerberos, Protection};
 
 pub use self::args::Args;
 use self::args::Group;
@@ -37,8 +38,10 @@ pub async fn run(args: Args) -> anyhow::Result<()> {
         out: args.out.clone().unwrap_or_else(|| directory.join("metafs-rpc-bench.json")),
         report: Report::new(args.quick, args.rounds(), args.turns, args.seconds, args.window),
         failed: Vec::new(),
+        kerberos: args.protection.map(Kerberos::new).transpose()?,
         args,
     };
+    comparison.report.protection = comparison.args.protection.map(Protection::name);
     eprint!("{}", comparison.report.heading());
     comparison.save()?;
     let result = comparison.run_rounds().await;
@@ -52,6 +55,7 @@ struct Comparison {
     out: PathBuf,
     report: Report,
     failed: Vec<Group>,
+    kerberos: Option<Kerberos>,
 }
 
 impl Comparison {
@@ -86,7 +90,8 @@ impl Comparison {
         let mut targets = Vec::new();
         for system in systems {
             eprintln!("{system:?}: starting");
-            targets.push(Target::start(*system, groups == WITH_OBSERVER, &self.data_dir).await?);
+            let (has_observer, kerberos) = (groups == WITH_OBSERVER, self.kerberos.clone());
+            targets.push(Target::start(*system, has_observer, kerberos, &self.data_dir).await?);
         }
         // Creating the large tree is a warm-up itself.
         if groups != LARGE {
