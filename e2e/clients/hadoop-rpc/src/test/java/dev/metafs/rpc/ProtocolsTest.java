@@ -42,7 +42,7 @@ public class ProtocolsTest {
 
   @Parameterized.Parameters(name = "{0}")
   public static List<String> schemes() {
-    return List.of("hdfs", "webhdfs");
+    return List.of("hdfs", Kerberos.isUsed() ? "swebhdfs" : "webhdfs");
   }
 
   @Parameterized.Parameter public String scheme;

@@ -85,6 +85,7 @@ final class Servers {
       ids.add(id(host));
       conf.set("dfs.namenode.rpc-address." + NAMESERVICE + "." + id(host), host + ":8020");
       conf.set("dfs.namenode.http-address." + NAMESERVICE + "." + id(host), host + ":9870");
+      conf.set("dfs.namenode.https-address." + NAMESERVICE + "." + id(host), host + ":9871");
     }
     conf.set("dfs.ha.namenodes." + NAMESERVICE, String.join(",", ids));
     conf.set(
@@ -118,6 +119,9 @@ final class Servers {
 
   /** Runs an action as {@code user}. */
   static <T> T as(String user, PrivilegedExceptionAction<T> action) throws Exception {
+    if (Kerberos.isUsed()) {
+      return Kerberos.user(user).doAs(action);
+    }
     return UserGroupInformation.createRemoteUser(user).doAs(action);
   }
 

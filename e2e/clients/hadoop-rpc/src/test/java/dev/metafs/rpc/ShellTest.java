@@ -35,7 +35,7 @@ public class ShellTest {
     clients.add(new Object[] {"hdfs", CONFIGURED});
     clients.add(new Object[] {"hdfs", OBSERVER});
     if (DataNodes.areUsed()) {
-      clients.add(new Object[] {"webhdfs", CONFIGURED});
+      clients.add(new Object[] {Kerberos.isUsed() ? "swebhdfs" : "webhdfs", CONFIGURED});
     }
     return clients;
   }
