@@ -1,9 +1,5 @@
 # A pod with the Hadoop client for the cluster of service-accounts.yaml, in the namespace default.
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: team-admin
----
+#   kubectl create serviceaccount team-admin
 apiVersion: v1
 kind: Pod
 metadata:

@@ -21,7 +21,12 @@ fn port(name: &str, port: u16) -> ServicePort {
 }
 
 fn client_ports(cluster: &ValidatedCluster) -> Vec<ServicePort> {
-    cluster.security.client_ports().into_iter().map(|(name, number)| port(name, number)).collect()
+    let mut ports = cluster.security.client_ports();
+    // A manifest that does not ask for TLS gets the same Services in every release.
+    if cluster.declared_security.tls.is_none() && !cluster.security.spec.is_https_only() {
+        ports.retain(|(_, number)| *number != names::HTTPS_PORT);
+    }
+    ports.into_iter().map(|(name, number)| port(name, number)).collect()
 }
 
 /// Builds the headless Service, which gives each pod a DNS name. Pods that are not ready have one

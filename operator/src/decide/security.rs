@@ -4,6 +4,8 @@
 //! The operator still repairs and scales the cluster. It also replaces a server that reports a
 //! problem with an older template, because the present one may correct it.
 
+use metafs_admin_api::SecurityReason;
+
 use super::decision::{Decision, Reason};
 use super::step::{DataNodeStep, Step};
 use crate::convert::sentence;
@@ -28,17 +30,24 @@ pub fn combine(view: &View, decision: Decision) -> Decision {
     {
         return Decision { housekeeping: decision.housekeeping, ..restart };
     }
-    let mut problems = view.security.problems.iter();
-    let updated = problems.find(|(name, _)| {
-        view.member(name).and_then(|member| member.pod.as_ref()).is_some_and(|pod| !pod.outdated)
-    });
-    match updated {
+    match new_problem(view) {
         Some((name, problem)) if interrupts => {
             let message = format!("The rollout has stopped. {name}: {}", problem.message);
             stalled(decision, sentence(message))
         }
         _ => decision,
     }
+}
+
+/// A problem that only restarted servers have. One that others have too is not new.
+fn new_problem(view: &View) -> Option<(&String, &Problem)> {
+    let (old, new): (Vec<_>, Vec<_>) = view.security.problems.iter().partition(|(name, _)| {
+        view.member(name).and_then(|member| member.pod.as_ref()).is_some_and(|pod| pod.outdated)
+    });
+    // The keys come only when a restarted server leads.
+    new.into_iter()
+        .filter(|(_, new)| new.reason != SecurityReason::TokenKeysMissing.name())
+        .find(|(_, new)| old.iter().all(|(_, old)| old.reason != new.reason))
 }
 
 /// A DataNode is of no use once the leader authenticates in another way, so it waits for no other.

@@ -42,7 +42,8 @@ pub async fn observe(
             message: format!("the operator reaches the server only without TLS ({error})"),
             blocking: false,
         }));
-        let worst = problems.into_iter().min_by_key(|problem| !problem.blocking)?;
+        let worst =
+            problems.into_iter().min_by_key(|problem| (!problem.blocking, problem.reason))?;
         let message = truncate(&worst.message, 1000);
         if worst.blocking {
             pod.start_error = Some(message.clone());

@@ -1,6 +1,6 @@
 //! Checks `spec.security`, and fills in the defaults that servers, DataNodes and clients share.
 
-use metafs_crds::{Access, Kerberos, Protection, Security};
+use metafs_crds::{Access, Kerberos, Ldap, Protection, Security};
 
 use super::invalid::Invalid;
 use crate::names;
@@ -34,11 +34,7 @@ pub fn validate(
     if let Some(accounts) = &mut spec.service_accounts {
         accounts.audience.get_or_insert_with(|| format!("metafs.dev/{namespace}/{name}"));
     }
-    let mut ldap = spec.ldap.iter();
-    if ldap.any(|ldap| ldap.bind_dn.is_some() != ldap.bind_password_secret.is_some()) {
-        let message = "set both bindDn and bindPasswordSecret, or neither";
-        return Err(Invalid::field("spec.security.ldap", message));
-    }
+    spec.ldap.iter().try_for_each(check_ldap)?;
     let own = [names::secret, names::authority, names::server_files, names::datanodes::files];
     let own = own.map(|secret| secret(name));
     if let Some(secret) = secret_names(&spec).find(|secret| own.contains(secret)) {
@@ -94,4 +90,16 @@ fn check_kerberos(kerberos: &Kerberos, has_datanodes: bool) -> Result<(), Invali
         return Err(Invalid::field("spec.security.kerberos", message));
     }
     Ok(())
+}
+
+fn check_ldap(ldap: &Ldap) -> Result<(), Invalid> {
+    let has_tls = ldap.url.starts_with("ldaps:") || ldap.start_tls == Some(true);
+    let message = if ldap.bind_dn.is_some() != ldap.bind_password_secret.is_some() {
+        "set both bindDn and bindPasswordSecret, or neither"
+    } else if has_tls != ldap.ca_secret.is_some() {
+        "ldaps:// and startTls need caSecret, and it needs one of them"
+    } else {
+        return Ok(());
+    };
+    Err(Invalid::field("spec.security.ldap", message))
 }

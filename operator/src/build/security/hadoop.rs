@@ -13,6 +13,8 @@ pub fn core(spec: &Security) -> Vec<Line> {
     let mut lines = Vec::new();
     if spec.authenticates() {
         lines.push(property("hadoop.rpc.protection", list(&spec.protection)));
+        // A restarted server has a new address, and clients must still find their token for it.
+        lines.push(property("hadoop.security.token.service.use_ip", "false"));
     }
     if let Some(kerberos) = &spec.kerberos {
         lines.push(property("hadoop.security.authentication", "kerberos"));
@@ -20,10 +22,6 @@ pub fn core(spec: &Security) -> Vec<Line> {
             let rules = kerberos.auth_to_local.join("\n");
             lines.push(property("hadoop.security.auth_to_local", rules));
         }
-    }
-    if spec.authenticates() {
-        // A restarted server has a new address, and clients must still find their token for it.
-        lines.push(property("hadoop.security.token.service.use_ip", "false"));
     }
     lines
 }
@@ -47,7 +45,9 @@ pub fn hdfs(cluster: &ValidatedCluster) -> Vec<Line> {
     let servers = names::member_host(name, namespace, cluster_domain, "*");
     let pattern = kerberos.principal.replace("_HOST", &servers);
     lines.push(property("dfs.namenode.kerberos.principal", &kerberos.principal));
-    lines.push(property("dfs.namenode.kerberos.principal.pattern", pattern));
+    lines.push(property("dfs.namenode.kerberos.principal.pattern", &pattern));
+    // haadmin and some other tools read this one instead.
+    lines.push(property("hadoop.security.service.user.name.key.pattern", pattern));
     let mut patterns = kerberos.data_node_principals.clone();
     if let Some(principal) = &kerberos.data_node_principal {
         let hosts = HostNames::new(name, namespace, cluster_domain).host("*");

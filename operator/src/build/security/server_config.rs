@@ -14,7 +14,7 @@ pub fn section(cluster: &ValidatedCluster) -> Option<Value> {
     state.is_on().then(|| section_at(cluster, &state.spec, state.stage))
 }
 
-/// Applies the rules of the servers. They share one file, so none could restart with an error in it.
+/// Applies the rules of the servers. They share one file, so none could restart with an error.
 pub fn check(cluster: &ValidatedCluster, spec: &Security) -> Option<Problem> {
     let section = section_at(cluster, spec, TlsStage::Require);
     let file =

@@ -310,7 +310,7 @@ fn without_a_kdc_clients_reach_only_the_ports_that_check_tokens() {
 #[test]
 fn the_password_for_ldap_is_a_file_of_the_servers() {
     let mut world = World::new(json!({ "security": { "ldap": {
-        "url": "ldaps://ldap", "baseDn": "dc=a", "bindDn": "cn=b", "cacheSeconds": 7,
+        "url": "ldap://ldap", "baseDn": "dc=a", "bindDn": "cn=b", "cacheSeconds": 7,
         "bindPasswordSecret": { "name": "ldap" },
     }}}));
     world.put_secret("ldap", &[("password", b"sesame")]);
@@ -326,6 +326,7 @@ fn a_spec_that_only_looks_secure_is_invalid() {
     let no_policy = json!({ "networkPolicy": false });
     for (spec, text) in [
         (json!({ "security": { "protection": ["privacy"] } }), "need kerberos"),
+        (json!({ "security": { "ldap": { "url": "ldaps://a", "baseDn": "dc=a" } } }), "caSecret"),
         (json!({ "security": { "serviceAccounts": {} }, "access": no_policy }), "networkPolicy"),
         (json!({ "security": { "tls": { "secretName": "demo-authority" } } }), "another name"),
     ] {
@@ -337,7 +338,9 @@ fn a_spec_that_only_looks_secure_is_invalid() {
 
 proptest! {
     #[test]
-    fn a_damaged_keytab_never_has_more_principals(index in 0..73_usize, byte: u8, cut in 0..99_usize) {
+    fn a_damaged_keytab_never_has_more_principals(
+        index in 0..73_usize, byte: u8, cut in 0..99_usize,
+    ) {
         let mut file = keytab(&[["nn", "demo"]]);
         file[index] = byte;
         file.truncate(cut);

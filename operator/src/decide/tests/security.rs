@@ -9,7 +9,7 @@ fn problem(reason: &'static str) -> Problem {
 }
 
 #[test]
-fn only_a_problem_of_a_restarted_server_stops_the_rollout() {
+fn a_problem_that_only_restarted_servers_have_stops_the_rollout() {
     let mut view = formed(3).view();
     view.security.problems.insert("demo-2".into(), problem("ClockSkew"));
     assert_eq!(decide(&view).reason, Reason::Ready);
@@ -19,7 +19,15 @@ fn only_a_problem_of_a_restarted_server_stops_the_rollout() {
     assert_eq!((stopped.reason, stopped.step), (Reason::SecurityInvalid, None));
     assert!(stopped.message.contains("demo-2: the cause"));
 
-    view.members[2].pod.as_mut().unwrap().outdated = true;
+    view.security.problems.insert("demo-1".into(), problem("ClockSkew"));
+    assert!(matches!(decide(&view).step, Some(Step::Restart { .. })));
+}
+
+#[test]
+fn a_rollout_does_not_wait_for_an_open_leader_to_make_the_keys_of_tokens() {
+    let mut view = formed(3).view();
+    view.members[..2].iter_mut().for_each(|member| member.pod.as_mut().unwrap().outdated = true);
+    view.security.problems.insert("demo-2".into(), problem("TokenKeysMissing"));
     assert!(matches!(decide(&view).step, Some(Step::Restart { .. })));
 }
 
