@@ -102,7 +102,13 @@ impl Wrapping {
     }
 
     fn reserve(&mut self, bytes: usize) -> io::Result<()> {
-        self.reservation.try_resize(bytes).then_some(()).ok_or(io::ErrorKind::OutOfMemory.into())
+        if self.reservation.try_resize(bytes) {
+            return Ok(());
+        }
+        if bytes >= LARGE_PIECE {
+            tracing::warn!(bytes, "no memory for a wrapped request; closing its connection");
+        }
+        Err(io::ErrorKind::OutOfMemory.into())
     }
 
     fn unwrap(&mut self, frame: Bytes) -> io::Result<Vec<u8>> {
