@@ -7,6 +7,7 @@ use metafs_admin_api::SecurityProblem;
 use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_stopped_cluster};
 use metafs_e2e::server::{Server, ports};
 use metafs_e2e::wait::eventually;
+use metafs_e2e::{daemon, kdc};
 use tokio::net::TcpStream;
 
 /// The directory with certificates and keytabs.
@@ -46,10 +47,10 @@ async fn wrong_credentials_hold_a_start_back_but_do_not_stop_a_running_server() 
     with_stopped_cluster(options, TIMEOUT * 3, async |cluster| {
         let dir = credentials(cluster)?;
         let copy = |from: &str, to: &str| std::fs::copy(dir.join(from), dir.join(to));
-        copy("server.keytab", "right.keytab")?;
+        copy("server.keytab", "outdated.keytab")?;
         copy("ca.pem", "server.keytab")?;
         std::fs::rename(dir.join("key.pem"), dir.join("right.pem"))?;
-        cluster.start_all().await?;
+        cluster.server_mut(0).start()?;
         let server = cluster.server(0);
         ensure!(wait_for_problem(server, "CertificateInvalid", "key.pem").await?.blocking);
         ensure!(wait_for_problem(server, "KeytabInvalid", "server.keytab").await?.blocking);
@@ -64,6 +65,13 @@ async fn wrong_credentials_hold_a_start_back_but_do_not_stop_a_running_server() 
             ensure!(TcpStream::connect(server.address(port)).await.is_err());
         }
 
+        // This gives the principal a new key.
+        let mut kadmin =
+            cluster.security().context("no KDC")?.kdc()?.command("hdfs", "kadmin.local");
+        kadmin.args(["-r", kdc::REALM, "ktadd", "-k"]).arg(dir.join("right.keytab"));
+        daemon::run(kadmin.arg(format!("nn/{}", server.name()))).await?;
+        copy("outdated.keytab", "server.keytab")?;
+        ensure!(wait_for_problem(server, "KeytabInvalid", "the KDC's key").await?.blocking);
         copy("right.keytab", "server.keytab")?;
         wait_for_no_problem(server).await?;
         eventually("the start", TIMEOUT, async || Ok(Some(server.status().await?))).await?;

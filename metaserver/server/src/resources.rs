@@ -4,6 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use metafs_config::SecurityConfig;
 use metafs_consensus::CONNECTIONS;
 use metafs_frontend::{Capacity, UNRESERVED_MEMORY};
 use metafs_store::{CacheSizes, OPEN_FILES};
@@ -23,6 +24,12 @@ pub const HEALTH_CONNECTIONS: usize = 16;
 /// File descriptors for listening ports, the log, the backup, snapshots for other members, and
 /// connections that are being closed.
 const OTHER_FILES: usize = 48;
+
+/// File descriptors for connections to an LDAP server.
+const LDAP_FILES: u64 = 16;
+
+/// File descriptors for the keytab, the API server, and contents that are relayed to DataNodes.
+const AUTHENTICATION_FILES: u64 = 224;
 
 /// Upper limit of the number of client connections.
 const MAX_CONNECTIONS: u64 = 16_384;
@@ -51,6 +58,13 @@ pub struct Resources {
 }
 
 impl Resources {
+    /// Returns what is left beside the connections and files that `security` needs.
+    pub fn beside(self, security: &SecurityConfig) -> Self {
+        let reserved = u64::from(security.ldap.is_some()) * LDAP_FILES
+            + u64::from(security.authenticates()) * AUTHENTICATION_FILES;
+        Self { open_files: self.open_files.saturating_sub(reserved), ..self }
+    }
+
     /// Raises the limit of open files to its maximum, and measures the resources.
     pub fn claim() -> Self {
         let (memory, is_limited) = memory(Path::new("/"));

@@ -136,7 +136,7 @@ async fn serve(
     if let Some(warning) = resources.open_files_warning() {
         tracing::warn!("{warning}");
     }
-    let connections = Connections::new(resources.for_clients());
+    let connections = Connections::new(resources.beside(&config.security).for_clients());
     let admin_listener = listen_for("the admin API", config.admin)?;
     let health_listener = listen_for("health and metrics", config.health)?;
     let raft_listener = listen_for("Raft", config.raft)?;

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
 use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_cluster};
+use metafs_e2e::daemon;
 use metafs_e2e::security::{self, Authentication};
 use metafs_e2e::server::{Server, ports};
 use metafs_e2e::wait::eventually;
@@ -93,7 +94,7 @@ async fn only_a_mapped_account_with_the_right_audience_gets_a_token() -> anyhow:
             ensure!(!output.status.success() && error.contains(cause), "{cause}: {error}");
             ensure!(written_token(cluster).is_err());
         }
-        ensure!(helper(cluster, &right, "--once")?.status().await?.success());
+        daemon::run(&mut helper(cluster, &right, "--once")?).await?;
         use_as_ann(cluster, &written_token(cluster)?).await?;
         let by_name = cluster.client().status("/").await;
         ensure!(matches!(&by_name, Err(CallError::Exception(error)) if error.status == 401));
@@ -109,9 +110,10 @@ async fn the_first_token_outlasts_a_restart_of_the_helper_and_a_failover() -> an
     with_accounts(3, async |cluster, kubernetes| {
         kubernetes.allow_reviews("server").await?;
         let account = kubernetes.token("etl", &["fs"]).await?;
-        ensure!(helper(cluster, &account, "--once")?.status().await?.success());
+        daemon::run(&mut helper(cluster, &account, "--once")?).await?;
         let (first, start) = (written_token(cluster)?, Instant::now());
-        let mut running = helper(cluster, &account, "--cancel-on-exit")?.spawn()?;
+        let log = std::fs::File::create(credentials(cluster)?.join("helper.log"))?;
+        let mut running = helper(cluster, &account, "--cancel-on-exit")?.stderr(log).spawn()?;
         let leader = cluster.leader().await?;
         cluster.server_mut(leader).kill().await?;
         let second = eventually("a token for later clients", TIMEOUT, async || {
