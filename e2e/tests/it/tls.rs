@@ -290,8 +290,8 @@ async fn every_admin_route_rejects_and_audits_each_wrong_caller_and_changes_noth
         let own = certificate(&ca, &hosts)?;
         form(cluster, &own).await?;
         let server = cluster.server(0);
-        let key = fs::read_to_string(server.dir().join("key"))?;
-        let key = Some(key.as_str());
+        let text = fs::read_to_string(server.dir().join("key"))?;
+        let key = Some(text.as_str());
         let tls = |pem: Pem| {
             Tls::new(&Pem { authorities: ca.certificate.clone(), ..pem }, &[], Mode::Require)
         };
@@ -313,9 +313,12 @@ async fn every_admin_route_rejects_and_audits_each_wrong_caller_and_changes_noth
         let first = admin.send("GET", "/v1/status", "").await?;
         let challenge = first.headers()[CHALLENGE_HEADER].to_str()?;
         ensure!(admin.send("GET", "/v1/status", challenge).await?.status() == 200);
+        let client = Client::with_tls(server.admin().address(), &text, TIMEOUT, Some(&own))?;
+        // The checksum is no part of it: a new leader writes rows of its own.
         let state = async || {
-            let checksum = metactl(server, &["checksum"]).await?[0]["checksum"].take();
-            anyhow::Ok((checksum, metactl(server, &["settings"]).await?))
+            let status = client.status().await?;
+            let raft = (status.node_id, status.term, status.membership_index);
+            anyhow::Ok((raft, client.settings().await?, client.log_level().await?))
         };
         let (before, routes, mut audited) = (state().await?, routes(), 0);
         ensure!(routes.len() >= 29, "{routes:?}");
