@@ -141,8 +141,9 @@ def test_each_query_of_the_dashboard_returns_data():
 def test_the_metrics_of_the_alerts_exist():
     expressions = " ".join(rule["expr"] for group in RULES["groups"] for rule in group["rules"])
     known = {*api("label/__name__/values"), *api("labels")}
-    # These need a restore and a resource.
+    # These need a restore, a resource and TLS.
     absent = {"metafs_recovery_state", "metafs_operator_cluster_ready"}
+    absent.add("metafs_tls_expiry_timestamp_seconds")
     assert set(re.findall(r"metafs_\w+", expressions)) - known == absent
 
 
