@@ -48,7 +48,9 @@ public class SecureBalancerTest extends SecureCase {
 
       conf.setInt("dfs.balancer.getBlocks.min-block-size", 1);
       Class<?> command = Class.forName(Balancer.class.getName() + "$Cli");
-      Tools.run(conf, "", () -> (Tool) ReflectionUtils.newInstance(command, conf)).succeeds();
+      Tool balancer = (Tool) ReflectionUtils.newInstance(command, conf);
+      // The default policy would also count the other files on this machine.
+      Tools.run(conf, "", () -> balancer, "-policy", "blockpool").succeeds();
       Await.until("a moved block", 60, () -> blocksOn(small) < 4);
       assertEquals(content.repeat(100), DFSTestUtil.readFile(hdfs, file));
       hdfs.delete(top, true);
@@ -64,6 +66,7 @@ public class SecureBalancerTest extends SecureCase {
     DefaultMetricsSystem.setMiniClusterMode(true);
     conf.set("dfs.datanode.data.dir", Files.createTempDirectory("datanode").toString());
     conf.setInt("dfs.blocksize", MIB);
+    conf.setInt("dfs.datanode.round-robin-volume-choosing-policy.additional-available-space", 0);
     for (String name : List.of("address", "https.address", "ipc.address")) {
       conf.set("dfs.datanode." + name, "127.0.0.1:0");
     }
