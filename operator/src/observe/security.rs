@@ -109,6 +109,7 @@ pub async fn is_step_delivered(cluster: &ValidatedCluster, fetched: &FetchedObje
         loaded.is_some_and(|loaded| {
             let mut tls = loaded.tls.iter();
             loaded.keys == keys
+                && !loaded.resealing
                 && tls.all(|tls| chain.contains(&tls.certificate) && tls.authorities == authorities)
         })
     })

@@ -17,7 +17,7 @@ use crate::names;
 const SEPARATOR: &str = "\n---\n";
 const ADDED: &str = "added";
 const SIGNING: &str = "signing";
-/// Time between two steps. The leader seals the keys of tokens with the new key within it.
+/// Shortest time between two steps, in which calls with the former key end.
 const PAUSE: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
