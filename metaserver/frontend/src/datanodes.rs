@@ -9,11 +9,12 @@ use metafs_namespace::{ErrorKind, FsError};
 use crate::backend::{Backend, Space};
 
 impl Space {
-    /// Returns the space of the DataNodes, or that of the server's volume if there are none.
+    /// Returns the space of the DataNodes in service, or of the server's volume if it knows none.
     pub fn for_files(backend: &impl Backend) -> Self {
-        let total = backend.datanodes().capacity(Instant::now());
+        let (known, now) = (backend.datanodes(), Instant::now());
+        let total = known.capacity_in_service(now);
         match total.capacity {
-            0 => backend.space(),
+            0 if known.datanodes(now).is_empty() => backend.space(),
             capacity => Self { capacity, used: total.used, remaining: total.remaining },
         }
     }

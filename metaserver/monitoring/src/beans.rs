@@ -122,7 +122,7 @@ fn replicated_blocks(facts: &Facts) -> Value {
 fn info(facts: &Facts) -> Attributes {
     let (blocks, risks) = facts.blocks.unzip();
     let Space { capacity, used, remaining } = facts.space;
-    let pool_used = sum_of_live(facts, |node| node.total(|storage| storage.block_pool_used));
+    let pool_used = sum_in_service(facts, |node| node.total(|storage| storage.block_pool_used));
     let version = env!("CARGO_PKG_VERSION");
     let own = json!({
         "SoftwareVersion": version,
@@ -164,8 +164,15 @@ fn sum_of_live(facts: &Facts, value: impl Fn(&DatanodeInfo) -> u64) -> u64 {
     facts.datanodes.iter().filter(|node| node.is_live).map(value).fold(0, u64::saturating_add)
 }
 
+fn sum_in_service(facts: &Facts, value: impl Fn(&DatanodeInfo) -> u64) -> u64 {
+    sum_of_live(
+        facts,
+        |node| if node.admin_state == AdminState::InService { value(node) } else { 0 },
+    )
+}
+
 fn non_dfs_used(facts: &Facts) -> u64 {
-    sum_of_live(facts, |node| node.total(|storage| storage.non_dfs_used))
+    sum_in_service(facts, |node| node.total(|storage| storage.non_dfs_used))
 }
 
 fn stale(facts: &Facts) -> u64 {

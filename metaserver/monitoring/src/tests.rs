@@ -100,6 +100,14 @@ fn datanodes_are_counted_and_listed_by_their_state() {
 }
 
 #[test]
+fn only_datanodes_in_service_count_for_space() {
+    for (state, used) in [(AdminState::InService, u64::MAX), (AdminState::Decommissioning, 0)] {
+        let facts = Facts { datanodes: vec![datanode("a", 0, state)], ..facts() };
+        assert_eq!(bean(&facts, "NameNodeInfo")["NonDfsUsedSpace"], used);
+    }
+}
+
+#[test]
 fn a_pattern_with_many_wildcards_is_answered() {
     assert_eq!(bean(&facts(), &("*".repeat(10_000) + "x")), Value::Null);
     assert_eq!(bean(&facts(), &("*?".repeat(12) + "us"))["State"], "active");

@@ -65,6 +65,22 @@ impl Certificates {
         Some((reason, format!("{source} fails: {error}")))
     }
 
+    /// Until the certificate or its authority expires.
+    pub(crate) fn seconds_left(&self) -> Option<i64> {
+        let first = self.expiries().into_iter().filter_map(|(_, expiry)| expiry).min()?;
+        Some(seconds(first) - seconds(SystemTime::now()))
+    }
+
+    fn expiries(&self) -> [(&'static str, Option<SystemTime>); 2] {
+        let (chain, mut roots) = (self.tls.chain(), self.tls.authorities());
+        // A bundle may also have authorities that are no longer in use, or not yet.
+        roots.retain(|root| chain.iter().any(|link| link.issuer == root.subject));
+        let mut expiries = chain.iter().map(|link| link.not_after);
+        let server = expiries.next();
+        let authority = expiries.chain(roots.iter().map(|root| root.not_after).max()).min();
+        [("server", server), ("authority", authority)]
+    }
+
     fn load(&self) -> Result<(), Error> {
         let pem = Pem::read(&self.files)?;
         pem.check(&self.host, Usage::Member, SystemTime::now())?;
@@ -81,16 +97,10 @@ impl Certificates {
 
 impl Collector for Certificates {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let (chain, mut roots) = (self.tls.chain(), self.tls.authorities());
-        // A bundle may also have authorities that are no longer in use, or not yet.
-        roots.retain(|root| chain.iter().any(|link| link.issuer == root.subject));
-        let mut expiries = chain.iter().map(|link| link.not_after);
-        let server = expiries.next();
-        let authority = expiries.chain(roots.iter().map(|root| root.not_after).max()).min();
         let name = "metafs_tls_expiry_timestamp_seconds";
         let help = "When the certificate in use or its authority expires";
         let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
-        for (label, expiry) in [("server", server), ("authority", authority)] {
+        for (label, expiry) in self.expiries() {
             if let Some(expiry) = expiry {
                 family.encode_family(&[("certificate", label)])?.encode_gauge(&seconds(expiry))?;
             }

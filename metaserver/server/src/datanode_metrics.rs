@@ -38,7 +38,7 @@ impl Collector for DatanodeMetrics {
         ] {
             gauge(count as u64).encode(family.encode_family(&[("state", state)])?)?;
         }
-        let Capacity { capacity, used, remaining } = self.0.capacity(now);
+        let Capacity { capacity, used, remaining } = self.0.capacity_in_service(now);
         let BlockLoad { reported, memory, unchecked, checks } = self.0.block_load();
         let failed = datanodes.iter().filter(|d| d.is_live).map(|d| u64::from(d.failed_volumes));
         let totals = [

@@ -10,10 +10,11 @@ use metafs_frontend::groups::GroupSource;
 use metafs_frontend::{Backend, Freshness, Security};
 use metafs_namespace::{FsError, Rows, Settings, View};
 use metafs_tls::Tls;
-use metafs_web_page::{Host, Leader, Scan};
+use metafs_web_page::{Credentials, Host, Leader, Scan};
 
 use crate::admin::server_status;
 use crate::backend::{RaftBackend, client_error};
+use crate::certificates::Certificates;
 
 pub(crate) struct PageHost(pub Arc<RaftBackend>);
 
@@ -24,6 +25,15 @@ impl Host for PageHost {
 
     fn security(&self) -> &Security {
         self.0.security()
+    }
+
+    fn credentials(&self) -> Credentials {
+        let server = self.0.server();
+        let problems = server.security_problems().all().into_iter();
+        Credentials {
+            seconds_left: server.certificates().and_then(Certificates::seconds_left),
+            problems: problems.map(|problem| problem.message).collect(),
+        }
     }
 
     fn groups(&self) -> Option<&dyn GroupSource> {

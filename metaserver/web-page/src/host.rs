@@ -9,6 +9,7 @@ use metafs_frontend::{CommittedView, Role, Security};
 use metafs_namespace::{Failure, FsError, Settings};
 use metafs_tls::Tls;
 use metafs_types::Status;
+use serde::{Deserialize, Serialize};
 
 /// The member that leads.
 #[derive(Clone, Debug)]
@@ -17,6 +18,16 @@ pub enum Leader {
     ThisServer,
     /// The address of its WebHDFS.
     Other(String),
+}
+
+/// The state of a server's certificates and keytab, and of the services that check its users.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Credentials {
+    /// Until the certificate or its authority expires; negative after that.
+    pub seconds_left: Option<i64>,
+    /// They have no secret and no name of a user.
+    pub problems: Vec<String>,
 }
 
 /// Reads from the namespace.
@@ -29,6 +40,8 @@ pub trait Host: Send + Sync + 'static {
     fn settings(&self) -> Result<Arc<Settings>, FsError>;
 
     fn security(&self) -> &Security;
+
+    fn credentials(&self) -> Credentials;
 
     fn groups(&self) -> Option<&dyn GroupSource>;
 

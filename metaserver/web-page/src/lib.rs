@@ -20,5 +20,5 @@ mod relay;
 mod routes;
 
 pub use cluster::activity::Activity;
-pub use host::{Host, Leader, Scan};
+pub use host::{Credentials, Host, Leader, Scan};
 pub use routes::router;

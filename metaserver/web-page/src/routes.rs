@@ -105,6 +105,7 @@ async fn api(page: &Page, name: &str, request: Request) -> Result<Response, FsEr
     match (head.method.as_str(), name) {
         ("GET", "overview") => overview.get(&**host, relay, activity, visitor).await,
         ("GET", "activity") => Ok(Json(activity.samples()).into_response()),
+        ("GET", "local/credentials") => Ok(Json(host.credentials()).into_response()),
         ("GET", "local/storage") => Ok(Json(storage::totals(host.datanodes())).into_response()),
         ("GET", "local/datanodes") => storage::datanodes(host.datanodes(), &visitor.client),
         ("GET", "datanodes") => match relay.ask_leader(visitor, "local/datanodes").await {

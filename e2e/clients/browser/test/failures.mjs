@@ -82,6 +82,8 @@ await test("the DataNodes show rack, disks, open files and decommissioning", asy
     await metactl("datanodes", "rack", "/rack-7", "localhost");
     await metactl("datanodes", "decommission", "localhost");
     for (const text of ["/rack-7", "Decommissioning", "6 blocks left", /^DISK/]) await sees(text);
+    await sees("No DataNode is in service");
+    assert.equal((await get("GETSTATUS", "/")).capacity, 0);
     await inspect("datanodes");
   } finally {
     writer.destroy();
@@ -99,6 +101,8 @@ await test("a dead DataNode leads to the missing blocks, their files and the run
   await inspect("runbook");
   await open("datanodes");
   await sees("Dead", card("All DataNodes"));
+  const jmx = await fetch(`http://${await leader()}:9870/jmx?qry=*:name=FSNamesystem,*`);
+  assert.equal((await jmx.json()).beans[0].CapacityTotal, 0);
   await follow("/warehouse/notes.txt", card("Missing blocks"));
   await sees("Missing", card("Blocks"));
 });

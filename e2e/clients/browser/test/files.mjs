@@ -20,7 +20,7 @@ import {
   test,
   upload,
 } from "./browser.mjs";
-import { directory, eventually, get, names, status, write } from "./cluster.mjs";
+import { call, directory, eventually, get, names, put, status, write } from "./cluster.mjs";
 import { inspect } from "./looks.mjs";
 
 const HOME = "/user/ann";
@@ -124,6 +124,52 @@ await test("an upload shows its progress, and a cancelled one keeps the former f
   assert.equal(String(await get("OPEN", `${HOME}/empty`)), "new");
 });
 
+await test("a replacement keeps mode and ACL, and asks again about a changed file", async () => {
+  const path = `${HOME}/empty`;
+  const holds = (text) =>
+    eventually(async () => assert.equal(String(await get("OPEN", path)), text));
+  for (const named of ["user:cy:r--,", ""]) {
+    await put("SETACL", path, { aclspec: `user::rw-,${named}group::---,other::---` });
+    const before = await get("GETACLSTATUS", path);
+    await open(`files${HOME}`);
+    await upload("empty", Buffer.from(`for ${named}`));
+    await press("Replace");
+    await holds(`for ${named}`);
+    await page.getByLabel("Cancel the upload").waitFor({ state: "detached" });
+    assert.deepEqual(await get("GETACLSTATUS", path), before);
+  }
+  await loaded();
+  await upload("empty", Buffer.from("mine"));
+  await dialog.waitFor();
+  await write(path, "theirs", { "user.name": "ann" });
+  await press("Replace");
+  await sees("written during the upload", dialog);
+  await press("Cancel", dialog);
+  await eventually(async () => assert.deepEqual(await names(HOME), ["a.png", "big", "empty"]));
+  await holds("theirs");
+});
+
+await test("an upload outlasts a lost rename or answer, and is kept if in doubt", async () => {
+  await directory("/lost", "ann");
+  for (const [name, times, message] of [
+    ["answer", 1, "Uploaded answer."],
+    ["request", 1, "Uploaded request."],
+    ["all", 3, "all is complete, but may still have the name /lost/."],
+  ]) {
+    const lose = async (route) => {
+      if (name === "answer") await route.fetch();
+      await route.abort();
+    };
+    await open("files/lost");
+    await page.route(/op=RENAME/, lose, { times });
+    await upload(name, Buffer.from(name));
+    await sees(message);
+  }
+  await press("Dismiss", page.locator(".toast.critical"));
+  assert.match((await names("/lost")).join(), /^\.\d+\._COPYING_,answer,request$/);
+  await call("DELETE", "DELETE", "/lost", { recursive: true });
+});
+
 await test("the keyboard alone creates, finds and opens a directory", async () => {
   async function activate(text) {
     for (let tabs = 0; (await page.evaluate(() => document.activeElement.textContent)) !== text;) {
@@ -172,6 +218,7 @@ await test("owner, mode, ACL, quota and attributes are edited", async () => {
   await submit("Edit the ACL", { Entries: `${base}\nuser:cy:rw-\ndefault:user:cy:r--` });
   await sees("mask::rwx", card("ACL"));
   assert.ok((await get("GETACLSTATUS", path)).entries.includes("default:user:cy:r--"));
+  await submit("Edit the ACL", { Entries: `${base}\n group:a b:r-- ` }, 'name in "group:a b:r--"');
   await submit("Edit the ACL", { Entries: base });
   assert.deepEqual((await get("GETACLSTATUS", path)).entries, []);
 

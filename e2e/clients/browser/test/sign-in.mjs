@@ -2,9 +2,10 @@
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
+import { rename } from "node:fs/promises";
 
 import { BASE, card, download, listed, open, page, press, sees, test, upload } from "./browser.mjs";
-import { directory, negotiate, status, write } from "./cluster.mjs";
+import { HOSTS, WORK, directory, negotiate, status, write } from "./cluster.mjs";
 import { inspect } from "./looks.mjs";
 
 const isSignedOut = () => page.getByRole("heading", { name: "Sign in" }).waitFor();
@@ -37,6 +38,18 @@ await test("after SPNEGO the page uploads and downloads as the user, through a s
   assert.equal((await status("/home/alice/large")).owner, "alice");
   assert.ok((await download("Download large")).content.equals(content));
   assert.equal(await page.evaluate(() => document.cookie), "");
+});
+
+await test("the overview names a problem with the certificate of each server", async () => {
+  const key = `${WORK}/security/key.pem`;
+  await rename(key, `${key}.aside`);
+  try {
+    await open("");
+    for (const host of HOSTS) await sees(`${host} reports: TLS with`);
+  } finally {
+    await rename(`${key}.aside`, key);
+    await open("files/home/alice");
+  }
 });
 
 await test("a reload keeps the session, and does not bring it back after signing out", async () => {

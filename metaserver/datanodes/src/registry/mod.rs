@@ -331,9 +331,17 @@ impl Datanodes {
 
     /// Returns the totals of all DataNodes that are not dead.
     pub fn capacity(&self, now: Instant) -> Capacity {
-        let state = self.state.read();
+        Self::total_of(self.state.read().live_datanodes(now))
+    }
+
+    /// Returns the totals that users are shown: those of the live DataNodes in service.
+    pub fn capacity_in_service(&self, now: Instant) -> Capacity {
+        Self::total_of(self.state.read().in_service(now))
+    }
+
+    fn total_of<'a>(datanodes: impl Iterator<Item = &'a crate::datanode::Datanode>) -> Capacity {
         let mut total = Capacity::default();
-        for storage in state.live_datanodes(now).flat_map(|datanode| datanode.storages.values()) {
+        for storage in datanodes.flat_map(|datanode| datanode.storages.values()) {
             let report = &storage.report;
             total.capacity = total.capacity.saturating_add(report.capacity);
             total.used = total.used.saturating_add(report.used);

@@ -66,10 +66,19 @@ export function permissionsCard(path, entry) {
 /** @param {string} line */
 const isDefault = (line) => line.startsWith("default:");
 
+/** WebHDFS accepts fewer names than an ACL can have. @param {string[]} lines */
+export function aclSpec(lines) {
+  const odd = lines.find((line) => /[^\w.:-]/.test(line));
+  if (odd) throw new Error(`WebHDFS rejects the name in "${visible(odd)}". Use hadoop fs.`);
+  return lines.join(",");
+}
+
 /** Returns all entries, as `getfacl` does. HDFS keeps three of them in the mode.
- * @param {string} path @param {AbortSignal} signal */
-async function readAcl(path, signal) {
-  const { AclStatus: status } = await read("operation", { op: "GETACLSTATUS", path }, signal);
+ * @param {string} path @param {AbortSignal} [signal]
+ * @param {Record<string, string | undefined>} as */
+export async function readAcl(path, signal, as = {}) {
+  const query = { op: "GETACLSTATUS", path, ...as };
+  const { AclStatus: status } = await read("operation", query, signal);
   const [entries, bits] = [status?.entries ?? [], parseInt(status?.permission ?? "0", 8)];
   const [access, letters] = [entries.filter((line) => !isDefault(line)), mode(bits & 0o777)];
   return [
@@ -89,10 +98,10 @@ async function editAcl(path, signal) {
     "One entry a line, such as user:ann:r-x or default:group:staff:rwx. " +
     "The mask limits groups and named users. Remove its line to have it computed.";
   await ask("Access control list", [field("Entries", text, hint)], "Save", async () => {
-    const lines = text.value.split(/[\s,]+/).filter(Boolean);
+    const lines = text.value.split(/[\n,]/).flatMap((line) => line.trim() || []);
     const wrong = lines.find((line) => !/^(default:)?\w+:[^:]*:[r-][w-][x-]$/.test(line));
     if (wrong) throw new Error(`"${wrong}" is not an entry such as user:ann:r-x.`);
-    await change("SETACL", path, { aclspec: lines.join(",") });
+    await change("SETACL", path, { aclspec: aclSpec(lines) });
     // SETACL keeps the default entries if it gets none.
     if (before.some(isDefault) && !lines.some(isDefault)) await change("REMOVEDEFAULTACL", path);
     refresh();

@@ -2,12 +2,15 @@
 
 import { current, join, refresh } from "../lib/address.js";
 import { ApiError, CSRF_HEADER, change, is, retry, url } from "../lib/api.js";
-import { ask, complain, toast } from "../lib/dialog.js";
+import { complain, toast } from "../lib/dialog.js";
 import { byId, div, h, update } from "../lib/dom.js";
 import { bytes, counted, reason, visible } from "../lib/format.js";
 import { preferences } from "../lib/preferences.js";
 import { button, iconButton, progress } from "../lib/widgets.js";
-import { find } from "./actions.js";
+import { mayReplace, putInPlace, statusOf } from "./replace.js";
+
+/** The content has arrived, but it is unknown which name it has. */
+class Unconfirmed extends Error {}
 
 /** `fetch` cannot report the progress of an upload.
  * @param {string} target @param {Blob} content @param {AbortSignal} signal
@@ -33,14 +36,15 @@ function post(target, content, signal, report) {
  * @param {AbortSignal} signal @param {(sent: number) => void} report */
 async function uploadOne(file, parent, user, signal, report) {
   const [destination, as] = [join(parent, file.name), { "user.name": user }];
-  const existing = await find(destination);
-  if (existing?.directory) throw new Error("A directory has this name.");
-  const warning = [h("p", {}, "The present file does not go to the trash.")];
-  const title = `Replace ${visible(file.name)}`;
-  if (existing && !(await ask(title, warning, "Replace", () => {}, "danger"))) return false;
+  const existing = await statusOf(destination, as);
+  if (existing && !(await mayReplace(destination, existing, as))) return false;
   // Hadoop's jobs ignore names that start with a dot.
   const path = join(parent, `.${crypto.getRandomValues(new BigUint64Array(1))}._COPYING_`);
   const target = url("content", { path, ...as });
+  const discard = () =>
+    change("DELETE", path, as).catch((error) => {
+      if (is(error, "Standby", "Retriable")) complain(`${visible(path)} may be left behind.`);
+    });
   try {
     // An empty file shows a missing permission before gigabytes are sent.
     await retry(() => post(target, new Blob(), signal, report), ["Standby", "Retriable"]);
@@ -49,13 +53,14 @@ async function uploadOne(file, parent, user, signal, report) {
       if (is(error, "Retriable")) error.message += " A full quota or disk can cause this.";
       throw error;
     });
-    const renameoptions = existing ? "OVERWRITE" : "NONE";
-    await change("RENAME", path, { destination, renameoptions, ...as });
-    return true;
-  } catch (error) {
-    await change("DELETE", path, as).catch((other) => {
-      if (is(other, "Standby", "Retriable")) complain(`${visible(path)} may be left behind.`);
+    const isPlaced = await putInPlace(path, destination, existing, as).catch((error) => {
+      if (!is(error, "Standby", "Retriable")) throw error;
+      throw new Unconfirmed(`is complete, but may still have the name ${visible(path)}.`);
     });
+    if (!isPlaced) await discard();
+    return isPlaced;
+  } catch (error) {
+    if (!(error instanceof Unconfirmed)) await discard();
     throw error;
   }
 }
@@ -88,7 +93,8 @@ async function upload(files, parent) {
       if (await uploadOne(file, parent, user, signal, report)) done.push(name);
     } catch (error) {
       const others = index + 1 < files.length ? " The files after it were not tried." : "";
-      if (!signal.aborted) complain(`${name} was not uploaded.${others} ${reason(error)}`);
+      if (error instanceof Unconfirmed) complain(`${name} ${error.message}${others}`);
+      else if (!signal.aborted) complain(`${name} was not uploaded.${others} ${reason(error)}`);
       break;
     }
   }

@@ -9,6 +9,9 @@
 /** @typedef {{entry: Entry, children: number, blocks: number, replication: number,
  *   blockSize: number, trash: string, trashMinutes: number}} Details */
 
+/** @typedef {{fileId: number, type: string, length: number, modificationTime: number,
+ *   owner: string, group: string, permission: string, aclBit?: boolean}} FileStatus */
+
 /** @typedef {{key: number, entry: Entry}} Row */
 
 /** @typedef {{path: string, usage: Usage}} Found */
@@ -61,7 +64,7 @@
  * @property {{rows: Row[], read: number, next: string | null}} list
  * @property {{blocks: Block[], next: number | null}} blocks
  * @property {{nearQuota: Found[], smallFiles: Found[], partial: boolean}} findings
- * @property {{AclStatus?: {entries: string[], permission: string},
+ * @property {{AclStatus?: {entries: string[], permission: string}, FileStatus?: FileStatus,
  *   XAttrs?: {name: string, value: string | null}[]}} operation
  */
 

@@ -7,7 +7,7 @@ import { figure, gauge } from "../lib/widgets.js";
 
 /** @param {Totals} totals */
 export function capacityFigure({ capacity, remaining }) {
-  if (capacity === 0) return figure("Capacity", "–", "No DataNode is live");
+  if (capacity === 0) return figure("Capacity", "–", "No DataNode is in service");
   const rest = [`${bytes(remaining)} free`, gauge(1 - remaining / capacity)];
   return figure("Capacity", bytes(capacity), rest);
 }

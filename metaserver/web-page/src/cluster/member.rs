@@ -3,6 +3,8 @@
 use metafs_types::{MemberProgress, Role, Status};
 use serde::Serialize;
 
+use crate::host::Credentials;
+
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Member {
@@ -21,6 +23,8 @@ pub(super) struct Member {
     pub is_damaged: bool,
     #[serde(skip)]
     pub has_files_set_aside: bool,
+    #[serde(skip)]
+    pub credentials: Credentials,
 }
 
 impl Member {
@@ -45,6 +49,7 @@ impl Member {
             not_ready: status.health.reason.clone(),
             is_damaged: status.integrity.damage.is_some(),
             has_files_set_aside: status.integrity.set_aside_bytes > 0,
+            credentials: Credentials::default(),
         }
     }
 }

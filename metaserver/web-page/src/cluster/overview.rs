@@ -17,7 +17,7 @@ use super::member::Member;
 use super::problems::{self, Facts};
 use super::storage;
 use crate::error::not_now;
-use crate::host::Host;
+use crate::host::{Credentials, Host};
 use crate::relay::Relay;
 
 /// All visitors share an answer for this time, so their number does not matter to the members.
@@ -57,9 +57,12 @@ async fn gather(
     others.retain(|member| member.name != own.own.name);
     let mut questions = Vec::new();
     for MemberFields { admin, web, .. } in &others {
-        questions.push(join(host.status_of(admin), relay.ask_member(visitor, web, "activity")));
+        let credentials = relay.ask_member::<Credentials>(visitor, web, "local/credentials");
+        let of_page = join(relay.ask_member(visitor, web, "activity"), credentials);
+        questions.push(join(host.status_of(admin), of_page));
     }
-    let (statuses, samples): (Vec<_>, Vec<_>) = join_all(questions).await.into_iter().unzip();
+    let (statuses, (samples, credentials)): (Vec<_>, (Vec<_>, Vec<_>)) =
+        join_all(questions).await.into_iter().unzip();
     let all = statuses.iter().flatten().chain([&own]);
     let leader = all.filter(|status| status.role == Role::Active).max_by_key(|status| status.term);
     let best = leader.unwrap_or(&own);
@@ -69,9 +72,11 @@ async fn gather(
     };
     let storage = remote.unwrap_or_else(|| storage::totals(host.datanodes()));
 
-    let mut members = vec![Member::new(&own.own.name, Some(&own), leader)];
-    for (member, status) in others.iter().zip(&statuses) {
-        members.push(Member::new(&member.name, status.as_ref(), leader));
+    let this = Member::new(&own.own.name, Some(&own), leader);
+    let mut members = vec![Member { credentials: host.credentials(), ..this }];
+    for ((member, status), credentials) in others.iter().zip(&statuses).zip(credentials) {
+        let credentials = credentials.unwrap_or_default();
+        members.push(Member { credentials, ..Member::new(&member.name, status.as_ref(), leader) });
     }
     members.sort_by(|a, b| a.name.cmp(&b.name));
     let facts = Facts {

@@ -11,6 +11,8 @@ use Level::{Critical, Notice, Warning};
 const MAX_LAG: u64 = 10_000;
 /// Free space in percent below which a volume, or the DataNodes, count as nearly full.
 const MIN_FREE_PERCENT: u64 = 15;
+/// Seconds before the end of a certificate from which it is a problem, as for the alert.
+const MIN_VALIDITY: i64 = 7 * 24 * 3600;
 
 #[derive(Default)]
 pub(super) struct Facts<'a> {
@@ -62,6 +64,10 @@ pub(super) fn assess(facts: &Facts<'_>) -> Health {
     facts.members.iter().for_each(|member| found.of_member(member, leader.is_some()));
     facts.backup.iter().for_each(|backup| found.of_backup(backup));
     found.of_storage(&facts.storage);
+    let Totals { live, dead, blocks, .. } = facts.storage;
+    if leader.is_some() && blocks.is_none() && (live > 0 || dead > 0) {
+        found.add(Notice, "blocks", "The blocks are not checked yet, so missing ones do not show.");
+    }
     let Problems(mut problems) = found;
     problems.sort_by_key(|problem| problem.level);
     let sentence = match (leader, problems.len()) {
@@ -102,6 +108,15 @@ impl Problems {
         }
         if member.has_files_set_aside {
             self.add(Notice, "store-damaged", format!("{name} has set its former files aside."));
+        }
+        if let Some(left) = member.credentials.seconds_left.filter(|left| *left < MIN_VALIDITY) {
+            let end = if left > 0 { "expires within seven days" } else { "has expired" };
+            let text = format!("The certificate of {name}, or its authority, {end}.");
+            self.add(Critical, "certificate-expires", text);
+        }
+        for problem in &member.credentials.problems {
+            let text = format!("{name} reports: {}.", problem.trim_end_matches('.'));
+            self.add(Warning, "security-problem", text);
         }
     }
 
@@ -186,6 +201,27 @@ mod tests {
             &[member("a", None), Member { not_ready, ..member("b", Some(Role::Standby)) }];
         let health = assess(&Facts { members, ..Facts::default() });
         assert_eq!(texts(&health), ["No server leads.", "The server a does not answer."]);
+    }
+
+    #[test]
+    fn blocks_that_are_not_checked_are_not_called_healthy() {
+        let members = &[member("a", Some(Role::Active))];
+        for (blocks, level) in [(None, Notice), (Some(BlocksStatus::default()), Level::Good)] {
+            let storage = Totals { live: 1, blocks, ..Totals::default() };
+            assert_eq!(assess(&Facts { members, storage, ..Facts::default() }).level, level);
+        }
+    }
+
+    #[test]
+    fn problems_of_credentials_have_runbooks() {
+        let mut members = [member("a", Some(Role::Active)), member("b", Some(Role::Standby))];
+        members[0].credentials.seconds_left = Some(MIN_VALIDITY);
+        members[0].credentials.problems.push("the keytab is empty".into());
+        members[1].credentials.seconds_left = Some(MIN_VALIDITY - 1);
+        let health = assess(&Facts { members: &members, ..Facts::default() });
+        let runbooks = Vec::from_iter(health.problems.iter().map(|problem| problem.runbook));
+        assert_eq!(runbooks, ["certificate-expires", "security-problem"]);
+        assert_eq!(texts(&health)[1], "a reports: the keytab is empty.");
     }
 
     #[test]

@@ -52,7 +52,7 @@ struct Disk {
 }
 
 pub(crate) fn totals(known: &Datanodes) -> Totals {
-    let space = known.capacity(Instant::now());
+    let space = known.capacity_in_service(Instant::now());
     let mut totals = Totals {
         capacity: space.capacity,
         used: space.used,

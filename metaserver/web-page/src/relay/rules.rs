@@ -30,7 +30,7 @@ pub(super) const PARAMETERS: [&str; 14] = [
 /// Returns WebHDFS's method for an operation of the page. A browser's GET changes nothing.
 pub(super) fn method_of(op: &str, browser: &Method) -> Option<Method> {
     match op {
-        "GETACLSTATUS" | "GETXATTRS" => Some(Method::GET),
+        "GETACLSTATUS" | "GETFILESTATUS" | "GETXATTRS" => Some(Method::GET),
         _ if browser != Method::POST => None,
         "MKDIRS" | "RENAME" | "SETOWNER" | "SETPERMISSION" | "SETACL" | "REMOVEDEFAULTACL"
         | "SETQUOTA" | "SETXATTR" | "REMOVEXATTR" => Some(Method::PUT),
