@@ -1,6 +1,7 @@
 //! Keeps counts and sizes from showing what a caller may not list, in a secure cluster.
 
-use metafs_namespace::{Caller, ErrorKind, FsError, ListCheck};
+use metafs_namespace::reply::ContentSummary;
+use metafs_namespace::{Caller, ErrorKind, Failure, FsError, ListCheck};
 
 use crate::backend::{Backend, CommittedView, Freshness};
 
@@ -9,28 +10,33 @@ const STEP: usize = 1000;
 /// Entries that a check reads before it gives up.
 const LIMIT: usize = 1_000_000;
 
-/// Checks that the caller may see the totals of `path`. A missing path passes.
+/// Returns the totals of `path` if the caller may see them.
+///
+/// `count` runs in the query that completes the check, so both mean the same directory.
 ///
 /// # Errors
 /// AccessControl if the caller may not list a directory below, or if the check takes too long.
-/// Standby or Retriable.
-pub async fn check(
+/// The error of `count`; Standby or Retriable.
+pub async fn query(
     backend: &impl Backend,
     freshness: Freshness,
     caller: &Caller,
     path: &str,
-) -> Result<(), FsError> {
+    count: fn(&CommittedView<'_>, &Caller, &str) -> Result<ContentSummary, Failure>,
+) -> Result<ContentSummary, FsError> {
     if caller.superuser || !backend.security().is_on() {
-        return Ok(());
+        return backend.query(freshness, |view| count(view, caller, path)).await;
     }
     // Boxed, because each call copies its future.
     Box::pin(async {
         let mut check = ListCheck::default();
         while check.cost < LIMIT {
-            let step =
-                |view: &CommittedView<'_>| view.check_listable(caller, path, &mut check, STEP);
-            if backend.query(freshness, step).await? {
-                return Ok(());
+            let step = |view: &CommittedView<'_>| {
+                let is_complete = view.check_listable(caller, path, &mut check, STEP)?;
+                is_complete.then(|| count(view, caller, path)).transpose()
+            };
+            if let Some(summary) = backend.query(freshness, step).await? {
+                return Ok(summary);
             }
             tokio::task::yield_now().await;
         }

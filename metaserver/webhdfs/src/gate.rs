@@ -82,7 +82,8 @@ impl<B: Backend> WebHdfsServer<B> {
         }
         let params = Params::parse(head.uri.query().unwrap_or_default())?;
         let credentials = Credentials::find(route, params.get("delegation"), &head.headers);
-        let sender = match Sender::verify(backend, route, credentials, &params).await {
+        let peer = origin.client.peer().ip();
+        let sender = match Sender::verify(backend, route, credentials, &params, peer).await {
             Ok(sender) => sender,
             Err(error) => {
                 let result = metric_result(&error);

@@ -1,7 +1,7 @@
 //! The operations of GET (`NamenodeWebHdfsMethods.get`).
 
 use metafs_frontend::{Backend, CommittedView, Freshness, Space, counts, erasure_coding};
-use metafs_namespace::reply::{ContentSummary, FileStatus};
+use metafs_namespace::reply::FileStatus;
 use metafs_namespace::xattr::{self, RequestedXAttrs};
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, path};
 
@@ -21,9 +21,7 @@ pub(crate) async fn run<B: Backend>(call: Call<'_, B>) -> Result<Outcome, WebHdf
         Op::ListStatus => Box::pin(listing::list_status(call)).await,
         Op::ListStatusBatch => list_batch(&call).await,
         Op::Open => download::open(&call).await,
-        Op::GetContentSummary => {
-            summary(&call, |view| view.content_summary(&call.caller, &call.path)).await
-        }
+        Op::GetContentSummary => summary(&call).await,
         Op::GetQuotaUsage => quota_usage(&call).await,
         Op::GetFileChecksum => download::checksum(&call).await,
         Op::GetBlockLocations | Op::GetFileBlockLocations => locations::run(&call).await,
@@ -138,22 +136,28 @@ async fn list_batch<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsEr
     Ok(Outcome::json(json::directory_listing(&page)))
 }
 
-async fn summary<B: Backend>(
-    call: &Call<'_, B>,
-    query: impl for<'v> FnOnce(&CommittedView<'v>) -> Result<ContentSummary, Failure> + Send,
-) -> Result<Outcome, WebHdfsError> {
-    counts::check(call.backend(), Freshness::Linearizable, &call.caller, &call.path).await?;
-    let summary = call.backend().query(Freshness::Linearizable, query).await?;
-    Ok(Outcome::json(json::content_summary(&summary)))
+async fn summary<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+    let Call { caller, path, .. } = call;
+    let totals = counts::query(
+        call.backend(),
+        Freshness::Linearizable,
+        caller,
+        path,
+        |view, caller, path| view.content_summary(caller, path),
+    );
+    Ok(Outcome::json(json::content_summary(&totals.await?)))
 }
 
 async fn quota_usage<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
-    counts::check(call.backend(), Freshness::Linearizable, &call.caller, &call.path).await?;
-    let usage = call
-        .backend()
-        .query(Freshness::Linearizable, |view| view.quota_usage(&call.caller, &call.path))
-        .await?;
-    Ok(Outcome::json(json::quota_usage(&usage)))
+    let Call { caller, path, .. } = call;
+    let totals = counts::query(
+        call.backend(),
+        Freshness::Linearizable,
+        caller,
+        path,
+        |view, caller, path| view.quota_usage(caller, path),
+    );
+    Ok(Outcome::json(json::quota_usage(&totals.await?)))
 }
 
 async fn xattrs<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {

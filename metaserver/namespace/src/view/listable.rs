@@ -13,7 +13,7 @@ use crate::{path, permission, survey};
 
 use super::View;
 
-/// Entries that are read together. Those after a directory that needs a visit are read again.
+/// Entries that are read together.
 const PAGE: usize = 32;
 /// Limits the memory of a check. Only renames make a deeper tree.
 const MAX_DEPTH: usize = 1000;
@@ -23,6 +23,8 @@ const MAX_DEPTH: usize = 1000;
 pub struct ListCheck {
     /// The directories from the top to the present one.
     levels: Vec<Level>,
+    /// That of the namespace in the last step.
+    checksum: u128,
     /// Number of entries that were read.
     pub cost: usize,
 }
@@ -30,6 +32,9 @@ pub struct ListCheck {
 #[derive(Debug)]
 struct Level {
     directory: u64,
+    name: String,
+    /// Subdirectories of the last page that need a visit.
+    pending: Vec<u64>,
     /// The entry that was checked last.
     last: Vec<u8>,
     /// No more than this number of directories are at and below the later entries.
@@ -37,8 +42,8 @@ struct Level {
 }
 
 impl ListCheck {
-    fn path(&self, top: &str) -> String {
-        let names = self.levels.iter().map(|level| String::from_utf8_lossy(&level.last));
+    fn path(&self, top: &str, name: &str) -> String {
+        let names = self.levels.iter().skip(1).map(|level| level.name.as_str()).chain([name]);
         path::join(top, &Vec::from_iter(names).join("/"))
     }
 }
@@ -64,10 +69,13 @@ impl<R: Rows + ?Sized> View<'_, R> {
         permission::check_inode_access(caller, &top, Access::READ_EXECUTE, path)?;
         if check.levels.first().is_some_and(|level| level.directory == top.id) {
             // New directories must not make the check end early.
-            check.levels.iter_mut().for_each(|level| level.unseen = u64::MAX);
+            let has_changed = check.checksum != self.state.checksum;
+            let unsure = check.levels.iter_mut().filter(|level| has_changed && level.unseen > 0);
+            unsure.for_each(|level| level.unseen = u64::MAX);
         } else {
             check.levels = Vec::from_iter(self.level_for(caller, &top)?);
         }
+        check.checksum = self.state.checksum;
         let limit = check.cost.saturating_add(budget);
         while !check.levels.is_empty() && check.cost < limit {
             self.check_page(caller, path, check)?;
@@ -79,36 +87,43 @@ impl<R: Rows + ?Sized> View<'_, R> {
         Ok(check.levels.is_empty())
     }
 
-    /// Checks the next entries of the present directory, up to one that needs a visit.
+    /// Enters the next subdirectory that needs a visit, or checks the next entries.
     fn check_page(&self, caller: &Caller, top: &str, check: &mut ListCheck) -> Result<(), Failure> {
         let Some(level) = check.levels.last_mut() else { return Ok(()) };
-        let entries = match level.unseen {
-            0 => Vec::new(),
-            _ => read_entries(self.rows, level.directory, &level.last, PAGE)?,
-        };
-        check.cost += entries.len() + 1;
-        let is_last_page = entries.len() < PAGE;
+        if let Some(id) = level.pending.pop() {
+            check.cost += 1;
+            if let Some(child) = self.rows.inode(id)? {
+                if !permission::has_access(caller, &child, Access::READ_EXECUTE) {
+                    let path = check.path(top, &child.name);
+                    permission::check_inode_access(caller, &child, Access::READ_EXECUTE, &path)?;
+                }
+                check.levels.extend(self.level_for(caller, &child)?);
+            }
+            return Ok(());
+        }
+        if level.unseen == 0 {
+            check.levels.pop();
+            return Ok(());
+        }
+        let entries = read_entries(self.rows, level.directory, &level.last, PAGE)?;
+        check.cost += entries.len().max(1);
+        if entries.len() < PAGE {
+            level.unseen = 0;
+        }
         for (name, entry) in entries {
             level.last = name;
-            if entry.kind == Kind::File {
-                continue;
-            }
-            let Some(child) = self.rows.inode_of(level.directory, &level.last, entry)? else {
-                continue;
-            };
-            level.unseen = level.unseen.saturating_sub(child.usage().directories);
-            if !permission::has_access(caller, &child, Access::READ_EXECUTE) {
-                let (access, path) = (Access::READ_EXECUTE, check.path(top));
-                return Ok(permission::check_inode_access(caller, &child, access, &path)?);
-            }
-            if let Some(below) = self.level_for(caller, &child)? {
-                check.levels.push(below);
-                return Ok(());
+            if entry.kind == Kind::Directory
+                && let Some(child) = self.rows.inode_of(level.directory, &level.last, entry)?
+            {
+                level.unseen = level.unseen.saturating_sub(child.usage().directories);
+                if child.has_subdirectories()
+                    || !permission::has_access(caller, &child, Access::READ_EXECUTE)
+                {
+                    level.pending.push(child.id);
+                }
             }
         }
-        if is_last_page {
-            check.levels.pop();
-        }
+        level.pending.reverse();
         Ok(())
     }
 
@@ -120,6 +135,12 @@ impl<R: Rows + ?Sized> View<'_, R> {
         let is_proven = unseen == 0
             || survey::position(tree)?.is_none()
                 && tree.differences_below(directory)?.allow_removal(caller, directory);
-        Ok((!is_proven).then(|| Level { directory: directory.id, last: Vec::new(), unseen }))
+        Ok((!is_proven).then(|| Level {
+            directory: directory.id,
+            name: directory.name.to_string(),
+            pending: Vec::new(),
+            last: Vec::new(),
+            unseen,
+        }))
     }
 }

@@ -337,8 +337,11 @@ pub(super) async fn content_summary<B: Backend>(
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
     let freshness = Freshness::AtLeast(call.header.state_id);
-    counts::check(call.backend(), freshness, &*call.caller()?, &src).await?;
-    let summary = call.read(|view, caller| view.content_summary(caller, &src)).await?;
+    let summary =
+        counts::query(call.backend(), freshness, &*call.caller()?, &src, |view, caller, path| {
+            view.content_summary(caller, path)
+        })
+        .await?;
     encode(&GetContentSummaryResponseProto { summary: convert::content_summary(&summary) })
 }
 
@@ -347,8 +350,14 @@ pub(super) async fn quota_usage<B: Backend>(call: &mut Call<'_, B>, request: &[u
     let GetQuotaUsageRequestProto { path: src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
-    counts::check(call.backend(), Freshness::Linearizable, &*call.caller()?, &src).await?;
-    let summary = call.read_active(|view, caller| view.quota_usage(caller, &src)).await?;
+    let summary = counts::query(
+        call.backend(),
+        Freshness::Linearizable,
+        &*call.caller()?,
+        &src,
+        |view, caller, path| view.quota_usage(caller, path),
+    )
+    .await?;
     encode(&GetQuotaUsageResponseProto { usage: convert::quota_usage(&summary) })
 }
 

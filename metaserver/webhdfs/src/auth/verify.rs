@@ -1,5 +1,6 @@
 //! Checks credentials, and finds out whose they are.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -65,15 +66,17 @@ impl<'a> Sender<'a> {
         route: Route,
         credentials: Credentials<'a>,
         params: &Params<'_>,
+        peer: IpAddr,
     ) -> Result<Self, WebHdfsError> {
         let (policy, doas, mut reply) = (backend.policy(), params.get("doas"), Vec::new());
         let identity = match (credentials, &policy.kerberos, &policy.service_accounts) {
             (Credentials::Delegation(text), ..) => token_owner(backend, route, text).await?,
             (Credentials::Account(text), _, Some(accounts)) => {
-                let user = accounts.user_of(text).await.map_err(|error| match error.kind {
-                    ErrorKind::AccessControl => WebHdfsError::unauthenticated(error.message),
-                    _ => error.into(),
-                })?;
+                let user =
+                    accounts.user_of(text, peer).await.map_err(|error| match error.kind {
+                        ErrorKind::AccessControl => WebHdfsError::unauthenticated(error.message),
+                        _ => error.into(),
+                    })?;
                 identity_of(AuthMethod::ServiceAccount, &user, params)?
             }
             (Credentials::Negotiate(text), Some(kerberos), _) => {

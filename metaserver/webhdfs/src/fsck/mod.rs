@@ -47,16 +47,21 @@ pub(crate) async fn start<B: Backend>(
     let pool = backend.query(Freshness::Linearizable, |view| Ok(view.block_pool()?)).await?;
     let settings = backend.settings()?;
     let caller = groups::caller(backend.groups(), &settings, &identity.user).await;
+    let is_audited = settings.audit_log && audit::enabled();
     if options.mode == Mode::ListCorrupt {
         // The client would take an error in the report for the name of a file.
-        require_superuser(&caller, &settings)?;
+        require_superuser(&caller, &settings).inspect_err(|_| {
+            if is_audited {
+                let entry = audit::Entry::of(&identity, ip, "fsck", "webhdfs");
+                audit::log(&audit::Entry { allowed: false, src: &options.path, ..entry });
+            }
+        })?;
     }
     let mut reservation = client.reservation();
     if !reservation.resize_within(MEMORY, server.limits.memory_timeout).await {
         return Err(WebHdfsError::no_memory());
     }
     let pool = pool.map(|pool| pool.pool_id).unwrap_or_default();
-    let is_audited = settings.audit_log && audit::enabled();
     let fsck = Fsck { backend, settings, identity, caller, ip, is_audited, pool, options };
     let (output, body) = Output::new();
     let panics = server.metrics.port.panics.clone();

@@ -3,10 +3,11 @@
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
+use futures::future::BoxFuture;
 use metafs_datanodes::placement;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::CreateOptions;
-use metafs_namespace::reply::FileStatus;
+use metafs_namespace::reply::{FileEnd, FileStatus};
 use metafs_namespace::{ErrorKind, FsError, Mutation, Reply};
 
 use super::block_writer::{BlockWriter, target};
@@ -42,9 +43,15 @@ fn failure(message: impl Into<String>) -> FsError {
 
 /// Applies a mutation that may be repeated, through a failover.
 async fn repeat(cluster: &dyn Cluster, mutation: Mutation) -> Result<Reply, FsError> {
+    through_failover(|| cluster.mutate(mutation.clone())).await
+}
+
+async fn through_failover<'a, T>(
+    attempt: impl Fn() -> BoxFuture<'a, Result<T, FsError>>,
+) -> Result<T, FsError> {
     let started = Instant::now();
     loop {
-        match cluster.mutate(mutation.clone()).await {
+        match attempt().await {
             Err(FsError { kind: ErrorKind::Standby | ErrorKind::Retriable, .. })
                 if started.elapsed() < FAILOVER_TIMEOUT => {}
             result => return result,
@@ -69,10 +76,27 @@ impl Writer {
         let Reply::Opened(status) = cluster.mutate(open).await? else {
             return Err(failure("The file was opened without a status"));
         };
-        let end = if is_new { None } else { cluster.file_end(status.inode).await? };
-        let (status, last) = (*status, end.and_then(|end| end.last).map(|last| last.block));
-        let (pending, excluded) = Default::default();
-        Ok(Self { cluster, path, holder, status, is_new, last, current: None, pending, excluded })
+        let (status, (last, current, pending, excluded)) = (*status, Default::default());
+        let mut writer =
+            Self { cluster, path, holder, status, is_new, last, current, pending, excluded };
+        if !is_new {
+            match writer.stored_last().await {
+                Ok(last) => writer.last = last,
+                Err(error) => {
+                    writer.give_up().await;
+                    return Err(error);
+                }
+            }
+        }
+        Ok(writer)
+    }
+
+    async fn end(&self) -> Result<Option<FileEnd>, FsError> {
+        through_failover(|| self.cluster.file_end(self.status.inode)).await
+    }
+
+    async fn stored_last(&self) -> Result<Option<Block>, FsError> {
+        Ok(self.end().await?.and_then(|end| end.last).map(|last| last.block))
     }
 
     fn names(&self) -> (String, u64, String) {
@@ -121,7 +145,12 @@ impl Writer {
         let writer = BlockWriter::open(cluster, previous, Some(stamp), locations).await;
         writer.check()?;
         let (next, pipeline) = (writer.block, writer.targets());
-        cluster.mutate(Mutation::UpdatePipeline { holder, previous, next, pipeline }).await?;
+        let update = Mutation::UpdatePipeline { holder, previous, next, pipeline };
+        match repeat(cluster, update).await {
+            // A repetition fails if the first attempt was applied.
+            Err(error) if self.stored_last().await? != Some(next) => return Err(error),
+            _ => {}
+        }
         Ok(writer)
     }
 
@@ -196,15 +225,89 @@ impl Writer {
             true => Mutation::Abandon { path, inode, holder },
             false => {
                 // Another writer may have the file by now, or another file the path.
-                let end = self.cluster.file_end(inode).await.ok().flatten();
+                let end = self.end().await.ok().flatten();
                 if end.and_then(|end| end.file.lease).is_none_or(|open| open.holder != holder) {
                     return;
                 }
                 Mutation::RecoverLease { path: format!("/.reserved/.inodes/{inode}"), holder }
             }
         };
-        if let Err(error) = self.cluster.mutate(mutation).await {
+        if let Err(error) = repeat(&*self.cluster, mutation).await {
             tracing::debug!(path = self.path, %error, "cannot close a failed upload");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicBool, Ordering};
+
+    use metafs_datanodes::{Datanodes, Location};
+    use metafs_frontend::Backend as _;
+    use metafs_frontend::data_transfer::Mode;
+    use metafs_frontend::memory_backend::MemoryBackend;
+    use metafs_namespace::command::IfExists;
+    use metafs_namespace::{Format, Op, Settings};
+
+    use super::super::link::Link;
+    use super::*;
+
+    /// Every second call finds no leader.
+    struct Unsteady(Arc<MemoryBackend>, AtomicBool);
+
+    impl Unsteady {
+        fn call<T: Send + 'static>(
+            &self,
+            run: impl FnOnce() -> Result<T, FsError>,
+        ) -> BoxFuture<'_, Result<T, FsError>> {
+            Box::pin(std::future::ready(match self.1.fetch_not(Ordering::Relaxed) {
+                true => Err(FsError::new(ErrorKind::Retriable, "No server leads")),
+                false => run(),
+            }))
+        }
+    }
+
+    impl Cluster for Unsteady {
+        fn datanodes(&self) -> &Datanodes {
+            self.0.datanodes()
+        }
+
+        fn mutate(&self, mutation: Mutation) -> BoxFuture<'_, Result<Reply, FsError>> {
+            self.call(|| self.0.apply(Op::Client(Settings::default().caller("hdfs"), mutation)))
+        }
+
+        fn file_end(&self, inode: u64) -> BoxFuture<'_, Result<Option<FileEnd>, FsError>> {
+            self.call(|| Ok(self.0.peek(|view| Ok(view.file_end(inode)?)).flatten()))
+        }
+
+        fn connect(&self, _: &Location, _: Block, _: Mode) -> BoxFuture<'_, io::Result<Link>> {
+            unreachable!("there are no DataNodes")
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_append_that_fails_during_a_failover_closes_its_file() {
+        let backend = Arc::new(MemoryBackend::default());
+        backend.apply(Op::RaiseFormat(Format::NEWEST)).unwrap();
+        let settings = Settings { generation: 1, ..Settings::default() };
+        backend.apply(Op::SetSettings(Box::new(settings))).unwrap();
+        let open = |options| {
+            let cluster = Box::new(Unsteady(backend.clone(), false.into()));
+            Writer::open(cluster, "/f".into(), "holder".into(), options)
+        };
+        let options = CreateOptions {
+            permission: 0o644,
+            unmasked: None,
+            if_exists: IfExists::Fail,
+            create_parent: true,
+            replication: 1,
+            block_size: 1 << 27,
+        };
+        open(Some(options)).await.unwrap().close().await.unwrap();
+        open(None).await.unwrap().give_up().await;
+        let totals = backend.peek(|view| Ok(view.totals()?)).unwrap();
+        assert_eq!((totals.files, totals.open_files), (1, 0));
     }
 }

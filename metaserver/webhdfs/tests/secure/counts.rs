@@ -45,6 +45,22 @@ fn a_tree_of_equal_directories_needs_no_walk() {
 }
 
 #[test]
+fn a_check_reads_each_entry_once_and_starts_again_for_another_directory() {
+    let (server, eve) = (start(), settings().caller("eve"));
+    (0..200).for_each(|number| mkdir(&server, &format!("/d/{number}/a"), "hdfs", 0o775));
+    let step = |check: &mut ListCheck| {
+        server.backend.peek(|view| view.check_listable(&eve, "/d", check, 50))
+    };
+    let (mut whole, mut begun) = (ListCheck::default(), ListCheck::default());
+    while !step(&mut whole).unwrap() {}
+    assert_eq!(whole.cost, 400 + 200, "entries and visits");
+    assert_eq!(step(&mut begun), Some(false));
+    server.call_as("hdfs", "PUT", "/d?op=RENAME&destination=/e").expect(200);
+    mkdir(&server, "/d/0", "hdfs", 0o700);
+    assert_eq!(step(&mut begun), None);
+}
+
+#[test]
 fn the_check_agrees_with_listing_each_directory_whatever_its_steps() {
     let (server, eve) = (start(), settings().caller("eve"));
     let modes = prop::sample::select(&[0o755, 0o755, 0o755, 0o1777, 0o700, 0o055][..]);

@@ -19,7 +19,11 @@ const DENIED: &str = "org.apache.hadoop.security.AccessControlException";
 struct Accounts;
 
 impl ServiceAccounts for Accounts {
-    fn user_of<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<String, FsError>> {
+    fn user_of<'a>(
+        &'a self,
+        bearer: &'a str,
+        _: std::net::IpAddr,
+    ) -> BoxFuture<'a, Result<String, FsError>> {
         let user = bearer.strip_prefix("valid.").map(str::to_owned);
         Box::pin(async { user.ok_or_else(|| FsError::new(ErrorKind::AccessControl, "No account")) })
     }
