@@ -61,7 +61,18 @@ async fn tokens_outlast_a_snapshot_a_failover_rotations_and_a_new_cluster_key() 
 
         let (old, new) = (std::fs::read_to_string(leader.dir().join("key"))?, "new".repeat(9));
         set_keys(cluster, &[&old, &new])?;
+        // Only the leader seals, and it still puts the old key first.
+        let follower = cluster.server(cluster.follower().await?);
+        std::fs::write(follower.dir().join("key"), format!("{new}\n---\n{old}"))?;
+        let wait_for_resealing = async |expected: bool| {
+            eventually("the report of the seal", TIMEOUT, async || {
+                Ok((follower.admin().credentials().await?.resealing == expected).then_some(()))
+            })
+            .await
+        };
+        wait_for_resealing(true).await?;
         set_keys(cluster, &[&new, &old])?;
+        wait_for_resealing(false).await?;
         wait_for_log(leader, "sealed the keys of tokens with the new cluster key").await?;
         cluster.kill_all().await?;
         set_keys(cluster, &[&new])?;

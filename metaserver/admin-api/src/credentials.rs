@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 pub struct Credentials {
     /// The cluster keys that the server accepts. It signs with the first one.
     pub keys: Vec<String>,
+    /// Whether the keys of tokens may still need a cluster key other than the first one.
+    #[serde(default)]
+    pub resealing: bool,
     /// `None` if the server has no certificate.
     pub tls: Option<TlsStatus>,
 }

@@ -33,7 +33,7 @@ pub async fn show(cluster: &ClusterClient, output: Output) -> anyhow::Result<Str
     output.show(&values, render::table(&HEAD, &rows) + &errors)
 }
 
-fn row(name: &str, Credentials { keys, tls }: Credentials) -> anyhow::Result<Vec<String>> {
+fn row(name: &str, Credentials { keys, tls, .. }: Credentials) -> anyhow::Result<Vec<String>> {
     let short =
         |all: &[String]| Vec::from_iter(all.iter().map(|one| format!("{one:.8}"))).join(",");
     let mut row = vec![name.to_owned(), short(&keys)];

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use metafs_cluster_key::{KeyError, KeyFile, Purpose, Secret};
+use metafs_cluster_key::{ClusterKey, KeyError, KeyFile, Purpose, Secret};
 use metafs_namespace::features::TOKENS;
 use metafs_namespace::token_keys::Keys;
 use metafs_namespace::{ErrorKind, Failure, FsError, Rows, View, keys, tokens};
@@ -47,6 +47,16 @@ impl Keyring {
         let keys = self.open(&self.secrets()?, &sealed);
         Ok(keys
             .ok_or_else(|| retriable("The keys of tokens are sealed with another cluster key"))?)
+    }
+
+    /// Whether `view` has keys that the first part of `key` alone cannot open.
+    pub fn needs_resealing(
+        key: &ClusterKey,
+        view: &View<'_, dyn Rows + '_>,
+    ) -> Result<bool, Failure> {
+        let first = Vec::from_iter(key.accepted_secrets(Purpose::Seal).take(1));
+        let sealed = tokens::sealed_keys(view.rows())?;
+        Ok(sealed.is_some_and(|sealed| Self::default().open(&first, &sealed).is_none()))
     }
 
     pub(super) fn last_opened(&self) -> Option<Arc<Keys>> {

@@ -29,6 +29,7 @@ use metafs_admin_api::{
 };
 use metafs_config::Config;
 use metafs_consensus::{ClusterError, KeyFile, Peer, ProposeError};
+use metafs_frontend::security::Keyring;
 use metafs_namespace::Op;
 use serde::de::DeserializeOwned;
 
@@ -206,7 +207,11 @@ async fn credentials(
     let key = peers.key().read();
     let key = key.map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
     let tls = peers.tls().and_then(certificates::status);
-    Ok(axum::Json(Credentials { keys: key.fingerprints(), tls }))
+    let needed =
+        admin.server.node().map(|node| node.view(|view| Keyring::needs_resealing(&key, view)));
+    let resealing =
+        admin.server.config().security.authenticates() && !matches!(needed, Some(Ok(Ok(false))));
+    Ok(axum::Json(Credentials { keys: key.fingerprints(), resealing, tls }))
 }
 
 async fn verify(State(admin): State<AdminState>) -> Result<axum::Json<Done>, AdminError> {
