@@ -19,6 +19,14 @@ pub trait GroupSource: Send + Sync {
         user: &'a str,
     ) -> Pin<Box<dyn Future<Output = GroupNames> + Send + 'a>>;
 
+    /// The same for a name that a client only asks about. It delays no [`Self::look_up`].
+    ///
+    /// `None`: there are too many such questions.
+    fn inquire<'a>(
+        &'a self,
+        user: &'a str,
+    ) -> Pin<Box<dyn Future<Output = Option<GroupNames>> + Send + 'a>>;
+
     /// Empties the cache.
     fn forget(&self);
 }

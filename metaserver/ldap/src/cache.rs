@@ -18,6 +18,8 @@ use tokio::time::{Instant, timeout};
 const CACHE_BYTES: u64 = 32 << 20;
 const EXPECTED_USERS: usize = 1000;
 const MAX_CONNECTIONS: usize = 16;
+/// Further connections, for [`GroupCache::inquire`].
+const MAX_INQUIRIES: usize = 2;
 /// Limit of the searches that run or wait for a connection.
 const MAX_SEARCHES: usize = 1024;
 /// Pause between failed searches for one user.
@@ -76,6 +78,7 @@ pub struct GroupCache {
     entries: Cache<String, Entry, Bytes>,
     searches: Mutex<HashMap<String, Outcome>>,
     connections: Semaphore,
+    inquiries: Semaphore,
 }
 
 impl GroupCache {
@@ -92,6 +95,7 @@ impl GroupCache {
             entries: Cache::with_weighter(EXPECTED_USERS, CACHE_BYTES, Bytes),
             searches: Mutex::default(),
             connections: Semaphore::new(MAX_CONNECTIONS),
+            inquiries: Semaphore::new(MAX_INQUIRIES),
         })
     }
 
@@ -111,8 +115,18 @@ impl GroupCache {
             return groups;
         }
         let Some(mut outcome) = self.start_search(user) else { return Groups::default() };
-        let _ = outcome.changed().await;
+        let _ = timeout(self.lifetimes.search, outcome.changed()).await;
         outcome.borrow().clone().unwrap_or_default()
+    }
+
+    /// Returns the groups of a name that a client has chosen. This takes neither connections nor
+    /// entries from the users that call. `None`: too many such searches wait.
+    pub async fn inquire(&self, user: &str) -> Option<Groups> {
+        if let Some(entry) = self.entries.peek(user).filter(|old| Instant::now() < old.expires_at) {
+            return Some(entry.groups);
+        }
+        let _connection = timeout(self.lifetimes.search, self.inquiries.acquire()).await.ok()?;
+        Some(self.search(user).await.unwrap_or_default().into())
     }
 
     /// Drops all entries. Searches that have begun leave none.
@@ -122,13 +136,10 @@ impl GroupCache {
         self.entries.clear();
     }
 
-    /// Searches without the cache.
+    /// Searches at once, without the cache.
     pub async fn search(&self, user: &str) -> anyhow::Result<Vec<String>> {
         let limit = self.lifetimes.search;
-        let searching = async {
-            let _connection = self.connections.acquire().await?;
-            (self.search)(user.to_owned()).await
-        };
+        let searching = (self.search)(user.to_owned());
         timeout(limit, searching).await.ok().with_context(|| format!("no answer in {limit:?}"))?
     }
 
@@ -148,6 +159,12 @@ impl GroupCache {
     }
 
     async fn refresh(self: Arc<Self>, user: String, sender: watch::Sender<Option<Groups>>) {
+        // The wait for a connection has no timeout, so that a queue is never taken for a failure.
+        let _connection = self.connections.acquire().await;
+        if sender.is_closed() {
+            // It was forgotten, and no call waits for it.
+            return;
+        }
         let found = self.search(&user).await.inspect_err(|error| {
             tracing::warn!(user, error = format!("{error:#}"), "cannot get the groups from LDAP");
         });
@@ -244,7 +261,33 @@ mod tests {
         assert_eq!(started.count(), MAX_SEARCHES);
         sleep(SECOND).await;
         assert_eq!(server.searches.load(Relaxed), MAX_CONNECTIONS);
-        sleep(SECOND * 5).await;
+        sleep(SECOND * 5 * (MAX_SEARCHES / MAX_CONNECTIONS) as u32).await;
         assert!(cache.searches.lock().is_empty());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_long_queue_is_not_cached_as_a_failure() {
+        let (cache, _) = cache();
+        for user in 0..MAX_CONNECTIONS * 7 {
+            cache.start_search(&user.to_string());
+        }
+        assert!(cache.groups("ann").await.is_empty());
+        assert_eq!(cache.groups("ann").await.len(), 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn inquiries_about_many_names_delay_no_user_and_leave_no_entry() {
+        let (cache, _) = cache();
+        let mut inquiries = tokio::task::JoinSet::new();
+        for name in 0..MAX_SEARCHES * 2 {
+            let cache = cache.clone();
+            inquiries.spawn(async move { cache.inquire(&name.to_string()).await });
+        }
+        sleep(SECOND).await;
+        let start = Instant::now();
+        assert_eq!((cache.groups("ann").await.len(), start.elapsed()), (1, SECOND));
+        let answered = inquiries.join_all().await.into_iter().flatten().count();
+        assert!((1..=MAX_INQUIRIES * 6).contains(&answered), "{answered}");
+        assert_eq!(cache.entries.len(), 1);
     }
 }

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 
 use metafs_frontend::{Backend, groups};
 use metafs_namespace::principal::check_name;
+use metafs_namespace::{ErrorKind, FsError};
 
 use crate::call::{Call, CallResult, decode, encode};
 use crate::clock::now_ms;
@@ -72,7 +73,9 @@ async fn groups_for_user<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> 
     let caller = match call.backend().groups() {
         Some(directory) => {
             check_name(&user)?;
-            groups::caller_with(settings, &user, &directory.look_up(&user).await)
+            let busy =
+                || FsError::new(ErrorKind::Retriable, "Too many clients ask for groups; retry");
+            groups::caller_with(settings, &user, &directory.inquire(&user).await.ok_or_else(busy)?)
         }
         None => settings.caller(&user),
     };

@@ -26,7 +26,7 @@ pub const HEALTH_CONNECTIONS: usize = 16;
 const OTHER_FILES: usize = 48;
 
 /// File descriptors for connections to an LDAP server.
-const LDAP_FILES: u64 = 16;
+const LDAP_FILES: u64 = 20;
 
 /// File descriptors for the keytab, the API server, and contents that are relayed to DataNodes.
 const AUTHENTICATION_FILES: u64 = 224;

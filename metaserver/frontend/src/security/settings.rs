@@ -1,5 +1,6 @@
 //! A server's settings of authentication.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,11 +27,15 @@ pub struct Security {
 
 /// Verifies the tokens of Kubernetes' ServiceAccounts.
 pub trait ServiceAccounts: Send + Sync {
-    /// Returns the user of the account whose token is `bearer`.
+    /// Returns the user of the account whose token is `bearer`. `peer` has sent it.
     ///
     /// # Errors
     /// AccessControl if it is refused; Retriable if the API server does not answer.
-    fn user_of<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<String, FsError>>;
+    fn user_of<'a>(
+        &'a self,
+        bearer: &'a str,
+        peer: IpAddr,
+    ) -> BoxFuture<'a, Result<String, FsError>>;
 }
 
 /// The limits of delegation tokens. The default times are those of HDFS.

@@ -1,5 +1,6 @@
 //! Lets the frontends authenticate Kubernetes' ServiceAccounts.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
@@ -52,7 +53,13 @@ impl Accounts {
 }
 
 impl ServiceAccounts for Accounts {
-    fn user_of<'a>(&'a self, bearer: &'a str) -> BoxFuture<'a, Result<String, FsError>> {
-        Box::pin(async { self.reviewer.user(bearer).await.map_err(|e| self.client_error(e)) })
+    fn user_of<'a>(
+        &'a self,
+        bearer: &'a str,
+        peer: IpAddr,
+    ) -> BoxFuture<'a, Result<String, FsError>> {
+        Box::pin(
+            async move { self.reviewer.user(bearer, peer).await.map_err(|e| self.client_error(e)) },
+        )
     }
 }

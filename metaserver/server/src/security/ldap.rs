@@ -69,6 +69,10 @@ impl GroupSource for LdapGroups {
         Box::pin(self.cache.groups(user))
     }
 
+    fn inquire<'a>(&'a self, user: &'a str) -> BoxFuture<'a, Option<GroupNames>> {
+        Box::pin(self.cache.inquire(user))
+    }
+
     fn forget(&self) {
         self.cache.forget();
     }

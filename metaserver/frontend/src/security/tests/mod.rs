@@ -21,7 +21,11 @@ const HOUR: Duration = Duration::from_hours(1);
 struct NoAccounts;
 
 impl ServiceAccounts for NoAccounts {
-    fn user_of<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<String, FsError>> {
+    fn user_of<'a>(
+        &'a self,
+        _: &'a str,
+        _: std::net::IpAddr,
+    ) -> BoxFuture<'a, Result<String, FsError>> {
         Box::pin(async { Err(FsError::new(ErrorKind::AccessControl, "There are no accounts")) })
     }
 }

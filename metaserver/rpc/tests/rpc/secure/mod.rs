@@ -31,7 +31,11 @@ const ALL: [Protection; 3] =
 pub struct Accounts;
 
 impl ServiceAccounts for Accounts {
-    fn user_of<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<String, FsError>> {
+    fn user_of<'a>(
+        &'a self,
+        _: &'a str,
+        _: std::net::IpAddr,
+    ) -> BoxFuture<'a, Result<String, FsError>> {
         unreachable!("RPC takes no token of a ServiceAccount")
     }
 }
