@@ -7,6 +7,7 @@ use std::path::Path;
 use anyhow::{Context as _, bail, ensure};
 use clap::ValueEnum;
 use metafs_admin_api::Role;
+use metafs_e2e::binaries::Programs;
 use metafs_e2e::cluster::{Cluster, Options, SUPERUSER, TIMEOUT};
 use metafs_e2e::namenode::{self, NameNode};
 use metafs_e2e::procfs;
@@ -32,6 +33,8 @@ pub enum System {
     Metafs,
     /// Three more that stay open with --protection, to show what security costs.
     MetafsOpen,
+    /// Three metafs servers from the directory in METAFS_BASELINE_DIR. Only the JSON has them.
+    Baseline,
 }
 
 /// A running system.
@@ -66,7 +69,9 @@ impl Target {
             System::NameNode | System::NameNodeFine => {
                 start_namenode(system, has_observer, kerberos, base).await
             }
-            System::Metafs => start_metafs(system, has_observer, kerberos, base).await,
+            System::Metafs | System::Baseline => {
+                start_metafs(system, has_observer, kerberos, base).await
+            }
             System::MetafsOpen => start_metafs(system, has_observer, None, base).await,
         }
     }
@@ -180,6 +185,11 @@ async fn start_metafs(
     kerberos: Option<Kerberos>,
     base: &Path,
 ) -> anyhow::Result<Target> {
+    let programs = match (system, std::env::var_os("METAFS_BASELINE_DIR")) {
+        (System::Baseline, Some(directory)) => Programs::In(directory.into()),
+        (System::Baseline, None) => bail!("METAFS_BASELINE_DIR is not set"),
+        _ => Programs::Current,
+    };
     let settings = Settings {
         generation: 1,
         superuser: SUPERUSER.into(),
@@ -188,6 +198,7 @@ async fn start_metafs(
         ..Settings::default()
     };
     let options = Options {
+        programs,
         timings: Timings::PRODUCTION,
         log_filter: "info".into(),
         settings: settings.clone(),

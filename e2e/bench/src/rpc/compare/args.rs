@@ -104,7 +104,8 @@ pub struct Scale {
 
 impl Args {
     pub fn scale(&self, system: System) -> Scale {
-        let share = if matches!(system, System::Metafs | System::MetafsOpen) { 0.25 } else { 1.0 };
+        let share =
+            if matches!(system, System::NameNode | System::NameNodeFine) { 1.0 } else { 0.25 };
         let seconds = Duration::from_secs_f64;
         if self.quick {
             Scale {
