@@ -64,5 +64,17 @@ build_all_programs() {
   cargo_for_tests build --locked --workspace --bins "${UNOPTIMISED_BENCHMARKS[@]}" "$@"
 }
 
-run_clippy() { with_source_times cargo clippy --locked --workspace --all-targets -- -D warnings; }
-build_tests() { cargo_for_tests test --locked --workspace --no-run; }
+build_tests() { cargo_for_tests test --locked --workspace --no-run "$@"; }
+
+# run_clippy: fails if Clippy has warned while rustc-for-tests compiled. Cargo keeps the warnings.
+run_clippy() {
+  local warnings
+  if [[ -n ${RUSTC_WRAPPER:-}${METAFS_FULL:-} ]]; then
+    with_source_times cargo clippy --locked --workspace --all-targets -- -D warnings
+    return
+  fi
+  warnings=$({ build_all_programs --message-format=json && build_tests --message-format=json; } |
+    jq -r 'select(.reason == "compiler-message").message.rendered') || return
+  printf %s "$warnings"
+  [[ -z $warnings ]]
+}
