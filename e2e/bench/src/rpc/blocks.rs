@@ -1,6 +1,5 @@
 //! Clients that write files of one block: create, addBlock and complete. No data flows.
 
-use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -44,21 +43,17 @@ pub async fn run(
         }
     }
     let shared = Rc::new(Shared::default());
-    let client = |number| {
+    let (mut writers, pids) = (Vec::new(), target.pids());
+    for number in 0..clients {
+        // The login is not part of the measurement.
         let session = Session::new(SUPERUSER).with_login(target.login(SUPERUSER));
-        write_files(
-            session,
-            root.to_owned(),
-            number,
-            target.active,
-            queues.clone(),
-            Rc::clone(&shared),
-        )
-    };
-    let (clients, pids) = ((0..clients).map(client).collect(), target.pids());
+        let connection = Connection::open(&session, target.active).await?;
+        let (root, queues, shared) = (root.to_owned(), queues.clone(), Rc::clone(&shared));
+        writers.push(write_files(session, root, number, connection, queues, shared));
+    }
     // The reporters end with the last client.
     drop(queues);
-    Ok(tokio::try_join!(measure(clients, &shared, until, &pids), try_join_all(reporters))?.0)
+    Ok(tokio::try_join!(measure(writers, &shared, until, &pids), try_join_all(reporters))?.0)
 }
 
 /// Writes files until the load is stopped. Returns their number.
@@ -66,12 +61,11 @@ async fn write_files(
     mut session: Session,
     root: String,
     client: usize,
-    server: SocketAddr,
+    mut connection: Connection,
     reporters: Vec<UnboundedSender<BlockProto>>,
     shared: Rc<Shared>,
 ) -> anyhow::Result<u64> {
     let session = &mut session;
-    let mut connection = Connection::open(session, server).await?;
     let mut files = 0;
     while !shared.stop.get() {
         let (start, src) = (Instant::now(), format!("{root}/{client}/{files}"));
