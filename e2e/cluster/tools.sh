@@ -75,7 +75,7 @@ packages_build() {
 packages_control_plane() { apt_install etcd-server openssl jq curl; }
 packages_nodes() {
   apt_install containerd runc containernetworking-plugins nftables iptables conntrack \
-    busybox-static iproute2
+    busybox-static iproute2 procps
 }
 packages_images() { apt_install buildah debootstrap busybox-static; }
 

@@ -8,10 +8,11 @@ TREE=$CACHE/tree-$TREE_FILES
 TREE_LARGEST=60
 
 # tree_candidates: prints paths of small files. HDFS allows no colon in a name. Some of these
-# directories may not exist.
+# directories may not exist, and dpkg may be at work in them.
 tree_candidates() {
   find /usr/share/doc /usr/include /usr/share/perl /usr/lib/python3 /usr/share/zoneinfo \
-    -type f -size "-${TREE_LARGEST}k" ! -name '*:*' -print0 2>/dev/null | sort -z || true
+    -type f -size "-${TREE_LARGEST}k" ! -name '*:*' ! -path '*.dpkg-*' -print0 2>/dev/null |
+    sort -z || true
 }
 
 make_tree() {
