@@ -8,7 +8,7 @@ use metafs_e2e::security;
 use metafs_e2e::wait::eventually;
 
 /// Each route, and the status that a user gets for a directory of another user.
-const ROUTES: [(&str, &str, u16); 22] = [
+const ROUTES: [(&str, &str, u16); 23] = [
     ("GET", "/webhdfs/v1/closed", 200),
     ("OPTIONS", "/webhdfs/v1/", 200),
     ("GET", "/fsck", 200),
@@ -19,6 +19,7 @@ const ROUTES: [(&str, &str, u16); 22] = [
     ("GET", "/ui/api/session", 200),
     ("GET", "/ui/api/overview", 200),
     ("GET", "/ui/api/activity", 200),
+    ("GET", "/ui/api/local/credentials", 200),
     ("GET", "/ui/api/local/storage", 200),
     ("GET", "/ui/api/local/datanodes", 200),
     ("GET", "/ui/api/datanodes", 200),
