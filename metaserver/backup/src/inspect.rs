@@ -1,15 +1,13 @@
 //! Lists the backups in a table, without writing anything.
 
-use crate::frame::{DamagedRow, Position, TAG_SEAL, read_commit};
+use crate::frame::DamagedRow;
 use crate::meta::{Activity, BaseBackup, Chain, Cluster, Meta};
 use crate::owner::read_meta;
 use crate::retry::Retrier;
 use crate::store::{Key, OperationError, Store, StoreErrorKind};
+use crate::timeline::RestorePoint;
 
-/// Rows listed in one request.
-const PAGE: usize = 500;
-
-/// A complete backup and its size in Tablestore.
+/// A complete backup and its size in the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Backup {
     pub summary: metafs_types::Backup,
@@ -31,6 +29,8 @@ pub struct Contents {
     pub backup: Option<Backup>,
     /// Replaced backups that are still kept, and for how long they have been kept, in ms.
     pub replaced: Vec<(Backup, u64)>,
+    /// The target time, as text, of the last cluster that went back and continued the backup.
+    pub applied_target: Option<String>,
 }
 
 /// Lists the backups under the store's prefix; `None`: there is no table, or it is empty.
@@ -41,18 +41,23 @@ pub async fn inspect<S: Store>(
     store: &S,
     retrier: &Retrier,
 ) -> Result<Option<Contents>, DamagedRow> {
-    let exists = retrier.retry(|| async {
-        match store.prepare(false).await {
-            Ok(()) => Ok(true),
-            Err(OperationError::Store(error)) if error.kind == StoreErrorKind::NoTable => Ok(false),
-            Err(error) => Err(error),
-        }
-    });
-    if !exists.await {
+    if !table_exists(store, retrier).await {
         return Ok(None);
     }
     let Some(meta) = read_meta(store, retrier).await? else { return Ok(None) };
     contents(store, retrier, &meta).await.map(Some)
+}
+
+pub async fn table_exists<S: Store>(store: &S, retrier: &Retrier) -> bool {
+    retrier
+        .retry(|| async {
+            match store.prepare(false).await {
+                Ok(()) => Ok(true),
+                Err(OperationError::Store(e)) if e.kind == StoreErrorKind::NoTable => Ok(false),
+                Err(error) => Err(error),
+            }
+        })
+        .await
 }
 
 /// Lists the backups in `meta`. Their totals come from the last batches of their journals.
@@ -73,7 +78,10 @@ pub async fn contents<S: Store>(
     };
     let mut replaced = Vec::new();
     for old in &meta.replaced {
-        replaced.push((describe(store, retrier, &old.base, &old.chain).await?, old.age_ms));
+        // It may be kept because it is damaged. That must not hide the complete one.
+        let described = describe(store, retrier, &old.base, &old.chain).await;
+        let backup = described.unwrap_or_else(|_| without_totals(&old.base, &old.chain));
+        replaced.push((backup, old.age_ms));
     }
     Ok(Contents {
         owner: meta.owner.cluster.clone(),
@@ -81,6 +89,7 @@ pub async fn contents<S: Store>(
         heartbeat: (meta.revision, meta.owner.nonce),
         backup,
         replaced,
+        applied_target: meta.history.applied_target.as_ref().map(|target| target.text.clone()),
     })
 }
 
@@ -91,48 +100,31 @@ async fn describe<S: Store>(
     base: &BaseBackup,
     chain: &Chain,
 ) -> Result<Backup, DamagedRow> {
-    let Position { epoch, batch } = last_batch(store, retrier, base, chain).await;
-    let key = Key::journal(epoch, batch);
-    let row = retrier.retry(|| store.get(key)).await;
-    let row = row.ok_or_else(|| DamagedRow::new(key, "is missing"))?;
-    let (last, _) = read_commit(key, &row)?;
-    Ok(Backup {
-        summary: metafs_types::Backup {
-            cluster_id: chain.cluster.id.clone(),
-            cluster_name: chain.cluster.name.clone(),
-            directories: last.totals.directories,
-            files: last.totals.files,
-            bytes: last.totals.bytes,
-            last_write_ms: last.time_ms,
-        },
-        index: last.to,
-        stored: base.bytes + last.chain_bytes.saturating_sub(base.start_bytes),
-    })
+    let point = RestorePoint::end_of(store, retrier, base, chain).await?;
+    let stored = base.bytes + point.last.chain_bytes.saturating_sub(base.start_bytes);
+    Ok(Backup { summary: summary(&point), index: point.last.to, stored })
 }
 
-/// Finds the last batch of a backup, even if the owner died before it wrote the end of its run.
-async fn last_batch<S: Store>(
-    store: &S,
-    retrier: &Retrier,
-    base: &BaseBackup,
-    chain: &Chain,
-) -> Position {
-    let mut last = base.start;
-    for run in &chain.runs {
-        let mut batch = run.last.unwrap_or(run.committed);
-        if run.last.is_none() {
-            let (from, to) = (Key::journal(run.epoch, batch + 1), Key::journal(run.epoch + 1, 0));
-            // One page is enough: the metadata row is only a few seconds old.
-            for (key, tag) in retrier.retry(|| store.list(from, to, PAGE)).await {
-                if key.number != batch + 1 || tag == TAG_SEAL {
-                    break;
-                }
-                batch += 1;
-            }
-        }
-        if batch > 0 {
-            last = last.max(Position { epoch: run.epoch, batch });
-        }
+pub fn summary(RestorePoint { chain, last, .. }: &RestorePoint) -> metafs_types::Backup {
+    metafs_types::Backup {
+        cluster_id: chain.cluster.id.clone(),
+        cluster_name: chain.cluster.name.clone(),
+        directories: last.totals.directories,
+        files: last.totals.files,
+        bytes: last.totals.bytes,
+        last_write_ms: last.time_ms,
     }
-    last
+}
+
+/// What the metadata row alone says about a backup.
+fn without_totals(base: &BaseBackup, chain: &Chain) -> Backup {
+    let summary = metafs_types::Backup {
+        cluster_id: chain.cluster.id.clone(),
+        cluster_name: chain.cluster.name.clone(),
+        directories: 0,
+        files: 0,
+        bytes: 0,
+        last_write_ms: chain.time_ms,
+    };
+    Backup { summary, stored: base.bytes, index: chain.applied }
 }

@@ -1,7 +1,7 @@
-//! Continuous backup of a namespace in Tablestore, and restore from it.
+//! Continuous backup of a namespace in Tablestore or an object store, and restore from it.
 //!
 //! The crate knows neither Raft nor RocksDB. The server implements [`Source`] and [`Sink`] over
-//! them, and [`Store`] has the few operations of Tablestore that a backup needs.
+//! them, and [`Store`] has the few operations that a backup needs.
 //! `docs/adr/0011-base-backup-and-journal.md` explains the format, and why a restore is always
 //! consistent.
 //!
@@ -9,10 +9,12 @@
 //!   it.
 //! - [`run_restore`] restores a backup into an empty cluster. The leader of a cluster in mode
 //!   Recovery runs it.
+//! - [`verify`] reads a whole backup, to check or export it.
 //! - [`inspect`], [`delete_replaced`] and [`reinstate`] are for administrators.
 //!
 //! Inside, `upload` and `restore` do the work. `owner` makes sure that a backup has one writer at a
 //! time, `meta` defines the row that names it, and `frame` and `pack` the format of all rows.
+//! `timeline` finds the state at a time, and [`objects`] stores rows as objects.
 
 mod client;
 mod credentials;
@@ -21,6 +23,7 @@ mod inspect;
 mod link;
 mod manage;
 mod meta;
+pub mod objects;
 mod owner;
 mod pack;
 mod restore;
@@ -29,14 +32,17 @@ mod rights;
 pub mod status;
 mod store;
 mod tablestore;
+mod timeline;
 mod traits;
 mod upload;
+pub mod verify;
 
 pub use client::tablestore_client;
+pub use credentials::read_credential;
 pub use frame::{DamagedRow, Position, Totals};
 pub use inspect::{Backup, Contents, inspect};
 pub use manage::{ManageError, delete_replaced, reinstate};
-pub use meta::{Activity, Cluster, Owner};
+pub use meta::{Activity, Cluster, Owner, Target};
 pub use owner::foreign_table;
 pub use pack::{Change, MAX_BLOB, RowTooLarge};
 pub use restore::{FailureKind, RestoreConfig, RestoreOutcome, run_restore};

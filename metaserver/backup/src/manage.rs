@@ -54,7 +54,7 @@ pub async fn delete_replaced<S: Store>(
         let before = before.ok_or_else(|| ManageError::NotKept(id.to_owned()))?;
         let mut meta = before.clone();
         meta.revision += 1;
-        meta.replaced.retain(|replaced| replaced.chain.cluster.id != id);
+        meta.drop_replaced(id);
         let (row, expect) = (meta.encode(), Expect::Tag(before.tag()));
         // If the condition fails, the owner has written a heartbeat, or an earlier attempt of this
         // write took effect.

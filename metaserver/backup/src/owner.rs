@@ -105,12 +105,14 @@ pub async fn wait_until_free<S: Store>(
     let pause = (claim.owner_timeout / 12).max(Duration::from_millis(10));
     let mut seen: Option<((u64, u128), Instant)> = None;
     loop {
+        let asked = Instant::now();
         let Some(meta) = read_meta(store, retrier).await? else {
             return Ok(Availability::Free(None));
         };
         let now = (meta.revision, meta.owner.nonce);
         let since = match seen {
-            Some((before, since)) if before == now => since,
+            // While the store does not answer, a living owner cannot write either.
+            Some((before, since)) if before == now => since + asked.elapsed(),
             _ => Instant::now(),
         };
         seen = Some((now, since));

@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::meta::{Cluster, Meta};
+use crate::meta::{Cluster, Meta, Target};
 
 /// The backup that a cluster was restored from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +23,8 @@ pub struct Rights {
     pub held_epoch: u64,
     /// The backup that the cluster was restored from. The cluster has everything that is in it.
     pub restored_from: Option<RestoredBackup>,
+    /// The time that the cluster went back to.
+    pub restored_to: Option<Target>,
     /// Id of another cluster whose backup the user gives up.
     pub replace_backup_of: Option<String>,
 }
@@ -45,7 +47,12 @@ impl Rights {
             source.base == base.id
                 && chain.runs.iter().all(|run| read(run.epoch) || run.last == Some(0))
         });
-        own || given_up || restored
+        // Only once. All that came after the target stays in the history.
+        let went_back = self.restored_to.as_ref().is_some_and(|target| {
+            target.successor_of == chain.cluster.id
+                && meta.history.applied_target.as_ref() != Some(target)
+        });
+        own || given_up || restored || went_back
     }
 }
 
@@ -98,7 +105,12 @@ mod tests {
                 for restored_from in [None, restored, other_restored] {
                     for given_up in [None, Some("a"), Some("b")] {
                         let replace_backup_of = given_up.map(Into::into);
-                        let rights = Rights { held_epoch, restored_from, replace_backup_of };
+                        let rights = Rights {
+                            held_epoch,
+                            restored_from,
+                            restored_to: None,
+                            replace_backup_of,
+                        };
                         let allowed = (id == "a" && held_epoch > 0)
                             || restored_from.is_some_and(|source| source.base == 7)
                             || given_up == Some("a");
@@ -125,7 +137,7 @@ mod tests {
         assert!(Rights::default().may_replace(&cluster("b"), &incomplete));
         let broken = Meta { chains: Vec::new(), ..backup(None) };
         let all =
-            Rights { held_epoch: 3, restored_from: None, replace_backup_of: Some("a".into()) };
+            Rights { held_epoch: 3, replace_backup_of: Some("a".into()), ..Rights::default() };
         assert!(!all.may_replace(&cluster("a"), &broken));
     }
 }

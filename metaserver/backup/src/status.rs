@@ -2,8 +2,12 @@
 //!
 //! Times are in ms since the epoch unless stated otherwise.
 
-use metafs_types::{Backup, BackupOwner, Progress, RecoveryState, UploadPhase};
+use metafs_types::{
+    Backup, BackupDamage, BackupOwner, BackupVerification, Progress, RecoveryState, RestoreWindow,
+    UploadPhase,
+};
 
+use crate::meta::{Findings, Meta};
 use crate::retry::Outage;
 
 /// A backup with a smaller lag, in ms, counts as synced; see [`UploadStatus::synced`].
@@ -42,11 +46,11 @@ pub struct UploadCounters {
     pub changes: u64,
     /// Rows of the namespace that backfills wrote.
     pub backfilled: u64,
-    /// Rows written to Tablestore, including seals and heartbeats.
+    /// Rows written to the store, including seals and heartbeats.
     pub rows: u64,
-    /// Bytes written to Tablestore.
+    /// Bytes written to the store.
     pub bytes: u64,
-    /// Rows deleted from Tablestore.
+    /// Rows deleted from the store.
     pub deleted: u64,
 }
 
@@ -79,6 +83,12 @@ pub struct UploadStatus {
     /// Changes in the journal that a restore has to replay.
     pub journal_changes: u64,
     pub counters: UploadCounters,
+    /// The times that can be restored, if a history is kept.
+    pub window: Option<RestoreWindow>,
+    /// Without its `problem`, which is in [`Self::verification_outage`].
+    pub verification: BackupVerification,
+    /// The error that prevents a verification, if there is one.
+    pub verification_outage: Option<Outage>,
 }
 
 impl UploadStatus {
@@ -93,6 +103,19 @@ impl UploadStatus {
             self.phase != phase || self.owner != owner || self.existing_backup != existing_backup;
         (self.phase, self.owner, self.existing_backup) = (phase, owner, existing_backup);
         changed
+    }
+
+    /// Shows the window of `meta`, and what the verifications have found.
+    pub(crate) fn set_history(&mut self, meta: &Meta, findings: &Findings) {
+        let shown_ms = self.window.map_or(i64::MIN, |window| window.latest_ms);
+        self.window = meta.earliest_ms().zip(meta.backup()).map(|(earliest_ms, (_, chain))| {
+            RestoreWindow { earliest_ms, latest_ms: chain.time_ms.max(earliest_ms).max(shown_ms) }
+        });
+        self.verification.last_success_ms = findings.last_success_ms;
+        self.verification.damage = findings.damage.as_ref().map(|damage| BackupDamage {
+            found_ms: damage.found_ms,
+            message: damage.message.clone(),
+        });
     }
 
     /// Whether everything that was acknowledged until 5 s ago can be restored.
@@ -125,6 +148,10 @@ pub struct RestoreStatus {
     /// The moment that the source's leader reported last. Entries between [`Self::restored`] and
     /// this one were acknowledged and not backed up. `None`: not known.
     pub reported: Option<Moment>,
+    /// The times that can be restored, in a restore to a time.
+    pub window: Option<RestoreWindow>,
+    /// Why the target time cannot be restored. The restore waits meanwhile.
+    pub refused_target: Option<String>,
 }
 
 impl RestoreStatus {

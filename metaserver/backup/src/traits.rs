@@ -14,7 +14,9 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use crate::frame::{Position, Totals};
+use crate::meta::{Cluster, HISTORY, Target};
 use crate::pack::Change;
+use crate::timeline::RestorePoint;
 
 /// The local replica failed, or is no longer the leader's.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -128,7 +130,7 @@ pub struct Plan {
     pub base_id: u128,
     /// Name and id of the cluster that wrote the backup, for messages.
     pub cluster: String,
-    /// The epoch under which the backup is read.
+    /// The epoch under which the backup is read; 0 in a restore to a time, which takes none.
     pub epoch: u64,
     /// The applied index of that cluster that is restored.
     pub index: u64,
@@ -145,9 +147,32 @@ pub struct Plan {
     pub rows: u64,
     /// About how many changes to replay.
     pub changes: u64,
+    /// The time that is restored; `None`: the latest.
+    #[serde(skip)]
+    pub target: Option<Target>,
 }
 
-form!(Plan { 1 => totals });
+form!(Plan { 1 => totals, 2 => target since HISTORY });
+
+impl Plan {
+    pub(crate) fn of(RestorePoint { base, chain, last }: &RestorePoint, epoch: u64) -> Self {
+        let Cluster { id, name } = &chain.cluster;
+        let known = chain.applied >= last.to;
+        Self {
+            base_id: base.id,
+            cluster: format!("{name} ({id})"),
+            epoch,
+            index: last.to,
+            time_ms: last.time_ms,
+            reported_index: if known { chain.applied } else { 0 },
+            reported_ms: if known { chain.time_ms } else { 0 },
+            totals: last.totals.clone(),
+            rows: base.rows,
+            changes: last.chain_changes.saturating_sub(base.start_changes),
+            target: None,
+        }
+    }
+}
 
 /// The replicated state of a restore.
 #[derive(Clone, Debug, PartialEq, Eq)]

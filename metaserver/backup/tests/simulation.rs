@@ -1,17 +1,25 @@
-//! Random schedules of uploads, restores and faults, over a store in memory.
+//! Random schedules of uploads, restores and faults, over rows and over objects in memory.
 //!
 //! `SIM_SCHEDULES` sets their number, and `SIM_SEED` runs a single one again.
 
+#[path = "sim/history.rs"]
+mod history;
+#[path = "sim/object_scenarios.rs"]
+mod object_scenarios;
+#[path = "sim/objects.rs"]
+mod objects;
 #[path = "sim/scenarios.rs"]
 mod scenarios;
 #[allow(dead_code, reason = "some of it is only for a store with faults of its own")]
 mod sim;
+#[path = "sim/verification.rs"]
+mod verification;
 
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use sim::network::{Backend, Faults, Network};
-use sim::simulator::run_schedule;
+use sim::simulator::{Summary, run_schedule};
 use sim::store::{Client, Rows, Server};
 
 /// A store in memory.
@@ -45,7 +53,7 @@ impl Backend for InMemory {
 
 #[test]
 fn every_restore_gives_a_state_from_the_history() {
-    sim::run::run(2_000, async |seed| {
+    let summary = sim::run::run(800, 10_000, async |seed| {
         run_schedule(seed, |rng, on_change| {
             let server = Server { on_change: Some(on_change), ..Server::default() };
             let network = Network::new(rng, Faults::default());
@@ -53,4 +61,22 @@ fn every_restore_gives_a_state_from_the_history() {
         })
         .await
     });
+    summary.inspect(assert_history_was_used);
+}
+
+#[test]
+fn every_restore_from_objects_gives_a_state_from_the_history() {
+    let summary = sim::run::run(500, 10_000, async |seed| {
+        run_schedule(seed, |rng, on_change| {
+            objects::ObjectServer::new(Network::new(rng, Faults::default()), on_change)
+        })
+        .await
+    });
+    summary.inspect(assert_history_was_used);
+}
+
+fn assert_history_was_used(summary: &Summary) {
+    assert!(summary.to_a_time > 3 * summary.schedules, "{summary:?}");
+    assert!(summary.from_earlier_bases > summary.schedules / 2, "{summary:?}");
+    assert!(summary.verifications > summary.schedules, "{summary:?}");
 }

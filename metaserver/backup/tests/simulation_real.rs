@@ -13,7 +13,7 @@ use sim::simulator::run_schedule;
 
 #[test]
 fn every_restore_gives_a_state_from_the_history() {
-    let summary = sim::run::run(300, async |seed| run_schedule(seed, Emulator::new).await);
+    let summary = sim::run::run(300, 1_500, async |seed| run_schedule(seed, Emulator::new).await);
     let Some(summary) = summary else { return };
     for class in [FaultClass::Cut, FaultClass::Delay, FaultClass::Reordering] {
         assert!(summary.injected.total(class) >= 7 * summary.schedules, "{class:?}: {summary:?}");

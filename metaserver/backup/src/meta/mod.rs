@@ -5,22 +5,21 @@
 //! A *chain* is a journal without gaps. It consists of *runs*: the batches of one epoch each. A
 //! backup is a base backup with its chain, from the start of the base backup on.
 
+mod chain;
+mod findings;
+mod history;
+
 use std::time::Duration;
 
 use metafs_format::{Feature, Format, FormatTooLow, form};
 use serde::{Deserialize, Serialize};
 
 use crate::frame::{DamagedRow, Position, TAG_DATA, decode, encode};
-use crate::store::{Key, Row};
+use crate::store::{Area, Key, Row};
 
-/// The identity of a cluster.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Cluster {
-    /// Unique id, which no other cluster ever gets.
-    pub id: String,
-    /// Name for messages.
-    pub name: String,
-}
+pub use chain::{BaseBackup, Chain, Cluster, Run, Span};
+pub use findings::{Findings, FoundDamage};
+pub use history::{BackupHistory, HISTORY, Target, millis};
 
 /// What an owner uses the backup for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,66 +43,6 @@ pub struct Owner {
     pub activity: Activity,
     /// Changes as long as the owner is alive.
     pub heartbeat: u64,
-}
-
-/// The batches of one epoch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Run {
-    pub epoch: u64,
-    /// At least this number of batches is committed.
-    pub committed: u64,
-    /// The number of its last batch. A seal after it ends the run. `None`: the run is open.
-    pub last: Option<u64>,
-}
-
-/// A journal without gaps.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Chain {
-    /// Epoch of its first run.
-    pub id: u64,
-    /// The cluster whose history it holds.
-    pub cluster: Cluster,
-    /// The runs in order. Only the last one may be open.
-    pub runs: Vec<Run>,
-    /// The applied index of the cluster at the owner's last heartbeat. Its last entries may not be
-    /// in the journal.
-    pub applied: u64,
-    /// The replicated time at the last heartbeat, in ms.
-    pub time_ms: i64,
-}
-
-/// Consecutive rows of a base backup that one owner wrote.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Span {
-    /// Epoch of the owner.
-    pub epoch: u64,
-    /// Number of the first row.
-    pub first: u64,
-    /// Number of rows.
-    pub count: u64,
-}
-
-/// A base backup: all rows of the namespace, each as it was at some moment during the backfill.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BaseBackup {
-    /// Random id.
-    pub id: u128,
-    /// Id of the chain with the changes since `start`.
-    pub chain: u64,
-    /// The last batch before the first row was read.
-    pub start: Position,
-    /// Changes in the chain up to `start`.
-    pub start_changes: u64,
-    /// Bytes that the chain occupies up to `start`.
-    pub start_bytes: u64,
-    /// Its rows in Tablestore, ordered by the keys in them.
-    pub spans: Vec<Span>,
-    /// Number of rows of the namespace.
-    pub rows: u64,
-    /// Bytes that it occupies.
-    pub bytes: u64,
-    /// The highest applied index at which a row was read.
-    pub newest: u64,
 }
 
 /// A backfill in progress: it writes a base backup.
@@ -147,9 +86,14 @@ pub struct Meta {
     /// The highest format version of a cluster that has written to the table. It never falls.
     #[serde(skip)]
     pub format: Format,
+    #[serde(skip)]
+    pub history: BackupHistory,
 }
 
-form!(Meta { 1 => format since Feature::FORMAT_VERSION } from_format_1 meta_of_format_1);
+form!(Meta {
+    1 => format since Feature::FORMAT_VERSION,
+    2 => history since HISTORY,
+} from_format_1 meta_of_format_1);
 
 /// Format 1 lacks `replaced` and `superseded`.
 fn meta_of_format_1(bytes: &[u8]) -> Option<Meta> {
@@ -205,6 +149,7 @@ impl Meta {
                 replaced: Vec::new(),
                 superseded: false,
                 format: Format::default(),
+                history: BackupHistory::default(),
             },
             Some(meta) => Self { revision: meta.revision + 1, owner, ..meta.clone() },
         }
@@ -246,6 +191,34 @@ impl Meta {
         Some((base, self.chain(base.chain)?))
     }
 
+    /// Whether `cluster` wrote the complete backup.
+    pub fn is_backup_of(&self, cluster: &Cluster) -> bool {
+        self.backup().is_some_and(|(_, chain)| chain.cluster.id == cluster.id)
+    }
+
+    /// The base backup and the journal with the last state at or before `time_ms`.
+    ///
+    /// `base_from_ms` is the earliest time that the complete backup restores.
+    pub fn backup_at(&self, base_from_ms: i64, time_ms: i64) -> Option<(&BaseBackup, &Chain)> {
+        let earlier =
+            self.history.periods.iter().map(|p| (&p.base, &p.chain, p.from_ms, p.damaged));
+        let complete = self.backup().map(|(base, chain)| (base, chain, base_from_ms, false));
+        earlier
+            .chain(complete)
+            .filter(|(_, _, from_ms, _)| *from_ms <= time_ms)
+            .max_by_key(|(_, chain, from_ms, damaged)| {
+                (chain.time_ms.max(*from_ms).min(time_ms), !damaged, *from_ms)
+            })
+            .map(|(base, chain, ..)| (base, chain))
+    }
+
+    /// The earliest time with an intact backup; `None`: no history is kept.
+    pub fn earliest_ms(&self) -> Option<i64> {
+        let intact = self.history.periods.iter().filter(|period| !period.damaged);
+        let times = intact.map(|period| period.from_ms).chain(self.history.base_from_ms);
+        times.min().filter(|_| self.history.is_kept())
+    }
+
     /// Starts a run of the owner, in the chain that it continues or (`None`) in a new one.
     ///
     /// All other runs must be closed. Chains without a base backup are dropped. `superseded`: the
@@ -281,16 +254,24 @@ impl Meta {
 
     /// Ends the backfill: its base backup becomes the complete one.
     ///
-    /// The previous base backup is dropped if it belongs to the same history. Otherwise it is kept
-    /// for a while.
+    /// The previous one becomes a period of the history, if that is kept. It also becomes a
+    /// replaced backup if it is damaged, or may have something that the new one lacks.
     pub fn complete_backfill(&mut self) {
         let Some(Backfill { base, .. }) = self.backfill.take() else { return };
-        if let Some((old, chain)) = self.backup()
-            && old.chain != base.chain
-            && !self.superseded
-        {
-            let (old, chain) = (old.clone(), chain.clone());
-            self.replaced.push(ReplacedBackup { base: old, chain, age_ms: 0 });
+        if let Some((old, chain)) = self.backup() {
+            let (old, chain) = (old.clone(), chain.closed_from(old.start));
+            self.history.retire(&old, &chain);
+            let is_damaged = self.history.findings.is_damaged_base(old.id);
+            if is_damaged {
+                let in_base = !self.history.findings.is_damaged_chain(chain.id);
+                self.history.mark_damaged(old.id, in_base);
+            }
+            if is_damaged || (old.chain != base.chain && !self.superseded) {
+                self.replaced.push(ReplacedBackup { base: old, chain, age_ms: 0 });
+            }
+        }
+        if self.format.has(HISTORY) {
+            self.history.base_from_ms = self.chain(base.chain).map(|chain| chain.time_ms);
         }
         self.superseded = false;
         self.chains.retain(|chain| chain.id == base.chain);
@@ -302,7 +283,7 @@ impl Meta {
 
     /// Adds `more` to the ages of those replaced backups that are in `known`.
     pub fn age_replaced(&mut self, known: &[ReplacedBackup], more: Duration) {
-        let more = u64::try_from(more.as_millis()).unwrap_or(u64::MAX);
+        let more = millis(more);
         for replaced in &mut self.replaced {
             if known.iter().any(|known| known.base.id == replaced.base.id) {
                 replaced.age_ms = replaced.age_ms.saturating_add(more);
@@ -310,9 +291,27 @@ impl Meta {
         }
     }
 
-    /// Drops replaced backups that have been kept for `retention`.
+    /// Whether [`Self::drop_expired`] would drop something.
+    pub fn has_expired(&self, retention: Duration) -> bool {
+        self.history.expired() > 0 || self.replaced.iter().any(|r| r.age_ms >= millis(retention))
+    }
+
+    /// Drops replaced backups that have been kept for `retention`, and the expired history.
     pub fn drop_expired(&mut self, retention: Duration) {
-        self.replaced.retain(|replaced| u128::from(replaced.age_ms) < retention.as_millis());
+        self.replaced.retain(|replaced| replaced.age_ms < millis(retention));
+        let expired = self.history.expired();
+        self.history.periods.drain(..expired);
+    }
+
+    /// Drops the replaced backups of a cluster. Its history goes too, unless that leaves a hole
+    /// in the window, or the complete backup is of the same cluster.
+    pub fn drop_replaced(&mut self, id: &str) {
+        self.replaced.retain(|replaced| replaced.chain.cluster.id != id);
+        if self.backup().is_some_and(|(_, chain)| chain.cluster.id != id) {
+            let periods = &mut self.history.periods;
+            let oldest = periods.iter().take_while(|period| period.chain.cluster.id == id).count();
+            periods.drain(..oldest);
+        }
     }
 
     /// Makes the replaced backup of a cluster the complete one, and keeps the present one in its
@@ -324,18 +323,40 @@ impl Meta {
         let Some(at) = self.replaced.iter().rposition(of) else { return false };
         let ReplacedBackup { base, chain, age_ms: _ } = self.replaced.remove(at);
         if let Some((old, old_chain)) = self.backup() {
-            let (base, chain) = (old.clone(), old_chain.clone());
+            let (base, chain) = (old.clone(), old_chain.closed_from(old.start));
+            self.history.retire(&base, &chain);
             self.replaced.push(ReplacedBackup { base, chain, age_ms: 0 });
         }
+        self.history.findings = Findings::default();
         (self.backfill, self.superseded) = (None, false);
         (self.base, self.chains) = (Some(base), vec![chain]);
         true
     }
 
+    /// The base backups whose journals are in `chains`.
+    fn live_bases(&self) -> impl Iterator<Item = &BaseBackup> {
+        self.base.iter().chain(self.backfill.as_ref().map(|backfill| &backfill.base))
+    }
+
+    /// The replaced backups and the periods of the history.
+    fn kept(&self) -> impl Iterator<Item = (&BaseBackup, &Chain)> {
+        let replaced = self.replaced.iter().map(|replaced| (&replaced.base, &replaced.chain));
+        replaced.chain(self.history.periods.iter().map(|period| (&period.base, &period.chain)))
+    }
+
     /// All base backups that may still be read.
     fn bases(&self) -> impl Iterator<Item = &BaseBackup> {
-        let backfill = self.backfill.as_ref().map(|backfill| &backfill.base);
-        self.base.iter().chain(backfill).chain(self.replaced.iter().map(|replaced| &replaced.base))
+        self.live_bases().chain(self.kept().map(|(base, _)| base))
+    }
+
+    /// Whether a row that was part of a backup still is. Otherwise the owner may have deleted it.
+    pub fn needs(&self, key: Key) -> bool {
+        let Key { area, epoch, number, .. } = key;
+        match area {
+            Area::Meta => true,
+            Area::Journal | Area::Part => self.needs_batch(Position { epoch, batch: number }),
+            Area::Base(_) => self.needs_base(epoch, number, u64::MAX),
+        }
     }
 
     /// Whether a row of a base backup may still be read or written.
@@ -354,37 +375,17 @@ impl Meta {
     ///
     /// The batch at the start of a base backup is needed, too: it has the state at the start.
     pub fn needs_batch(&self, at: Position) -> bool {
-        let epoch = at.epoch;
-        if epoch > self.owner.epoch {
-            return true;
-        }
-        let mut chains =
-            self.chains.iter().chain(self.replaced.iter().map(|replaced| &replaced.chain));
-        let Some(chain) = chains.find(|c| c.runs.iter().any(|run| run.epoch == epoch)) else {
-            return false;
-        };
-        let starts = self.bases().filter(|base| base.chain == chain.id);
-        let start = starts.map(|base| base.start).min();
-        let last = chain.runs.iter().find(|run| run.epoch == epoch).and_then(|run| run.last);
-        start.is_none_or(|start| at >= start) && last.is_none_or(|last| at.batch <= last)
-    }
-}
-
-impl Chain {
-    /// The last batch; `None` if the chain is empty or its last run is open.
-    pub fn end(&self) -> Option<Position> {
-        let run = self.runs.iter().rev().find(|run| run.last != Some(0))?;
-        run.last.map(|batch| Position { epoch: run.epoch, batch })
+        at.epoch > self.owner.epoch || self.needed_until(at).is_some()
     }
 
-    /// The batches after `start` in order, as (epoch, first, last). The chain must be closed.
-    pub fn batches_after(&self, start: Position) -> Vec<(u64, u64, u64)> {
-        let of = |run: &Run| {
-            let first = if run.epoch == start.epoch { start.batch + 1 } else { 1 };
-            let last = run.last.unwrap_or(run.committed);
-            (run.epoch >= start.epoch && first <= last).then_some((run.epoch, first, last))
-        };
-        self.runs.iter().filter_map(of).collect()
+    /// If the batch `at` is needed: a number up to which all batches of its epoch after it are.
+    pub fn needed_until(&self, at: Position) -> Option<u64> {
+        let live = self.chains.iter().map(|chain| {
+            let bases = self.live_bases().filter(|base| base.chain == chain.id);
+            (bases.map(|base| base.start).min().unwrap_or_default(), chain)
+        });
+        let kept = self.kept().map(|(base, chain)| (base.start, chain));
+        live.chain(kept).filter_map(|(start, chain)| chain.last_of_run(start, at)).max()
     }
 }
 

@@ -165,6 +165,24 @@ fn rows_of_the_backup_and_of_the_future_are_needed() {
 }
 
 #[test]
+fn only_the_first_damage_and_a_wrong_clock_bring_a_verification_forward() {
+    let due_in = |findings: &Findings| {
+        findings.due_in(Duration::from_secs(3600), 100_000).map(|pause| pause.as_secs())
+    };
+    let intact = |at_ms| Findings { last_success_ms: Some(at_ms), damage: None };
+    let damaged = |is_repeated| {
+        let message = String::new();
+        let damage = FoundDamage { found_ms: 0, message, base: None, chain: None, is_repeated };
+        Findings { damage: Some(damage), ..intact(-9_000_000) }
+    };
+    assert_eq!(due_in(&Findings::default()), None);
+    assert_eq!(due_in(&intact(0)), Some(3500));
+    assert_eq!(due_in(&intact(i64::MAX)), Some(0));
+    assert_eq!(due_in(&damaged(false)), Some(200));
+    assert_eq!(due_in(&damaged(true)), Some(3500));
+}
+
+#[test]
 fn a_reinstated_backup_changes_places_with_the_present_one() {
     let mut meta = replaced();
     meta.close_run(4, 1);

@@ -6,12 +6,12 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::frame::{DamagedRow, Position, Totals};
-use crate::meta::{BaseBackup, Chain, Meta};
-use crate::owner::Ownership;
+use crate::meta::Chain;
 use crate::pack::Change;
 use crate::retry::Retrier;
 use crate::status::RestoreStatus;
 use crate::store::{Key, Store};
+use crate::timeline::RestorePoint;
 use crate::traits::{Chunk, Cursor, Plan, RestoreProgress, Sink};
 
 use super::failure::mismatch;
@@ -49,25 +49,19 @@ impl<K: Sink> Loader<'_, K> {
     }
 }
 
-/// Restores the backup in `meta`. `before` is the progress of earlier attempts.
-#[expect(clippy::too_many_arguments, reason = "all that an attempt needs, in one call")]
+/// Loads a state and verifies it. `before` is the progress of earlier attempts.
 pub async fn run<K: Sink, S: Store>(
     sink: &K,
     store: &S,
     config: &RestoreConfig,
     status: &watch::Sender<RestoreStatus>,
     retrier: &Retrier,
-    ownership: &Ownership<'_, S>,
-    meta: &Meta,
+    (point, plan): (RestorePoint, Plan),
     before: Option<RestoreProgress>,
-) -> Result<AttemptEnd, AttemptEnd> {
-    let damage = |what: &str| DamagedRow::new(Key::META, what);
-    let base = meta.base.as_ref().ok_or_else(|| damage("has no complete backup"))?;
-    let chain = meta.chain(base.chain).ok_or_else(|| damage("lacks the journal of the backup"))?;
-    let end = chain.end().ok_or_else(|| damage("lacks the end of the journal"))?;
-    let plan = plan(store, retrier, ownership.epoch(), base, chain, end).await?;
-
-    let same = before.filter(|before| before.plan.base_id == plan.base_id);
+) -> Result<(), AttemptEnd> {
+    let RestorePoint { base, chain, .. } = &point;
+    // With an earlier target than before, too much may be replayed already.
+    let same = before.filter(|b| b.plan.base_id == plan.base_id && b.plan.index <= plan.index);
     let (cursor, done) = same.map_or((Cursor::Start, 0), |b| (b.cursor, b.changes));
     publish_plan(status, &plan, done);
     status.send_if_modified(|s| s.set_state(RecoveryState::Loading, None));
@@ -97,37 +91,7 @@ pub async fn run<K: Sink, S: Store>(
     if !differences.is_empty() {
         return Err(AttemptEnd::Failed(mismatch(&differences)));
     }
-    // Only the owner can change the backup. So if this write succeeds, it was not changed.
-    ownership.update(|meta| meta.owner.heartbeat += 1).await?;
-    sink.end(Ok(())).await?;
-    tracing::info!(index = plan.index, "backup restored");
-    Ok(AttemptEnd::Finished)
-}
-
-/// Determines what will be restored.
-async fn plan<S: Store>(
-    store: &S,
-    retrier: &Retrier,
-    epoch: u64,
-    base: &BaseBackup,
-    chain: &Chain,
-    end: Position,
-) -> Result<Plan, DamagedRow> {
-    let (last, _) = read::commit(store, retrier, end).await?;
-    let crate::meta::Cluster { id, name } = &chain.cluster;
-    let known = chain.applied >= last.to;
-    Ok(Plan {
-        base_id: base.id,
-        cluster: format!("{name} ({id})"),
-        epoch,
-        index: last.to,
-        time_ms: last.time_ms,
-        reported_index: if known { chain.applied } else { 0 },
-        reported_ms: if known { chain.time_ms } else { 0 },
-        totals: last.totals,
-        rows: base.rows,
-        changes: last.chain_changes.saturating_sub(base.start_changes),
-    })
+    Ok(())
 }
 
 /// Replays the batches after `from`. The first `parts` parts of the next batch are replayed

@@ -4,25 +4,31 @@
 //! is read, and the previous owner learns that it is fenced. Then the cluster loads the base backup
 //! and replays the journal. At the end it compares counts and checksum with those in the last
 //! batch.
+//!
+//! A restore to a time only reads. It takes no epoch, so the owner may continue.
 
 mod failure;
 mod load;
-mod read;
+pub(crate) mod read;
+mod target;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use metafs_format::Format;
 use metafs_types::RecoveryState;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::frame::DamagedRow;
-use crate::meta::{Activity, Cluster, Owner};
-use crate::owner::{Availability, Claim, Ownership, OwnershipError, wait_until_free};
-use crate::retry::{Random, Retrier};
+use crate::inspect::table_exists;
+use crate::meta::{Activity, Cluster, Meta, Owner};
+use crate::owner::{Availability, Claim, Ownership, OwnershipError, read_meta, wait_until_free};
+use crate::retry::{Random, Retrier, now_ms};
 use crate::rights::Rights;
 use crate::status::{Moment, RestoreStatus};
-use crate::store::{OperationError, Store, StoreErrorKind};
+use crate::store::Store;
+use crate::timeline;
 use crate::traits::{Plan, ReplicaError, RestoreProgress, Sink};
 
 use failure::{newer_format, no_backup};
@@ -32,8 +38,13 @@ pub use failure::FailureKind;
 /// Configuration of a restore.
 #[derive(Clone, Debug)]
 pub struct RestoreConfig {
-    /// The cluster that the backup is restored into. It becomes the owner of the backup.
+    /// The cluster that the backup is restored into.
     pub cluster: Cluster,
+    /// The time to restore, as the user wrote it. `None`: the cluster becomes the owner of the
+    /// backup, and restores its latest state.
+    pub target_time: Option<String>,
+    /// The time from which a target such as "2h ago" counts, in ms since the epoch.
+    pub now_ms: i64,
     /// Take over at once, even if another owner is alive.
     pub takeover: bool,
     /// Another owner is considered dead if its heartbeat has not changed for this time.
@@ -53,6 +64,8 @@ impl RestoreConfig {
     pub fn new(cluster: Cluster) -> Self {
         Self {
             cluster,
+            target_time: None,
+            now_ms: now_ms(),
             takeover: false,
             owner_timeout: Duration::from_secs(60),
             heartbeat: Duration::from_secs(10),
@@ -85,9 +98,11 @@ enum AttemptEnd {
     Fenced(Owner),
     /// Another writer changed the metadata row first, or the table was deleted.
     Retry,
+    /// The target time is not in the window. A living owner may still reach it.
+    TargetRefused,
     /// The local replica failed.
     Replica(ReplicaError),
-    /// A row is missing or damaged. The restore fails only if this cluster is still the owner.
+    /// A row is missing or damaged. The restore fails only if no owner has deleted it.
     Damaged(DamagedRow),
 }
 
@@ -154,6 +169,7 @@ pub async fn run_restore<K: Sink, S: Store>(
                     );
                     Duration::from_secs(2)
                 }
+                AttemptEnd::TargetRefused => config.heartbeat / 2,
                 AttemptEnd::Retry => Duration::from_millis(100),
                 AttemptEnd::Replica(error) => {
                     tracing::warn!(%error, "the restore was interrupted; resuming");
@@ -197,9 +213,30 @@ async fn try_restore<K: Sink, S: Store>(
             Err(reason) => AttemptEnd::Failed(reason.clone()),
         });
     }
-    if !table_exists(store, retrier).await {
-        return fail(sink, &no_backup("the table does not exist")).await;
+    let loaded = match (table_exists(store, retrier).await, &config.target_time) {
+        (false, _) => Err(AttemptEnd::Failed(no_backup("the table does not exist"))),
+        (true, None) => load_latest(sink, store, config, status, retrier, before).await,
+        (true, Some(text)) => load_time(sink, store, config, status, retrier, text, before).await,
+    };
+    if let Err(AttemptEnd::Failed(reason)) = &loaded {
+        tracing::error!(reason, "the restore failed");
+        sink.end(Err(reason.clone())).await?;
     }
+    loaded?;
+    sink.end(Ok(())).await?;
+    tracing::info!("backup restored");
+    Ok(AttemptEnd::Finished)
+}
+
+/// Takes the backup over, and loads its latest state.
+async fn load_latest<K: Sink, S: Store>(
+    sink: &K,
+    store: &S,
+    config: &RestoreConfig,
+    status: &watch::Sender<RestoreStatus>,
+    retrier: &Retrier,
+    before: Option<RestoreProgress>,
+) -> Result<(), AttemptEnd> {
     let claim = Claim {
         cluster: config.cluster.clone(),
         activity: Activity::Restoring,
@@ -210,62 +247,74 @@ async fn try_restore<K: Sink, S: Store>(
     let available = wait_until_free(store, retrier, &claim, |owner| {
         status.send_if_modified(|s| s.set_state(RecoveryState::Waiting, Some(owner.into())));
     });
-    let available = match available.await {
-        Ok(available) => available,
-        Err(damage) => return fail(sink, &damage.to_string()).await,
-    };
-    let meta = match available {
-        Availability::Free(Some(meta)) if meta.base.is_some() => meta,
-        Availability::Free(Some(_)) => {
-            return fail(sink, &no_backup("the first base backup was never completed")).await;
-        }
-        Availability::Free(None) => return fail(sink, &no_backup("the table is empty")).await,
+    let meta = match available.await.map_err(failed)? {
+        Availability::Free(meta) => restorable(meta.map(|meta| *meta), sink.format())?,
         Availability::Fenced(owner) => return Err(AttemptEnd::Fenced(owner)),
         // This applies only to uploads.
         Availability::BackupExists(_) => return Err(AttemptEnd::Retry),
     };
-    if let Err(error) = meta.check_format(sink.format()) {
-        return fail(sink, &newer_format(error)).await;
-    }
     let taken =
         Ownership::take(store, retrier, &claim, Some(&meta), retrier.random.nonce()).await?;
     let ownership = taken.ok_or(AttemptEnd::Retry)?;
     tracing::info!(epoch = ownership.epoch(), "took the epoch");
     let meta = ownership.seal().await?;
-    let work = load::run(sink, store, config, status, retrier, &ownership, &meta, before);
+    let work = async {
+        let point = timeline::latest(store, retrier, &meta).await?;
+        let plan = Plan::of(&point, ownership.epoch());
+        load::run(sink, store, config, status, retrier, (point, plan), before).await
+    };
     let ended = tokio::select! {
         biased;
         ended = work => ended,
         error = send_heartbeats(&ownership, config.heartbeat) => Err(error.into()),
     };
-    match ended {
-        Err(AttemptEnd::Damaged(damage)) => {
-            // Another cluster may have taken over and deleted the row. Then this write fails.
-            ownership.update(|meta| meta.owner.heartbeat += 1).await?;
-            fail(sink, &damage.to_string()).await
-        }
-        Err(AttemptEnd::Failed(reason)) => fail(sink, &reason).await,
-        ended => ended,
+    let result = match ended {
+        Ok(()) => Ok(()),
+        Err(AttemptEnd::Damaged(damage)) => Err(failed(damage)),
+        Err(end) => return Err(end),
+    };
+    // Only the owner can change the backup. So if this write succeeds, it was not changed.
+    ownership.update(|meta| meta.owner.heartbeat += 1).await?;
+    result
+}
+
+/// Loads the state at the time `text`, without a write to the store.
+async fn load_time<K: Sink, S: Store>(
+    sink: &K,
+    store: &S,
+    config: &RestoreConfig,
+    status: &watch::Sender<RestoreStatus>,
+    retrier: &Retrier,
+    text: &str,
+    before: Option<RestoreProgress>,
+) -> Result<(), AttemptEnd> {
+    let meta = restorable(read_meta(store, retrier).await.map_err(failed)?, sink.format())?;
+    let work = async {
+        let earlier = before.as_ref().and_then(|before| before.plan.target.as_ref());
+        let chosen = target::choose(store, retrier, status, &meta, (text, config.now_ms), earlier);
+        let chosen = chosen.await?.ok_or(AttemptEnd::TargetRefused)?;
+        load::run(sink, store, config, status, retrier, chosen, before).await
+    };
+    let damage = match work.await {
+        Err(AttemptEnd::Damaged(damage)) => damage,
+        ended => return ended,
+    };
+    let now = read_meta(store, retrier).await.map_err(failed)?;
+    Err(if now.is_some_and(|now| now.needs(damage.key)) { failed(damage) } else { damage.into() })
+}
+
+/// Checks that there is a complete backup for a cluster of this format version.
+fn restorable(meta: Option<Meta>, format: Format) -> Result<Meta, AttemptEnd> {
+    let meta = meta.ok_or_else(|| failed(no_backup("the table is empty")))?;
+    if meta.base.is_none() {
+        return Err(failed(no_backup("the first base backup was never completed")));
     }
+    meta.check_format(format).map_err(|error| failed(newer_format(error)))?;
+    Ok(meta)
 }
 
-/// Replicates the reason of a failure, and ends the restore.
-async fn fail<K: Sink>(sink: &K, reason: &str) -> Result<AttemptEnd, AttemptEnd> {
-    tracing::error!(reason, "the restore failed");
-    sink.end(Err(reason.to_owned())).await?;
-    Ok(AttemptEnd::Failed(reason.to_owned()))
-}
-
-async fn table_exists<S: Store>(store: &S, retrier: &Retrier) -> bool {
-    retrier
-        .retry(|| async {
-            match store.prepare(false).await {
-                Ok(()) => Ok(true),
-                Err(OperationError::Store(e)) if e.kind == StoreErrorKind::NoTable => Ok(false),
-                Err(error) => Err(error),
-            }
-        })
-        .await
+fn failed(reason: impl ToString) -> AttemptEnd {
+    AttemptEnd::Failed(reason.to_string())
 }
 
 /// Writes heartbeats until the ownership is lost.

@@ -1,6 +1,6 @@
 //! Writes base backups: all rows of the namespace in the order of their keys.
 //!
-//! A new one is written if there is none, or if the journal has grown longer than the present one.
+//! A new one is written if there is none, if it is damaged, or if its journal has grown too long.
 //! The journal continues meanwhile, and the previous backup stays complete until the new one is.
 
 use std::collections::VecDeque;
@@ -10,18 +10,21 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::stream::FuturesOrdered;
 use metafs_types::{Progress, UploadPhase};
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::frame::{Segment, TAG_DATA, encode};
-use crate::meta::{Backfill, BaseBackup, Meta, Span};
+use crate::meta::{Backfill, BaseBackup, HISTORY, Meta, Span, millis};
+use crate::retry::Retrier;
 use crate::status::percent;
 use crate::store::{Key, Store};
+use crate::timeline;
 use crate::traits::{ReplicaError, Source};
 
-use super::SessionEnd;
 use super::garbage::collect_garbage;
 use super::session::{JournalEnd, Session};
 use super::snapshot_reader::{ScannedRows, scan_rows};
+use super::{SessionEnd, UploadConfig};
 
 /// Interval at which the progress is written to the metadata row. A new leader repeats at most the
 /// work of this time.
@@ -39,6 +42,33 @@ const MAX_JOURNAL_BYTES: u64 = 1_000_000_000;
 pub async fn run<R: Source, S: Store>(
     session: &Session<'_, R, S>,
 ) -> Result<Infallible, SessionEnd> {
+    let (sender, receiver) = watch::channel(None);
+    tokio::select! {
+        biased;
+        ended = write_bases(session, &sender) => ended,
+        () = collect(session, receiver) => Err(SessionEnd::Retry),
+    }
+}
+
+/// Collects the garbage of each metadata row that it gets, with the number of the next base row.
+///
+/// A store that refuses deletions must not stop the backup, so that is only logged.
+async fn collect<R, S: Store>(
+    session: &Session<'_, R, S>,
+    mut garbage: watch::Receiver<Option<(Meta, u64)>>,
+) {
+    let retrier = Retrier::new(session.config.random.clone(), |_| ());
+    while garbage.changed().await.is_ok() {
+        let Some((meta, next)) = garbage.borrow_and_update().clone() else { continue };
+        let deleted = |n| session.status.send_modify(|s| s.counters.deleted += n);
+        collect_garbage(session.store, &retrier, &meta, next, deleted).await;
+    }
+}
+
+async fn write_bases<R: Source, S: Store>(
+    session: &Session<'_, R, S>,
+    garbage: &watch::Sender<Option<(Meta, u64)>>,
+) -> Result<Infallible, SessionEnd> {
     // The number of the next row. Numbers are never reused within an epoch, even if a write failed.
     let mut next = 0;
     let mut meta = session.ownership.meta().await;
@@ -46,14 +76,15 @@ pub async fn run<R: Source, S: Store>(
         let replaces = meta.base.as_ref().is_some_and(|base| base.chain == session.chain);
         let phase = if replaces { UploadPhase::Tailing } else { UploadPhase::Backfill };
         session.status.send_if_modified(|status| status.set_phase(phase, None, None));
+        record_base_time(session, &meta).await?;
         if meta.backfill.is_none() && replaces {
-            let deleted = |n| session.status.send_modify(|s| s.counters.deleted += n);
-            collect_garbage(session.store, session.retrier, &meta, next, deleted).await;
+            let retention = session.config.retention;
+            garbage.send_replace(Some((meta.clone(), next)));
             tokio::select! {
                 biased;
                 due = wait_until_due(session, &meta) => due?,
-                () = wait_until_expired(session) => {
-                    let retention = session.config.retention;
+                () = session.wait_for_meta(|meta| needs_new_base(session, meta)) => {}
+                () = session.wait_for_meta(|meta| meta.has_expired(retention)) => {
                     meta = session.update(|meta| meta.drop_expired(retention)).await?;
                     continue;
                 }
@@ -63,6 +94,55 @@ pub async fn run<R: Source, S: Store>(
         meta = session.ownership.meta().await;
         session.status.send_modify(|status| status.backfill = None);
     }
+}
+
+/// Stores the earliest time of a base backup that was completed below format 4, or reinstated.
+async fn record_base_time<R: Source, S: Store>(
+    session: &Session<'_, R, S>,
+    meta: &Meta,
+) -> Result<(), SessionEnd> {
+    if session.source.format().has(HISTORY)
+        && meta.history.base_from_ms.is_none()
+        && let Ok(from_ms) = timeline::base_from_ms(session.store, session.retrier, meta).await
+    {
+        session.update(|meta| meta.history.base_from_ms = Some(from_ms)).await?;
+    }
+    Ok(())
+}
+
+/// Whether the base backup is damaged, or its journal has too many batches or is too old.
+fn needs_new_base<R, S>(session: &Session<'_, R, S>, meta: &Meta) -> bool {
+    let Some((base, chain)) = meta.backup() else { return true };
+    let UploadConfig { history, max_journal_batches, .. } = session.config;
+    let stored_rows: u64 = base.spans.iter().map(|span| span.count).sum();
+    // Only whole periods expire, so they should not be longer than the retention. That is not
+    // worth a base backup if hardly anything has changed.
+    let changes = session.journal_end.borrow().chain_changes.saturating_sub(base.start_changes);
+    let length_ms = meta.history.base_from_ms.map_or(0, |from_ms| chain.time_ms.abs_diff(from_ms));
+    session.findings.lock().is_damaged_base(base.id)
+        || chain.count_after(base.start) > (*max_journal_batches).max(4 * stored_rows)
+        || (history.is_some_and(|history| length_ms > millis(history)) && changes > base.rows / 10)
+}
+
+/// Makes `backfill` the complete backup.
+fn complete_base(meta: &mut Meta, backfill: &Backfill, config: &UploadConfig) {
+    // An earlier attempt may have completed it already.
+    if meta.backfill.is_none() {
+        return;
+    }
+    if meta.is_backup_of(&config.cluster) {
+        // Under load, the next base backup may always be due before anything else.
+        meta.drop_expired(config.retention);
+    } else {
+        if config.restored_to.is_some() || config.history.is_some() || meta.history.is_kept() {
+            meta.history.hand_over(config.retention.max(config.history.unwrap_or_default()));
+        }
+        if config.restored_to.is_some() {
+            meta.history.applied_target.clone_from(&config.restored_to);
+        }
+    }
+    meta.backfill = Some(backfill.clone());
+    meta.complete_backfill();
 }
 
 /// Whether the journal is so long that a new base backup is due.
@@ -93,22 +173,6 @@ async fn wait_until_due<R: Source, S: Store>(
     let ended = |_| ReplicaError("the journal has ended".into());
     session.journal_end.subscribe().wait_for(journal_is_long).await.map_err(ended)?;
     Ok(())
-}
-
-/// Waits until the retention of a replaced backup has ended.
-async fn wait_until_expired<R, S: Store>(session: &Session<'_, R, S>) {
-    loop {
-        let meta = session.ownership.meta().await;
-        let Some(oldest) = meta.replaced.iter().map(|replaced| replaced.age_ms).max() else {
-            return std::future::pending().await;
-        };
-        let left = session.config.retention.saturating_sub(Duration::from_millis(oldest));
-        if left.is_zero() {
-            return;
-        }
-        // The heartbeats write its age.
-        tokio::time::sleep(left.max(session.config.heartbeat)).await;
-    }
 }
 
 /// A row that is being written.
@@ -186,15 +250,7 @@ async fn write_base<R: Source, S: Store>(
     let ended = |_| ReplicaError("the journal has ended".into());
     session.journal_end.subscribe().wait_for(|d| d.index >= newest).await.map_err(ended)?;
     let complete = Backfill { base, cursor };
-    session
-        .update(|meta| {
-            // An earlier attempt may have completed it already.
-            if meta.backfill.is_some() {
-                meta.backfill = Some(complete.clone());
-                meta.complete_backfill();
-            }
-        })
-        .await?;
+    session.update(|meta| complete_base(meta, &complete, session.config)).await?;
     let seconds = started.elapsed().as_secs_f32();
     tracing::info!(rows = complete.base.rows, seconds, "base backup complete");
     Ok(())

@@ -1,7 +1,7 @@
 //! Deletes rows that no backup needs any more.
 //!
-//! These are old base backups, batches before the start of the present one, and what earlier owners
-//! left behind. Seals stay, because the writers that they fence may still be alive.
+//! These are base backups and batches that no retention keeps, and what earlier owners left
+//! behind. Seals stay, because the writers that they fence may still be alive.
 //!
 //! A deletion may take effect late, when another cluster is the owner. This is harmless: only rows
 //! of this epoch and earlier ones are deleted, and only if the metadata row did not refer to them
@@ -31,10 +31,10 @@ pub async fn collect_garbage<S: Store>(
     for area in [Area::Journal, Area::Part].into_iter().chain(bases) {
         let mut from = Key { area, epoch: 0, number: 0, part: 0 };
         let to = Key { area, epoch: meta.owner.epoch + 1, number: 0, part: 0 };
-        loop {
+        while from < to {
             let page = retrier.retry(|| store.list(from, to, PAGE)).await;
             let Some((last, _)) = page.last().copied() else { break };
-            from = Key { part: last.part + 1, ..last };
+            from = next_to_list(meta, last);
             let garbage = page.into_iter().filter(|(key, tag)| is_garbage(meta, *key, *tag, next));
             let garbage: Vec<Key> = garbage.map(|(key, _)| key).collect();
             for keys in garbage.chunks(MAX_DELETES) {
@@ -43,6 +43,20 @@ pub async fn collect_garbage<S: Store>(
             }
         }
     }
+}
+
+/// The first key after `last` that may be garbage. A retention keeps too many batches to list them.
+fn next_to_list(meta: &Meta, last: Key) -> Key {
+    let mut next = Key { part: last.part + 1, ..last };
+    while matches!(last.area, Area::Journal | Area::Part)
+        && let Some(until) = meta.needed_until(Position { epoch: last.epoch, batch: next.number })
+    {
+        match until.checked_add(1) {
+            Some(number) => next = Key { number, part: 0, ..last },
+            None => return Key { epoch: last.epoch + 1, number: 0, part: 0, ..last },
+        }
+    }
+    next
 }
 
 /// Whether no backup needs a row.

@@ -8,6 +8,7 @@ use metafs_namespace::backup::UploadProgress;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior};
 
+use crate::meta::Meta;
 use crate::status::UploadStatus;
 use crate::store::Store;
 use crate::traits::{ReplicaError, Source};
@@ -29,11 +30,15 @@ pub async fn run<R: Source, S: Store>(
     let mut tick = tokio::time::interval(session.config.heartbeat);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     tick.tick().await;
-    let (mut last, mut known) = (Instant::now(), session.ownership.meta().await.replaced);
+    let (mut last, mut known) = (Instant::now(), session.ownership.meta().await);
     loop {
         tick.tick().await;
         let since = last.elapsed();
-        known = session.update(|meta| meta.age_replaced(&known, since)).await?.replaced;
+        let age = |meta: &mut Meta| {
+            meta.age_replaced(&known.replaced, since);
+            meta.history.age(&known.history.periods, since);
+        };
+        known = session.update(age).await?;
         last = Instant::now();
     }
 }

@@ -11,6 +11,7 @@ use futures::StreamExt;
 use futures::future::Either;
 use futures::stream::{FuturesOrdered, FuturesUnordered};
 use metafs_format::Format;
+use metafs_types::UploadPhase;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
@@ -259,7 +260,14 @@ fn publish<R, S>(session: &Session<'_, R, S>, built: &BuiltBatch) {
     session.status.send_modify(|status| {
         status.uploaded.index = journal_end.index;
         status.uploaded.time_ms = journal_end.time_ms;
-        status.counters.batches += u64::from(journal_end.to == journal_end.index);
+        let has_row = journal_end.to == journal_end.index;
+        if let Some(window) = &mut status.window
+            && has_row
+            && status.phase == UploadPhase::Tailing
+        {
+            window.latest_ms = window.latest_ms.max(journal_end.time_ms);
+        }
+        status.counters.batches += u64::from(has_row);
         status.counters.changes += changes;
         status.counters.entries += entries;
     });

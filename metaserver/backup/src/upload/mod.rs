@@ -1,12 +1,13 @@
 //! Continuous backup of the leader's namespace.
 //!
-//! No client waits for it. If Tablestore fails, the backup only falls behind.
+//! No client waits for it. If the store fails, the backup only falls behind.
 //!
-//! A session takes the epoch ([`takeover`]). Then it does three things at the same time:
+//! A session takes the epoch ([`takeover`]). Then it does four things at the same time:
 //!
 //! - [`journal`] writes all changes to the journal.
 //! - [`base_backup`] writes all rows to a base backup, if there is none or the journal is too long.
 //! - [`heartbeat`] writes heartbeats into the metadata row.
+//! - [`verification`] reads the backup from time to time, and has it replaced if it is damaged.
 
 mod base_backup;
 mod former_cluster;
@@ -16,19 +17,22 @@ mod journal;
 mod session;
 mod snapshot_reader;
 mod takeover;
+mod verification;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use metafs_types::UploadPhase;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::inspect::{Backup, contents};
-use crate::meta::{Activity, Cluster, Meta, Owner};
+use crate::meta::{Activity, Cluster, Findings, Meta, Owner, Target, millis};
 use crate::owner::{Claim, Ownership, OwnershipError, foreign_table, read_meta};
 use crate::pack::{MAX_BLOB, RowTooLarge};
-use crate::retry::{Random, Retrier};
+use crate::retry::{Random, Retrier, now_ms};
 use crate::rights::{RestoredBackup, Rights};
 use crate::status::UploadStatus;
 use crate::store::{Store, StoreError, StoreErrorKind};
@@ -36,6 +40,9 @@ use crate::traits::{ReplicaError, Source};
 
 pub(crate) use garbage::collect_garbage;
 pub use snapshot_reader::SnapshotError;
+
+/// [`UploadConfig::max_journal_batches`] in an object store.
+const MAX_JOURNAL_OBJECTS: u64 = 20_000;
 
 /// Configuration of an upload.
 #[derive(Clone, Debug)]
@@ -48,6 +55,18 @@ pub struct UploadConfig {
     pub replace_backup_of: Option<String>,
     /// The backup that this cluster was restored from.
     pub restored_from: Option<RestoredBackup>,
+    /// The time that this cluster went back to.
+    pub restored_to: Option<Target>,
+    /// How far back a restore can go. It needs format 4.
+    pub history: Option<Duration>,
+    /// Time between two verifications; `None`: only on request.
+    pub verify_interval: Option<Duration>,
+    /// True requests a verification. The upload resets it once the status shows that one runs.
+    pub verify_requested: watch::Sender<bool>,
+    /// The directory for the temporary file of a verification.
+    pub scratch: PathBuf,
+    /// The wall clock, for the schedule of the verifications.
+    pub now_ms: fn() -> i64,
     /// How long a replaced backup is kept.
     pub retention: Duration,
     /// Another owner is considered dead if its heartbeat has not changed for this time.
@@ -63,6 +82,9 @@ pub struct UploadConfig {
     /// A new base backup is written if the journal has more changes than this, and is longer than
     /// the base backup.
     pub max_journal_changes: u64,
+    /// A new base backup is also written if the journal has more batches than this, and far more
+    /// than the base backup has rows in the store. Each costs a restore a request.
+    pub max_journal_batches: u64,
     /// How long the local replica may take to apply everything that its cluster has backed up.
     pub catch_up_timeout: Duration,
     /// Random numbers for nonces and pauses.
@@ -77,6 +99,12 @@ impl UploadConfig {
             takeover: false,
             replace_backup_of: None,
             restored_from: None,
+            restored_to: None,
+            history: None,
+            verify_interval: None,
+            verify_requested: watch::Sender::default(),
+            scratch: std::env::temp_dir(),
+            now_ms,
             retention: Duration::from_secs(24 * 3600),
             owner_timeout: Duration::from_secs(60),
             heartbeat: Duration::from_secs(10),
@@ -84,9 +112,17 @@ impl UploadConfig {
             in_flight: 6,
             blob_size: MAX_BLOB,
             max_journal_changes: 2_000_000,
+            max_journal_batches: u64::MAX,
             catch_up_timeout: Duration::from_secs(30),
             random: Random::default(),
         }
+    }
+
+    /// Adapts it to a store that has a batch interval of its own, as each request has a price.
+    #[must_use]
+    pub fn paced(self, batch_interval: Option<Duration>) -> Self {
+        let Some(batch_interval) = batch_interval else { return self };
+        Self { batch_interval, max_journal_batches: MAX_JOURNAL_OBJECTS, ..self }
     }
 }
 
@@ -114,7 +150,8 @@ enum SessionEnd {
     RowTooLarge(RowTooLarge),
     /// The table is damaged, or used for something else.
     Foreign(StoreError),
-    /// Another writer changed the metadata row first, or the table was deleted.
+    /// Another writer changed the metadata row first, the table was deleted, or the journal is
+    /// damaged.
     Retry,
 }
 
@@ -158,10 +195,12 @@ pub async fn run_upload<R: Source, S: Store>(
         let retrier = Retrier::new(config.random.clone(), move |f| {
             publish.send_modify(|status| status.outage = f)
         });
+        status.send_modify(|s| s.verification.interval_ms = config.verify_interval.map(millis));
+        let findings = Mutex::default();
         loop {
             let end = tokio::select! {
                 biased;
-                end = run_session(&*source, &*store, &config, &status, &retrier) => end,
+                end = run_session(&*source, &*store, &config, &status, &retrier, &findings) => end,
                 () = retrier.table_gone() => SessionEnd::Retry,
             };
             // The backup is not up to date until the next session.
@@ -175,6 +214,8 @@ pub async fn run_upload<R: Source, S: Store>(
                 status.set_phase(phase, None, existing_backup);
                 status.epoch = 0;
                 status.backfill = None;
+                status.window = None;
+                (status.verification.running_percent, status.verification_outage) = (None, None);
             });
             let pause = match end {
                 SessionEnd::BackupExists(Backup { summary, .. }) => {
@@ -247,13 +288,14 @@ async fn run_session<R: Source, S: Store>(
     config: &UploadConfig,
     status: &watch::Sender<UploadStatus>,
     retrier: &Retrier,
+    findings: &Mutex<Findings>,
 ) -> SessionEnd {
     // The takeover lasts as long as an outage. Meanwhile the lag counts from the saved progress.
     let index = source.upload_progress().index;
     let saved_end = watch::Sender::new(session::JournalEnd { index, ..Default::default() });
     let taken = tokio::select! {
         biased;
-        taken = takeover::take_over(source, store, config, status, retrier) => taken,
+        taken = takeover::take_over(source, store, config, status, retrier, findings) => taken,
         ended = heartbeat::measure_lag(source, status, &saved_end) => {
             let Err(end) = ended;
             Err(end)
@@ -263,7 +305,18 @@ async fn run_session<R: Source, S: Store>(
         Ok(taken) => taken,
         Err(end) => return end,
     };
-    let session = session::Session::new(source, store, config, status, retrier, &ownership, &start);
+    let session = session::Session {
+        source,
+        store,
+        config,
+        status,
+        retrier,
+        findings,
+        ownership: &ownership,
+        chain: start.chain,
+        journal_end: watch::Sender::new(start.journal_end),
+        meta: watch::Sender::new(ownership.meta().await),
+    };
     let ended = tokio::select! {
         biased;
         ended = journal::run(&session, start) => ended,
@@ -271,6 +324,7 @@ async fn run_session<R: Source, S: Store>(
         ended = heartbeat::run(&session) => ended,
         never = heartbeat::measure_lag(source, status, &session.journal_end) => never,
         never = heartbeat::save_progress(&session) => never,
+        ended = Box::pin(verification::run(&session)) => ended,
     };
     let Err(end) = ended;
     end

@@ -1,13 +1,15 @@
 //! The state that the parts of a session share.
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::frame::{Position, Totals};
-use crate::meta::Meta;
+use crate::meta::{BackupHistory, Findings, HISTORY, Meta};
 use crate::owner::{Ownership, OwnershipError};
 use crate::retry::Retrier;
 use crate::status::UploadStatus;
 use crate::store::{Expect, Key, Row, Store};
+use crate::traits::Source;
 
 use super::UploadConfig;
 
@@ -51,20 +53,17 @@ pub struct Session<'a, R, S> {
     pub chain: u64,
     /// The end of the journal. Only [`super::journal`] changes it.
     pub journal_end: watch::Sender<JournalEnd>,
+    /// The metadata row after the last [`Self::update`].
+    pub meta: watch::Sender<Meta>,
+    /// What the verifications have found. Each [`Self::update`] stores it, from format 4 on.
+    pub findings: &'a Mutex<Findings>,
 }
 
-impl<'a, R, S: Store> Session<'a, R, S> {
-    pub fn new(
-        source: &'a R,
-        store: &'a S,
-        config: &'a UploadConfig,
-        status: &'a watch::Sender<UploadStatus>,
-        retrier: &'a Retrier,
-        ownership: &'a Ownership<'a, S>,
-        start: &SessionStart,
-    ) -> Self {
-        let journal_end = watch::Sender::new(start.journal_end);
-        Self { source, store, config, status, retrier, ownership, chain: start.chain, journal_end }
+impl<R, S: Store> Session<'_, R, S> {
+    /// Waits until `holds` is true of the metadata row.
+    pub async fn wait_for_meta(&self, holds: impl FnMut(&Meta) -> bool) {
+        // It cannot fail, as the session has the sender.
+        self.meta.subscribe().wait_for(holds).await.ok();
     }
 
     /// Writes a row that no other writer writes, and that is the same in every attempt.
@@ -85,7 +84,10 @@ impl<'a, R, S: Store> Session<'a, R, S> {
     }
 
     /// Changes the metadata row. Each write is also a heartbeat, and has the end of the journal.
-    pub async fn update(&self, change: impl Fn(&mut Meta)) -> Result<Meta, OwnershipError> {
+    pub async fn update(&self, change: impl Fn(&mut Meta)) -> Result<Meta, OwnershipError>
+    where
+        R: Source,
+    {
         let journal_end = *self.journal_end.borrow();
         let (epoch, applied) = (self.ownership.epoch(), self.status.borrow().applied);
         let meta = self
@@ -100,14 +102,32 @@ impl<'a, R, S: Store> Session<'a, R, S> {
                         run.committed = run.committed.max(journal_end.at.batch);
                     }
                 }
+                meta.format = meta.format.max(self.source.format());
+                self.record_own_state(meta);
                 change(meta);
+                // The change may have completed the first backup of this cluster.
+                self.record_own_state(meta);
+                if !meta.format.has(HISTORY) {
+                    meta.history = BackupHistory::default();
+                }
             })
             .await?;
         self.count_row(0);
         self.status.send_modify(|status| {
             status.checkpointed.index = journal_end.index;
             status.checkpointed.time_ms = journal_end.time_ms;
+            status.set_history(&meta, &self.findings.lock());
         });
+        self.meta.send_replace(meta.clone());
         Ok(meta)
+    }
+
+    /// Stores the retention and the findings, unless they are still those of another cluster.
+    fn record_own_state(&self, meta: &mut Meta) {
+        let UploadConfig { cluster, history, .. } = self.config;
+        if meta.is_backup_of(cluster) {
+            meta.history.set_retention(cluster, history.unwrap_or_default());
+            meta.history.findings.clone_from(&self.findings.lock());
+        }
     }
 }

@@ -5,11 +5,12 @@ use std::ops::ControlFlow;
 
 use metafs_namespace::backup::UploadProgress;
 use metafs_types::UploadPhase;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::frame::{Commit, Position, read_commit};
-use crate::meta::{Activity, Meta};
+use crate::meta::{Activity, Findings, HISTORY, Meta};
 use crate::owner::{Availability, Claim, Ownership, foreign_table, wait_until_free};
 use crate::retry::Retrier;
 use crate::rights::Rights;
@@ -28,6 +29,7 @@ pub async fn take_over<'a, R: Source, S: Store>(
     config: &UploadConfig,
     status: &watch::Sender<UploadStatus>,
     retrier: &'a Retrier,
+    findings: &Mutex<Findings>,
 ) -> Result<(Ownership<'a, S>, SessionStart), SessionEnd> {
     retrier.retry(|| store.prepare(true)).await;
     let saved = source.upload_progress();
@@ -39,6 +41,7 @@ pub async fn take_over<'a, R: Source, S: Store>(
         rights: Rights {
             held_epoch: saved.epoch,
             restored_from: config.restored_from,
+            restored_to: config.restored_to.clone(),
             replace_backup_of: config.replace_backup_of.clone(),
         },
     };
@@ -75,11 +78,18 @@ pub async fn take_over<'a, R: Source, S: Store>(
         return Err(SessionEnd::Retry);
     }
 
+    // Below format 4 the backup has no findings, so those of the last session stay.
+    if !meta.is_backup_of(&config.cluster) {
+        *findings.lock() = Findings::default();
+    } else if meta.history.findings != Findings::default() {
+        *findings.lock() = meta.history.findings.clone();
+    }
     let (mut end, mut superseded) = (None, false);
     let complete = meta.base.as_ref().map(|base| base.chain);
     let given_up = config.replace_backup_of.as_ref() == Some(&config.cluster.id);
     for chain in meta.resumable_chains(&config.cluster) {
         match check_chain(source, store, config, retrier, &meta, chain).await? {
+            Continuation::From(_) if findings.lock().is_damaged_chain(chain) => {}
             Continuation::From(commit) => {
                 end = Some((chain, commit));
                 break;
@@ -93,7 +103,13 @@ pub async fn take_over<'a, R: Source, S: Store>(
         }
     }
     let chain = end.as_ref().map(|(chain, _)| *chain);
-    ownership.update(|meta| meta.start_run(chain, superseded)).await?;
+    let start_run = |meta: &mut Meta| {
+        meta.start_run(chain, superseded);
+        if meta.format.has(HISTORY) && meta.is_backup_of(&config.cluster) {
+            meta.history.set_retention(&config.cluster, config.history.unwrap_or_default());
+        }
+    };
+    let meta = ownership.update(start_run).await?;
     let index = end.as_ref().map_or(0, |(_, commit)| commit.to);
     // This shows the next leader that its cluster was the owner. If it cannot be replicated, this
     // server is no longer the leader, or the next session tries it again.
@@ -101,6 +117,7 @@ pub async fn take_over<'a, R: Source, S: Store>(
     source.save_upload_progress(progress).await?;
     status.send_modify(|status| {
         status.epoch = epoch;
+        status.set_history(&meta, &findings.lock());
         status.uploaded.index = index;
         status.checkpointed.index = index;
     });

@@ -7,22 +7,22 @@ use std::sync::Arc;
 use bytes::Bytes;
 use metafs_backup::{
     Change, ChangeLogCoverage, Chunk, Cluster, Cursor, Plan, ReplicaError, RestoreProgress, Sink,
-    Snapshot, Source, Totals,
+    Snapshot, Source, Target, Totals,
 };
 use metafs_format::Format;
 use metafs_namespace::backup::UploadProgress;
+use metafs_namespace::keys::{row_hash, table};
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use xxhash_rust::xxh3::xxh3_128;
 
+use super::clock::now_ms;
 use super::rng::SeededRng;
 
 pub type State = BTreeMap<Bytes, Bytes>;
 
 pub fn totals(state: &State, next_inode: u64) -> Totals {
-    let hash = |(key, value): (&Bytes, &Bytes)| {
-        xxh3_128(&[&(key.len() as u64).to_le_bytes(), &key[..], &value[..]].concat())
-    };
+    let mut scratch = Vec::new();
+    let hash = |(key, value): (&Bytes, &Bytes)| row_hash(key, value, &mut scratch);
     Totals {
         directories: state.values().filter(|value| value.len() % 3 == 0).count() as u64,
         files: state.len() as u64,
@@ -39,6 +39,7 @@ pub struct Entry {
     pub state: Arc<State>,
     pub next_inode: u64,
     pub changed_keys: Vec<Bytes>,
+    pub time_ms: i64,
 }
 
 /// The replicated state of a cluster.
@@ -60,7 +61,12 @@ pub struct History {
 
 impl History {
     pub fn new(id: &str, state: State) -> Self {
-        let entry = Entry { state: Arc::new(state), next_inode: 1, changed_keys: Vec::new() };
+        let entry = Entry {
+            state: Arc::new(state),
+            next_inode: 1,
+            changed_keys: Vec::new(),
+            time_ms: now_ms(),
+        };
         let cluster = Cluster { id: id.into(), name: format!("name-{id}") };
         Self {
             cluster,
@@ -82,6 +88,11 @@ impl History {
         self.entries.last().unwrap()
     }
 
+    /// The time that the cluster was restored to.
+    pub fn target(&self) -> Option<Target> {
+        self.progress.as_ref()?.plan.target.clone()
+    }
+
     /// Whether the cluster takes writes. It does not while a backup is restored into it.
     pub fn is_writable(&self) -> bool {
         self.progress.as_ref().is_none_or(|progress| progress.ended == Some(Ok(())))
@@ -93,7 +104,7 @@ impl History {
         let mut state = (*last.state).clone();
         let mut changed_keys = Vec::new();
         for _ in 0..rng.below(4) {
-            let key = Bytes::from(format!("key-{}", rng.below(14)));
+            let key = Bytes::from(format!("{}key{}", char::from(table::XATTR), rng.below(14)));
             if rng.one_in(3) {
                 state.remove(&key);
             } else {
@@ -104,13 +115,18 @@ impl History {
             changed_keys.push(key);
         }
         let next_inode = last.next_inode + u64::from(rng.one_in(4));
-        self.entries.push(Entry { state: Arc::new(state), next_inode, changed_keys });
+        self.entries.push(Entry {
+            state: Arc::new(state),
+            next_inode,
+            changed_keys,
+            time_ms: now_ms(),
+        });
     }
 
     /// Appends an entry that changes no row.
     fn write_nothing(&mut self) {
         let last = self.last().clone();
-        self.entries.push(Entry { changed_keys: Vec::new(), ..last });
+        self.entries.push(Entry { changed_keys: Vec::new(), time_ms: now_ms(), ..last });
     }
 }
 
@@ -200,7 +216,7 @@ impl Snapshot for View {
     }
 
     fn time_ms(&self) -> i64 {
-        self.applied as i64 * 10
+        self.entry().time_ms
     }
 
     fn totals(&self) -> Result<Totals, ReplicaError> {

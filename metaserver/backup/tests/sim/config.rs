@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use metafs_backup::{Cluster, RestoreConfig, UploadConfig};
 
+use super::clock::now_ms;
 use super::rng::SeededRng;
 
 /// How long replaced backups are kept.
@@ -20,6 +21,7 @@ pub fn upload_config(cluster: Cluster, rng: &SeededRng) -> UploadConfig {
         retention: RETENTION,
         catch_up_timeout: Duration::from_secs(2),
         random: rng.random(),
+        now_ms,
         ..UploadConfig::new(cluster)
     }
 }
@@ -31,6 +33,7 @@ pub fn restore_config(cluster: Cluster, rng: &SeededRng) -> RestoreConfig {
         in_flight: 3,
         chunk_size: 100,
         random: rng.random(),
+        now_ms: now_ms(),
         ..RestoreConfig::new(cluster)
     }
 }

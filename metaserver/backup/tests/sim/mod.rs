@@ -3,6 +3,7 @@
 //! Their leaders change and crash, and the network loses, repeats and delays requests. After every
 //! change of the store, its rows are restored and compared with the history of the cluster.
 
+pub mod clock;
 pub mod cluster;
 pub mod config;
 pub mod network;

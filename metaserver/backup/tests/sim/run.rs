@@ -10,12 +10,16 @@ fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()
 }
 
-/// Runs a schedule for each seed from 0 to `usual` - 1, or five times as many with `METAFS_FULL`.
+/// Runs a schedule for each seed from 0 to `usual` - 1, or `full` schedules with `METAFS_FULL`.
 ///
 /// `SIM_SCHEDULES` sets another number of schedules, and `SIM_SEED` runs a single one. Returns
 /// `None` if fewer than `usual` have run, as the caller then cannot expect the usual numbers of
 /// faults.
-pub fn run(usual: u64, schedule: impl AsyncFn(u64) -> Summary + Sync) -> Option<Summary> {
+pub fn run(
+    usual: u64,
+    full: u64,
+    schedule: impl AsyncFn(u64) -> Summary + Sync,
+) -> Option<Summary> {
     let run = |seed| {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_time()
@@ -28,8 +32,8 @@ pub fn run(usual: u64, schedule: impl AsyncFn(u64) -> Summary + Sync) -> Option<
         eprintln!("{:?}", run(seed));
         return None;
     }
-    let factor = if std::env::var_os("METAFS_FULL").is_some() { 5 } else { 1 };
-    let schedules = number("SIM_SCHEDULES").unwrap_or(usual * factor);
+    let default = if std::env::var_os("METAFS_FULL").is_some() { full } else { usual };
+    let schedules = number("SIM_SCHEDULES").unwrap_or(default);
     let first = number("SIM_FIRST").unwrap_or(0);
     let (next, failed) = (AtomicU64::new(first), Mutex::new(Vec::new()));
     let summary = Mutex::new(Summary::default());

@@ -11,7 +11,8 @@ use bytes::Bytes;
 use futures::stream::FuturesOrdered;
 use futures::{StreamExt as _, poll};
 use metafs_backup::{
-    Change, Chunk, Cursor, Plan, ReplicaError, RestoreProgress, RestoredBackup, Sink, Totals,
+    Change, Chunk, Cursor, Plan, ReplicaError, RestoreProgress, RestoredBackup, Sink, Target,
+    Totals,
 };
 use metafs_format::{Format, form};
 use metafs_namespace::Op;
@@ -58,12 +59,19 @@ impl Checkpoint {
 
 /// Returns the backup that this cluster was restored from.
 pub(super) fn restored_backup(node: &Replica) -> Option<RestoredBackup> {
+    let plan = restored_plan(node).filter(|plan| plan.target.is_none())?;
+    Some(RestoredBackup { base: plan.base_id, epoch: plan.epoch })
+}
+
+/// Returns the time that this cluster went back to.
+pub(super) fn restored_target(node: &Replica) -> Option<Target> {
+    restored_plan(node)?.target
+}
+
+fn restored_plan(node: &Replica) -> Option<Plan> {
     let read = node.view(|view| view.restore_state()).and_then(|read| read).map_err(unreadable);
     match read.and_then(|restore| restore.as_ref().map_or(Ok(None), Checkpoint::decode)) {
-        Ok(checkpoint) => checkpoint.map(|Checkpoint { plan, .. }| RestoredBackup {
-            base: plan.base_id,
-            epoch: plan.epoch,
-        }),
+        Ok(checkpoint) => checkpoint.map(|checkpoint| checkpoint.plan),
         Err(error) => {
             // The upload then does not replace that backup.
             tracing::error!(%error, "cannot read which backup was restored");

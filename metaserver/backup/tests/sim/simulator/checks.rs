@@ -1,18 +1,16 @@
 //! Checks the backups of a simulation against the histories of the clusters.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use metafs_backup::{Retrier, inspect, reinstate};
 use metafs_types::UploadPhase;
-use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::sim::cluster::{SharedHistory, State};
 use crate::sim::config::RETENTION;
-use crate::sim::network::{Backend, Faults, Network};
-use crate::sim::restore::{Restored, restore_from, restore_rows};
-use crate::sim::store::{Client, Rows, Server};
+use crate::sim::network::{Backend, Faults};
+use crate::sim::restore::{Restored, copy_of, restore_from, restore_rows};
+use crate::sim::store::Rows;
 
 use super::{RunningRestore, Simulator};
 
@@ -28,11 +26,9 @@ impl<R: Backend> Simulator<R> {
     /// Checks that only clusters that may do so have replaced a complete backup, and that replaced
     /// backups are kept and can be restored.
     async fn check_replaced(&mut self, rows: &Rows, when: Instant) {
-        let server = Server { rows: rows.clone(), exists: true, on_change: None };
-        let network = Network::new(&self.rng, Faults::default());
-        let store = Client { server: Arc::new(Mutex::new(server)), network };
+        let store = copy_of(rows.clone(), &self.rng);
         let retrier = Retrier::new(self.rng.random(), |_| ());
-        let Some(contents) = inspect(&store, &retrier).await.unwrap() else { return };
+        let Some(contents) = inspect(&*store, &retrier).await.unwrap() else { return };
         let current = contents.backup.map(|backup| backup.summary.cluster_id);
         if let Some(before) = self.current.clone()
             && current.as_ref() != Some(&before)
@@ -51,7 +47,7 @@ impl<R: Backend> Simulator<R> {
             assert!(kept.contains(id), "the backup of {id} was not kept: {kept:?}");
         }
         if let Some(id) = kept.first().filter(|_| self.rng.one_in(10)) {
-            reinstate(&store, &retrier, id).await.unwrap();
+            reinstate(&*store, &retrier, id).await.unwrap();
             let rows = store.server.lock().rows.clone();
             let restored = restore_rows(rows, &self.rng).await.unwrap();
             assert_eq!(restored.cluster, *id);
@@ -64,15 +60,20 @@ impl<R: Backend> Simulator<R> {
         loop {
             let next = self.changes.lock().queue.pop_front();
             let Some((rows, backed_up, when)) = next else { return };
+            for upload in &self.uploads {
+                assert_eq!(upload.status.borrow().verification.damage, None);
+            }
             self.check_replaced(&rows, when).await;
             let store = self.backend.store_with(&rows).await;
             let over_client = u64::from(store.is_some());
             let restored = match store {
                 Some(store) => restore_from(store, &self.rng).await,
-                None => restore_rows(rows, &self.rng).await,
+                None => restore_rows(rows.clone(), &self.rng).await,
             };
             match restored {
-                Ok(Restored { cluster, index, base_id, state }) => {
+                Ok(restored) => {
+                    self.check_moments(&rows, &restored, when).await;
+                    let Restored { cluster, index, base_id, state, .. } = restored;
                     self.bases.insert(base_id);
                     self.summary.restores += 1;
                     self.summary.over_client += over_client;

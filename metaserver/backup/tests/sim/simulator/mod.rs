@@ -1,6 +1,7 @@
 //! Runs a random schedule: writes, new leaders, crashes, restores and faults.
 
 mod checks;
+mod moments;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -11,7 +12,8 @@ use metafs_backup::{
     Cursor, Plan, RestoreConfig, RestoreOutcome, RestoreProgress, RestoredBackup, Totals,
     UploadConfig, UploadOutcome, run_restore, run_upload,
 };
-use metafs_types::UploadPhase;
+use metafs_format::Format;
+use metafs_types::{UploadPhase, moment};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -39,6 +41,12 @@ pub struct Summary {
     pub epochs: u64,
     /// Different base backups that were restored.
     pub bases: u64,
+    /// Restores with a target time.
+    pub to_a_time: u64,
+    /// Those that did not use the newest base backup.
+    pub from_earlier_bases: u64,
+    /// Verifications besides those that the uploads run.
+    pub verifications: u64,
     pub injected: FaultCounts,
 }
 
@@ -51,6 +59,9 @@ impl Summary {
         self.clusters += other.clusters;
         self.epochs += other.epochs;
         self.bases += other.bases;
+        self.to_a_time += other.to_a_time;
+        self.from_earlier_bases += other.from_earlier_bases;
+        self.verifications += other.verifications;
         self.injected.add(&other.injected);
     }
 }
@@ -114,6 +125,11 @@ struct Simulator<R> {
     /// Replaced backups, and when they were replaced.
     replaced: Vec<(String, Instant)>,
     bases: BTreeSet<u128>,
+    /// The format version of all clusters.
+    format: Format,
+    /// How far back all clusters can go.
+    retention: Option<Duration>,
+    seen: Vec<moments::Seen>,
     summary: Summary,
 }
 
@@ -123,6 +139,12 @@ pub async fn run_schedule<R: Backend>(
     new_backend: impl FnOnce(&SeededRng, OnChange) -> R,
 ) -> Summary {
     let rng = SeededRng::new(seed);
+    super::clock::reset();
+    let (format, retention) = match rng.below(6) {
+        0 => (Format::V3, None),
+        1 => (Format::V4, None),
+        _ => (Format::V4, Some(Duration::from_secs(1 << rng.below(7)))),
+    };
     let changes = Arc::new(Mutex::new(Changes::default()));
     let recorded = changes.clone();
     let on_change = move |rows: &Rows| {
@@ -143,6 +165,9 @@ pub async fn run_schedule<R: Backend>(
         may_replace: BTreeMap::new(),
         replaced: Vec::new(),
         bases: BTreeSet::new(),
+        format,
+        retention,
+        seen: Vec::new(),
         summary: Summary { schedules: 1, ..Summary::default() },
     };
     simulator.new_cluster();
@@ -231,7 +256,7 @@ impl<R: Backend> Simulator<R> {
 
     fn new_cluster(&mut self) {
         let id = format!("c{}", self.histories.len());
-        let mut history = History::new(&id, State::new());
+        let mut history = History { format: self.format, ..History::new(&id, State::new()) };
         for _ in 0..self.rng.below(12) {
             history.write(&self.rng);
         }
@@ -274,6 +299,9 @@ impl<R: Backend> Simulator<R> {
             takeover,
             replace_backup_of,
             restored_from,
+            restored_to: history.lock().target(),
+            history: self.retention,
+            verify_interval: Some(Duration::from_secs(1 + self.rng.below(20))),
             ..upload_config(cluster, &self.rng)
         };
         let (sender, status) = watch::channel(UploadStatus::default());
@@ -328,7 +356,7 @@ impl<R: Backend> Simulator<R> {
     /// Restores the present backup into a new cluster.
     fn new_restore(&mut self) {
         let id = format!("c{}", self.histories.len());
-        let mut history = History::new(&id, State::new());
+        let mut history = History { format: self.format, ..History::new(&id, State::new()) };
         // The cluster takes no writes until the restore has finished.
         history.progress = Some(RestoreProgress {
             plan: Plan {
@@ -342,6 +370,7 @@ impl<R: Backend> Simulator<R> {
                 totals: Totals::default(),
                 rows: 0,
                 changes: 0,
+                target: None,
             },
             cursor: Cursor::Start,
             changes: 0,
@@ -356,8 +385,15 @@ impl<R: Backend> Simulator<R> {
     fn start_restore(&mut self, id: &str) {
         let history = &self.histories[id];
         history.lock().leader += 1;
+        // The user may also add, change or remove the target in the middle of a restore.
+        let target_time = match history.lock().target() {
+            Some(target) if !self.rng.one_in(4) => Some(target.text),
+            _ if self.retention.is_none() || self.rng.one_in(2) => None,
+            _ => self.some_time(Instant::now()).map(moment::show),
+        };
         let config = RestoreConfig {
             takeover: self.rng.one_in(3),
+            target_time,
             ..restore_config(history.lock().cluster.clone(), &self.rng)
         };
         let status = watch::Sender::new(RestoreStatus::default());
@@ -389,13 +425,17 @@ impl<R: Backend> Simulator<R> {
                 assert!(!matches!(outcome, RestoreOutcome::Failed(_)) || !complete, "{outcome:?}");
                 continue;
             }
-            let (source, index, state) = {
+            let (plan, state) = {
                 let history = self.histories[&id].lock();
-                let plan = &history.progress.as_ref().unwrap().plan;
-                (source_id(plan), plan.index, history.loading.clone())
+                (history.progress.clone().unwrap().plan, history.loading.clone())
             };
-            self.compare(&source, index, &state, "the restore into a cluster");
-            self.may_replace.entry(id.clone()).or_default().insert(source);
+            let mut former = source_id(&plan);
+            self.compare(&former, plan.index, &state, "the restore into a cluster");
+            if let Some(target) = plan.target {
+                self.check_time(target.time_ms, plan.time_ms);
+                former = target.successor_of;
+            }
+            self.may_replace.entry(id.clone()).or_default().insert(former);
             self.summary.restores += 1;
             self.summary.over_client += 1;
             self.upload(&id);

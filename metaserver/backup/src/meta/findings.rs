@@ -1,0 +1,51 @@
+//! What the verifications of a backup have found, and when the next one is due.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+/// Time from damage to the next verification. Until then the status and the alert show it.
+const RECHECK: Duration = Duration::from_secs(300);
+
+/// Times are ms since the epoch.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Findings {
+    pub last_success_ms: Option<i64>,
+    /// It stays until a verification succeeds.
+    pub damage: Option<FoundDamage>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FoundDamage {
+    pub found_ms: i64,
+    pub message: String,
+    /// The base backup that must be replaced; `None`: the damage is in an earlier one.
+    pub base: Option<u128>,
+    /// The chain that must not be continued; `None`: its journal is intact.
+    pub chain: Option<u64>,
+    /// The verification before this one found damage, too.
+    pub is_repeated: bool,
+}
+
+impl Findings {
+    pub fn is_damaged_base(&self, id: u128) -> bool {
+        self.damage.as_ref().is_some_and(|damage| damage.base == Some(id))
+    }
+
+    pub fn is_damaged_chain(&self, id: u64) -> bool {
+        self.damage.as_ref().is_some_and(|damage| damage.chain == Some(id))
+    }
+
+    /// The time until the next verification; `None`: there has been none yet.
+    ///
+    /// Damage that returns waits for the whole interval, as each one costs a base backup.
+    pub fn due_in(&self, interval: Duration, now_ms: i64) -> Option<Duration> {
+        let (last_ms, pause) = match &self.damage {
+            Some(damage) if damage.is_repeated => (damage.found_ms, interval),
+            Some(damage) => (damage.found_ms, interval.min(RECHECK)),
+            None => (self.last_success_ms?, interval),
+        };
+        // A time far in the future is from a wrong clock, and must not put verifications off.
+        Some(pause.saturating_sub(Duration::from_millis(now_ms.abs_diff(last_ms))))
+    }
+}

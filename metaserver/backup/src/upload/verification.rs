@@ -1,0 +1,106 @@
+//! Verifies the backup at an interval and on request, and records what it finds.
+//!
+//! Damage in the base backup makes a new one due. Damage in the journal ends the session, and the
+//! next one starts a new chain.
+
+use std::convert::Infallible;
+use std::future::pending;
+use std::time::Duration;
+
+use crate::meta::{Findings, FoundDamage, HISTORY, Meta};
+use crate::retry::Retrier;
+use crate::store::{Store, StoreError, StoreErrorKind};
+use crate::traits::Source;
+use crate::verify::{Damage, ReadError, Reading, verify};
+
+use super::SessionEnd;
+use super::session::Session;
+
+/// Pause after a verification that came to no result, such as one without space for its file.
+const RETRY: Duration = Duration::from_secs(300);
+
+/// Below format 4 the backup stores no result, so each leader verifies it: after this time.
+const SETTLE: Duration = Duration::from_secs(600);
+
+/// Verifies until the session ends.
+pub async fn run<R: Source, S: Store>(
+    session: &Session<'_, R, S>,
+) -> Result<Infallible, SessionEnd> {
+    let Session { config, status, .. } = session;
+    // Its own failed requests do not stop the upload, and are shown apart.
+    let publish = (*status).clone();
+    let retrier = Retrier::new(config.random.clone(), move |outage| {
+        publish.send_modify(|status| status.verification_outage = outage);
+    });
+    let progress = |percent| status.send_modify(|s| s.verification.running_percent = Some(percent));
+    let mut min_pause = Duration::ZERO;
+    loop {
+        wait_until_due(session, min_pause).await;
+        progress(0);
+        config.verify_requested.send_replace(false);
+        let reading = Reading::new(config.scratch.clone(), &progress);
+        min_pause = Duration::ZERO;
+        match verify(session.store, &retrier, &reading).await {
+            Ok(verified) => {
+                tracing::info!(index = verified.index, "the backup is intact");
+                let last_success_ms = Some((config.now_ms)());
+                *session.findings.lock() = Findings { last_success_ms, damage: None };
+                session.update(|_| ()).await?;
+            }
+            Err(ReadError::Damaged(damages)) => record_damage(session, &damages).await?,
+            Err(error) => {
+                let (kind, message) = (StoreErrorKind::Rejected, error.to_string());
+                retrier.record_error(&StoreError { kind, message });
+                min_pause = RETRY;
+            }
+        }
+        status.send_modify(|status| status.verification.running_percent = None);
+    }
+}
+
+/// Waits for the schedule or a request, and for a complete backup that is not known as damaged.
+async fn wait_until_due<R: Source, S: Store>(session: &Session<'_, R, S>, min_pause: Duration) {
+    let config = session.config;
+    let scheduled = async {
+        let Some(interval) = config.verify_interval else { return pending().await };
+        let first = if session.source.format().has(HISTORY) { Duration::ZERO } else { SETTLE };
+        let pause = session.findings.lock().due_in(interval, (config.now_ms)()).unwrap_or(first);
+        tokio::time::sleep(pause.max(min_pause).min(interval)).await;
+    };
+    let mut requested = config.verify_requested.subscribe();
+    tokio::select! {
+        biased;
+        _ = requested.wait_for(|requested| *requested) => {}
+        () = scheduled => {}
+    }
+    let is_ready = |meta: &Meta| {
+        let own = meta.base.as_ref().filter(|base| base.chain == session.chain);
+        own.is_some_and(|base| !session.findings.lock().is_damaged_base(base.id))
+    };
+    session.wait_for_meta(is_ready).await;
+}
+
+async fn record_damage<R: Source, S: Store>(
+    session: &Session<'_, R, S>,
+    damages: &[Damage],
+) -> Result<(), SessionEnd> {
+    let current = damages.iter().find(|damage| damage.is_current);
+    let message = current.or(damages.first()).map(|d| d.message.clone()).unwrap_or_default();
+    tracing::error!(damage = message, "the backup is damaged");
+    let base = current.and_then(|damage| damage.base_id);
+    let chain = current.filter(|damage| !damage.in_base).map(|_| session.chain);
+    {
+        let mut findings = session.findings.lock();
+        let (found_ms, is_repeated) = ((session.config.now_ms)(), findings.damage.is_some());
+        findings.damage = Some(FoundDamage { found_ms, message, base, chain, is_repeated });
+    }
+    let mark = |meta: &mut Meta| {
+        for damage in damages {
+            if let Some(id) = damage.base_id {
+                meta.history.mark_damaged(id, damage.in_base);
+            }
+        }
+    };
+    session.update(mark).await?;
+    if chain.is_some() { Err(SessionEnd::Retry) } else { Ok(()) }
+}
