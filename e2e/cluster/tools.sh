@@ -259,3 +259,30 @@ install_helm() {
       "v$HELM_VERSION" helm.sh/helm/v3/cmd/helm
   fi
 }
+
+# ensure_minio: sets MINIO to the program of an S3 server. Several tests may call this at once.
+ensure_minio() {
+  MINIO=$CACHE/tools/minio-$MINIO_VERSION/minio
+  if [[ -x $MINIO ]]; then return 0; fi
+  mkdir -p "$CACHE"
+  (
+    flock 8
+    if [[ -x $MINIO ]]; then exit 0; fi
+    if from_conda; then
+      conda_programs "${MINIO%/*}" "minio-server=$MINIO_VERSION" minio
+    else
+      go_module "${MINIO%/*}" 'module metafs.dev/e2e/minio' go_packages '-s -w' \
+        "$MINIO_TAG" github.com/minio/minio
+    fi
+  ) 8>"$CACHE/minio.lock"
+}
+
+# ensure_azurite: sets AZURITE to Microsoft's emulator of Azure Blob Storage.
+ensure_azurite() {
+  local dir=$CACHE/tools/azurite-$AZURITE_VERSION
+  AZURITE=$dir/node_modules/.bin/azurite-blob
+  if [[ -x $AZURITE ]]; then return 0; fi
+  command -v npm >/dev/null || apt_install npm
+  npm install --prefix "$dir" --ignore-scripts --no-audit --no-fund --loglevel error \
+    "azurite@$AZURITE_VERSION"
+}

@@ -15,12 +15,25 @@ const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Runs a command that must succeed.
 pub async fn run(command: &mut Command) -> anyhow::Result<()> {
+    output(command).await.map(drop)
+}
+
+/// Runs a command that must succeed, and returns what it prints.
+pub async fn output(command: &mut Command) -> anyhow::Result<String> {
     let output = command.output().await;
     let command = command.as_std();
     let output =
         output.with_context(|| format!("cannot run {}", command.get_program().display()))?;
     ensure!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
-    Ok(())
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// The path of a program that `ensure_NAME` of `e2e/cluster/tools.sh` installs once.
+pub async fn install(name: &str) -> anyhow::Result<PathBuf> {
+    let script = r#"source "$0/common.sh"; source "$0/tools.sh"; "ensure_$1" >&2; echo -n "${!2}""#;
+    let scripts = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster");
+    let arguments = ["-ec", script, scripts, name, &name.to_uppercase()];
+    Ok(output(Command::new("bash").args(arguments)).await?.into())
 }
 
 /// A process with a log. It ends when this is dropped, or with this process.

@@ -4,7 +4,7 @@
 //! - [`cluster`] starts `metaserver` processes ([`server`]) and forms clusters of them. They listen
 //!   on loopback [`addresses`], or run in network namespaces ([`netns`]).
 //! - [`disk`] simulates a disk that loses power, fails or is full. [`volume`] inspects its files.
-//! - [`tablestore`] starts the Tablestore emulator.
+//! - [`tablestore`] starts the Tablestore emulator, and [`minio`] an S3 server.
 //! - [`hadoop`] runs Hadoop's programs: [`datanodes`], and a [`namenode`] for comparisons.
 //! - [`security`] makes both kinds of cluster secure, with a [`kdc`]. That is a [`daemon`], as
 //!   Hadoop's are.
@@ -44,6 +44,7 @@ pub mod http;
 pub mod kdc;
 pub mod linearizability;
 pub mod load;
+pub mod minio;
 pub mod namenode;
 pub mod netns;
 pub mod paths;

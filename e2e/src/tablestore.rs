@@ -9,7 +9,9 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use metafs_admin_api::{BackupStatus, ErrorCode, RecoveryState, UploadPhase};
 use metafs_namespace::Settings;
-use metafs_namespace::settings::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
+use metafs_namespace::settings::{
+    BackupSettings, ExistingBackup, OnRecovered, Tablestore, TablestoreMode,
+};
 use tokio::process::{Child, Command};
 
 use crate::cluster::{Cluster, Options, TIMEOUT};
@@ -187,10 +189,7 @@ impl TablestoreEmulator {
 /// Forms a cluster that has the access key and these settings from the start, like the operator.
 pub async fn form_with_backup(backup: Tablestore, options: Options) -> anyhow::Result<Cluster> {
     let settings = Settings { tablestore: Some(backup), ..options.settings };
-    let cluster = Cluster::start(Options { settings, ..options }).await?;
-    cluster.put_credentials(KEY_ID, KEY_SECRET)?;
-    cluster.form(&Vec::from_iter(0..cluster.servers().len())).await?;
-    Ok(cluster)
+    Cluster::formed_with_credentials(Options { settings, ..options }).await
 }
 
 /// The settings with which another cluster restores this backup. Its owner must not run any more.
@@ -212,7 +211,15 @@ pub async fn write_files(
 }
 
 impl Cluster {
-    /// Gives all servers an access key for Tablestore.
+    /// Forms a cluster whose servers have the access key from the start.
+    pub async fn formed_with_credentials(options: Options) -> anyhow::Result<Self> {
+        let cluster = Self::start(options).await?;
+        cluster.put_credentials(KEY_ID, KEY_SECRET)?;
+        cluster.form(&Vec::from_iter(0..cluster.servers().len())).await?;
+        Ok(cluster)
+    }
+
+    /// Gives all servers an access key for Tablestore or S3.
     pub fn put_credentials(&self, id: &str, secret: &str) -> anyhow::Result<()> {
         for server in self.servers() {
             let directory = server.credentials_dir();
@@ -225,7 +232,13 @@ impl Cluster {
 
     /// Changes the settings of the backup. Retries if the leader changes meanwhile.
     pub async fn put_tablestore(&self, generation: u64, backup: Tablestore) -> anyhow::Result<()> {
-        let settings = Settings { generation, tablestore: Some(backup), ..self.settings().clone() };
+        self.put_backup(generation, backup.into()).await
+    }
+
+    /// Like [`Self::put_tablestore`], for any store.
+    pub async fn put_backup(&self, generation: u64, backup: BackupSettings) -> anyhow::Result<()> {
+        let mut settings = Settings { generation, ..self.settings().clone() };
+        settings.set_backup(Some(backup));
         eventually("a leader to accept or reject the settings", TIMEOUT, async || {
             let leader = self.leader().await?;
             let result = self.server(leader).admin().put_settings(&settings).await;

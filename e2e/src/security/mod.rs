@@ -1,6 +1,6 @@
 //! What a secure cluster needs: a certificate, a KDC, and the configuration of servers and Hadoop.
 
-mod certificate;
+pub(crate) mod certificate;
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};

@@ -2,9 +2,10 @@
 //!
 //! `cargo test -p metafs-e2e --test it power::` runs the tests of one module. As many tests run at
 //! the same time as there are cores. Tests that need all cores are in `tests/latency`.
-//! Those that need root or IPv6 run only with `-- --include-ignored`.
+//! Those that need root, IPv6 or MinIO run only with `-- --include-ignored`.
 
 mod access_times;
+mod backup_commands;
 mod bad_input;
 mod block_ids;
 mod clocks;
@@ -17,10 +18,13 @@ mod formats;
 mod frontends;
 mod full_disk;
 mod handover;
+mod kept_trees;
 mod kerberos;
 mod ldap;
 mod logs;
 mod lost_majority;
+mod metactl_undelete;
+mod object_stores;
 mod observers;
 mod power;
 mod read_leases;
@@ -29,6 +33,7 @@ mod security_problems;
 mod service_accounts;
 mod tablestore;
 mod tablestore_faults;
+mod target_time;
 mod three_servers;
 mod tls;
 mod tokens;

@@ -7,7 +7,7 @@ use metafs_tablestore::{Client, Config, ConfigError, RetryPolicy, SignatureVersi
 
 use crate::credentials::MountedCredentials;
 
-/// Timeout of a request to Tablestore. The largest row needs that long at 0.5 Mbit/s.
+/// Timeout of a request to a store. The largest row needs that long at 0.5 Mbit/s.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Creates a client for a Tablestore instance. `credentials` is the directory with the credentials.
@@ -17,7 +17,9 @@ pub fn tablestore_client(
     region: Option<&str>,
     credentials: Option<PathBuf>,
 ) -> Result<Client, ConfigError> {
+    let authority = credentials.as_ref().and_then(|dir| std::fs::read(dir.join("ca.crt")).ok());
     let mut config = Config::new(endpoint, instance, MountedCredentials::new(credentials));
+    config.http.root_certificates.extend(authority.map(Into::into));
     // The callers retry, and report the error meanwhile.
     config.retry = RetryPolicy::none();
     config.attempt_timeout = REQUEST_TIMEOUT;

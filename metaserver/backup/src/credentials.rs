@@ -39,7 +39,7 @@ impl MountedCredentials {
             ));
         };
         let required = |name: &str| {
-            read_file(dir, name)?.ok_or_else(|| {
+            read_credential(dir, name)?.ok_or_else(|| {
                 let path = dir.join(name);
                 CredentialsError(format!("{} is missing or empty", path.display()))
             })
@@ -47,13 +47,16 @@ impl MountedCredentials {
         Ok(Arc::new(Credentials {
             access_key_id: required(KEY_ID)?,
             access_key_secret: required(KEY_SECRET)?,
-            security_token: read_file(dir, TOKEN)?,
+            security_token: read_credential(dir, TOKEN)?,
         }))
     }
 }
 
 /// Reads a file and removes white space around the text; `None` if it is missing or empty.
-fn read_file(dir: &Path, name: &str) -> Result<Option<String>, CredentialsError> {
+///
+/// # Errors
+/// If it cannot be read, or has several lines. The message has nothing of the text.
+pub fn read_credential(dir: &Path, name: &str) -> Result<Option<String>, CredentialsError> {
     let path = dir.join(name);
     match metafs_settings_file::text::read(&path) {
         Ok(text) => {
@@ -117,7 +120,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let read = |text: &str| {
             std::fs::write(dir.path().join(TOKEN), text).unwrap();
-            read_file(dir.path(), TOKEN)
+            read_credential(dir.path(), TOKEN)
         };
         assert_eq!(read("\u{feff}token\r\n\r\n").unwrap().as_deref(), Some("token"));
         assert_eq!(read("\u{feff}\r\n").unwrap(), None);

@@ -1,4 +1,4 @@
-//! Transfers one row at a time while the link to Tablestore is slow.
+//! Transfers one row at a time while the link to the store is slow.
 //!
 //! Large rows that share a slow link would time out together, and again at each retry.
 
@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use metafs_tablestore::{Error, ErrorKind};
 use tokio::time::Instant;
+use tokio::time::error::Elapsed;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::client::REQUEST_TIMEOUT;
@@ -21,7 +22,34 @@ const META_TIMEOUT: Duration = Duration::from_secs(10);
 /// Rows that an upload has in flight, for its journal and its base backup together.
 const USUAL_ROWS: u32 = 12;
 
-/// The network between this process and Tablestore. Clones share it.
+/// The error of a request.
+pub trait RequestError: Into<OperationError> + Send + 'static {
+    fn is_timeout(&self) -> bool;
+}
+
+impl RequestError for Error {
+    fn is_timeout(&self) -> bool {
+        matches!(self.kind, ErrorKind::Timeout)
+    }
+}
+
+impl RequestError for Elapsed {
+    fn is_timeout(&self) -> bool {
+        true
+    }
+}
+
+impl From<Elapsed> for OperationError {
+    fn from(_: Elapsed) -> Self {
+        no_answer(REQUEST_TIMEOUT).into()
+    }
+}
+
+fn no_answer(timeout: Duration) -> StoreError {
+    StoreErrorKind::Unreachable.error(format!("the store did not answer within {timeout:?}"))
+}
+
+/// The network between this process and the store. Clones share it.
 #[derive(Clone, Debug, Default)]
 pub struct Link {
     last_slow: Arc<parking_lot::Mutex<Option<Instant>>>,
@@ -33,27 +61,24 @@ impl Link {
     pub async fn transfer<T: Send + 'static>(
         &self,
         area: Area,
-        request: impl Future<Output = Result<T, Error>> + Send + 'static,
+        request: impl Future<Output = Result<T, impl RequestError>> + Send + 'static,
     ) -> Result<T, OperationError> {
         // The metadata row is small, and has the owner's heartbeat.
         if area == Area::Meta {
-            let answer = tokio::time::timeout(META_TIMEOUT, request).await.map_err(|_| {
-                let message = format!("Tablestore did not answer within {META_TIMEOUT:?}");
-                StoreError { kind: StoreErrorKind::Unreachable, message }
-            });
-            return Ok(answer??);
+            let answer = tokio::time::timeout(META_TIMEOUT, request).await;
+            return answer.map_err(|_| no_answer(META_TIMEOUT))?.map_err(Into::into);
         }
         if !self.is_slow() {
             let result = request.await;
-            if matches!(result, Err(Error { kind: ErrorKind::Timeout, .. })) {
+            if result.as_ref().is_err_and(RequestError::is_timeout) {
                 self.set_slow();
             }
-            return Ok(result?);
+            return result.map_err(Into::into);
         }
         // A task of its own, so that a caller that pauses this future does not keep the turn.
         let task = AbortOnDropHandle::new(tokio::spawn(self.clone().alone(request)));
         let kind = StoreErrorKind::Unreachable;
-        Ok(task.await.map_err(|error| StoreError { kind, message: error.to_string() })??)
+        task.await.map_err(|error| kind.error(error.to_string()))?.map_err(Into::into)
     }
 
     async fn alone<T>(self, request: impl Future<Output = T>) -> T {
@@ -86,7 +111,7 @@ mod tests {
     async fn six_rows(link: &Link, area: Area, seconds: u64) -> u64 {
         let row = move || async move {
             tokio::time::sleep(Duration::from_secs(seconds)).await;
-            Ok(())
+            Ok::<_, Error>(())
         };
         let started = Instant::now();
         assert!(
@@ -113,7 +138,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn hanging_heartbeat_fails_after_ten_seconds() {
         let (link, started) = (Link::default(), Instant::now());
-        let hanging = link.transfer::<()>(Area::Meta, std::future::pending());
+        let hanging = link.transfer(Area::Meta, std::future::pending::<Result<(), Error>>());
         tokio::time::timeout(REQUEST_TIMEOUT, hanging).await.unwrap().unwrap_err();
         assert_eq!(started.elapsed().as_secs(), 10);
     }

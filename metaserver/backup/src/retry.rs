@@ -1,6 +1,6 @@
 //! Retries operations on the store until they succeed, and reports what prevents them.
 //!
-//! The backup waits for Tablestore as long as an outage lasts.
+//! The backup waits for its store as long as an outage lasts.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -90,7 +90,7 @@ impl Retrier {
     fn record_success(&self) {
         let mut outage = self.outage.lock();
         if outage.take().is_some() {
-            tracing::info!("Tablestore error resolved");
+            tracing::info!("backup store error resolved");
             (self.publish)(None);
         }
     }
@@ -101,7 +101,7 @@ impl Retrier {
         let since_ms = outage.as_ref().map_or_else(now_ms, |f| f.since_ms);
         let now = Outage { kind: error.kind, message: error.message.clone(), since_ms };
         if outage.as_ref().map(|f| f.kind) != Some(now.kind) {
-            tracing::warn!(kind = ?now.kind, error = now.message, "Tablestore error; retrying");
+            tracing::warn!(kind = ?now.kind, error = now.message, "backup store error; retrying");
         }
         if error.kind == StoreErrorKind::NoTable {
             self.table_gone.notify_waiters();

@@ -1,6 +1,6 @@
-//! Interface to Tablestore: the few operations that a backup needs.
+//! Interface to a store: the few operations that a backup needs.
 //!
-//! [`crate::TablestoreStore`] implements it over the real client, and the tests in memory. Every
+//! [`crate::TablestoreStore`] and [`crate::objects::ObjectBackup`] implement it. Every
 //! row is a blob with a small integer, the tag. Writes need only two conditions: the row is absent,
 //! or its tag has not changed. Nothing needs a transaction.
 
@@ -118,6 +118,13 @@ pub struct StoreError {
     pub message: String,
 }
 
+impl StoreErrorKind {
+    /// An error of this kind.
+    pub fn error(self, message: impl Into<String>) -> StoreError {
+        StoreError { kind: self, message: message.into() }
+    }
+}
+
 /// The kind of a [`StoreError`]. Each has its own reason in the status of the resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum StoreErrorKind {
@@ -127,9 +134,13 @@ pub enum StoreErrorKind {
     BadCredentials,
     /// The instance does not exist.
     NoInstance,
+    /// The bucket, container or directory does not exist.
+    NoBucket,
+    /// The store cannot keep a former owner from writing.
+    Unsafe,
     /// The credentials do not permit the operation.
     NoPermission,
-    /// A quota is used up.
+    /// A quota is used up, or the store is full.
     Quota,
     /// The store limits the rate of requests.
     Throttled,
@@ -147,7 +158,7 @@ pub enum StoreErrorKind {
     Rejected,
 }
 
-/// The operations of Tablestore that a backup needs.
+/// The operations that a backup needs. In an object store, the table is a prefix.
 ///
 /// An operation that fails with [`OperationError::Store`], or whose future is dropped, may have
 /// taken effect, or may take effect much later.

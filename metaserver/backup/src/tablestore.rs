@@ -49,6 +49,17 @@ impl TablestoreStore {
         &self.table
     }
 
+    /// Deletes the table with all its backups.
+    ///
+    /// # Errors
+    /// If it may still exist.
+    pub async fn destroy(&self) -> Result<(), OperationError> {
+        match self.client.delete_table(&self.table).await {
+            Err(error) if kind(&error) != StoreErrorKind::NoTable => Err(error.into()),
+            _ => Ok(()),
+        }
+    }
+
     /// Checks that the table is one of this crate.
     fn check(&self, found: &TableDescription) -> Result<(), OperationError> {
         let columns = found.primary_key.iter().map(|column| (&column.name[..], column.r#type));

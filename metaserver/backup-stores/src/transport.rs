@@ -1,0 +1,108 @@
+//! Sends the requests of `object_store`, and turns each error into a [`Failure`].
+
+use std::error::Error;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use http_body_util::{BodyExt as _, LengthLimitError, Limited};
+use metafs_backup::{StoreError, StoreErrorKind};
+use object_store::ClientOptions;
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
+};
+use reqwest::Certificate;
+
+use crate::failure::{Failure, Meaning, causes};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// For the search for backups. Requests for a backup's objects have shorter timeouts.
+const TIMEOUT: Duration = Duration::from_secs(40);
+/// Longer than the time between heartbeats, and shorter than stores keep an idle connection.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
+/// Well above the largest row and the longest listing.
+const MAX_RESPONSE: usize = 8 << 20;
+/// The headers that say "create if absent".
+const CONDITIONS: [&str; 2] = ["if-none-match", "x-goog-if-generation-match"];
+
+static REQUESTS: AtomicU64 = AtomicU64::new(0);
+
+/// The number of requests that this process has sent to S3, GCS and Azure.
+pub fn requests() -> u64 {
+    REQUESTS.load(Ordering::Relaxed)
+}
+
+#[derive(Clone, Debug)]
+pub struct Transport(reqwest::Client);
+
+impl Transport {
+    /// It trusts the certificates in the PEM text `authority`, besides the usual ones.
+    pub fn new(authority: Option<&str>) -> Result<Self, StoreError> {
+        let invalid = |why: &str| StoreErrorKind::NoCredentials.error(format!("ca.crt {why}"));
+        let mut builder = reqwest::Client::builder()
+            .user_agent(concat!("metafs/", env!("CARGO_PKG_VERSION")))
+            .connect_timeout(CONNECT_TIMEOUT)
+            .timeout(TIMEOUT)
+            .pool_idle_timeout(IDLE_TIMEOUT)
+            .redirect(reqwest::redirect::Policy::none())
+            .http1_only();
+        if let Some(pem) = authority {
+            let certificates = Certificate::from_pem_bundle(pem.as_bytes()).unwrap_or_default();
+            if certificates.is_empty() {
+                return Err(invalid("must have certificates in PEM"));
+            }
+            builder = certificates.into_iter().fold(builder, |b, c| b.add_root_certificate(c));
+        }
+        builder.build().map(Self).map_err(|error| {
+            invalid(&format!("or the system has an invalid certificate: {}", root_cause(&error)))
+        })
+    }
+
+    async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, Failure> {
+        let (head, body) = request.into_parts();
+        let host = head.uri.authority().map(ToString::to_string).unwrap_or_default();
+        let creates = CONDITIONS.iter().any(|name| head.headers.contains_key(*name));
+        // A URL can have a token in its query.
+        let failed = |error: reqwest::Error| no_response(&host, &error.without_url());
+        let body = body.collect().await.map_err(|error| no_response(&host, &error))?.to_bytes();
+        let request = http::Request::from_parts(head, body).try_into().map_err(failed)?;
+        REQUESTS.fetch_add(1, Ordering::Relaxed);
+        let response = self.0.execute(request).await.map_err(failed)?;
+        let (head, body) = http::Response::<reqwest::Body>::from(response).into_parts();
+        let body = Limited::new(body, MAX_RESPONSE).collect().await;
+        let body = body.map_err(|error| no_response(&host, &*error))?.to_bytes();
+        if head.status.is_success() {
+            return Ok(HttpResponse::from_parts(head, body.into()));
+        }
+        Err(Failure::of_response(&host, head.status, &String::from_utf8_lossy(&body), creates))
+    }
+}
+
+fn root_cause(error: &(dyn Error + 'static)) -> String {
+    causes(error).last().unwrap_or(error).to_string()
+}
+
+fn no_response(host: &str, error: &(dyn Error + 'static)) -> Failure {
+    if error.is::<LengthLimitError>() {
+        let message = format!("{host} sent a response of more than {MAX_RESPONSE} bytes");
+        return Failure { meaning: Meaning::Error(StoreErrorKind::Rejected), message };
+    }
+    let mut message = format!("cannot reach {host}: {}", root_cause(error));
+    if message.contains("UnknownIssuer") {
+        message.push_str(": put the certificate of its CA into ca.crt, beside the credentials");
+    }
+    Failure { meaning: Meaning::Error(StoreErrorKind::Unreachable), message }
+}
+
+#[async_trait::async_trait]
+impl HttpService for Transport {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        // `object_store` does not retry this kind. The callers do, and report the error meanwhile.
+        self.exchange(request).await.map_err(|error| HttpError::new(HttpErrorKind::Unknown, error))
+    }
+}
+
+impl HttpConnector for Transport {
+    fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(HttpClient::new(self.clone()))
+    }
+}

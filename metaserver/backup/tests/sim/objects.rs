@@ -1,0 +1,162 @@
+//! An object store in memory, behind the simulated network and the real adapter.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::future::ready;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use metafs_backup::objects::{Entry, IfExists, Name, ObjectBackup, Objects, Reply, row_of};
+use metafs_backup::{Key, OperationError, Row, StoreErrorKind};
+use parking_lot::Mutex;
+
+use crate::sim::network::{Backend, Network, OnChange};
+use crate::sim::store::Rows;
+
+pub const PREFIX: &str = "p";
+
+pub struct Bucket {
+    pub objects: BTreeMap<String, Bytes>,
+    pub ignores_conditions: bool,
+    pub requests: u64,
+    /// What the objects stand for.
+    rows: Rows,
+    on_change: OnChange,
+}
+
+fn parse(name: &str) -> Option<Name> {
+    Name::parse(&name[PREFIX.len() + 1..])
+}
+
+impl Bucket {
+    fn put(&mut self, name: &str, value: Bytes, if_exists: IfExists) -> Result<(), OperationError> {
+        if if_exists == IfExists::Fail
+            && self.objects.contains_key(name)
+            && !self.ignores_conditions
+        {
+            return Err(OperationError::ConditionFailed);
+        }
+        self.objects.insert(name.into(), value.clone());
+        let newest = self.rows.get(&Key::META).map_or(0, |row| row.tag);
+        match parse(name) {
+            Some(Name::Row(key)) => self.rows.insert(key, row_of(key, value)),
+            Some(Name::Revision(tag)) if tag >= newest => {
+                self.rows.insert(Key::META, Row { tag, value })
+            }
+            _ => return Ok(()),
+        };
+        (self.on_change)(&self.rows);
+        Ok(())
+    }
+
+    fn delete(&mut self, names: &[String]) {
+        let (before, newest) = (self.rows.len(), self.rows.get(&Key::META).map(|row| row.tag));
+        for name in names {
+            self.objects.remove(name);
+            match parse(name) {
+                Some(Name::Row(key)) => self.rows.remove(&key),
+                Some(Name::Revision(tag)) if Some(tag) == newest => self.rows.remove(&Key::META),
+                _ => None,
+            };
+        }
+        if self.rows.len() < before {
+            (self.on_change)(&self.rows);
+        }
+    }
+
+    fn list(&self, start: &str, after: Option<&String>, limit: usize) -> Vec<Entry> {
+        let all =
+            self.objects.range(start.to_owned()..).take_while(|(name, _)| name.starts_with(start));
+        let page = all.filter(|(name, _)| Some(*name) > after).take(limit);
+        page.map(|(name, value)| Entry { name: name.clone(), size: value.len() as u64 }).collect()
+    }
+}
+
+#[derive(Clone)]
+pub struct ObjectServer {
+    pub bucket: Arc<Mutex<Bucket>>,
+    pub network: Network,
+}
+
+impl ObjectServer {
+    pub fn new(network: Network, on_change: OnChange) -> Self {
+        let (objects, rows) = Default::default();
+        let bucket = Bucket { objects, ignores_conditions: false, requests: 0, rows, on_change };
+        Self { bucket: Arc::new(Mutex::new(bucket)), network }
+    }
+
+    fn send<T: Send + 'static>(
+        &self,
+        name: &str,
+        request: impl Fn(&mut Bucket) -> T + Send + 'static,
+    ) -> Reply<'_, T> {
+        let bucket = self.bucket.clone();
+        bucket.lock().requests += 1;
+        let effect = move || ready(request(&mut bucket.lock()));
+        // Nine requests of a probe must succeed together. With faults, few uploads would start.
+        if name.contains("/probe/") {
+            return Box::pin(ready(Ok(effect().into_inner())));
+        }
+        Box::pin(async move {
+            let response = self.network.deliver(effect).await;
+            response.map_err(|_| StoreErrorKind::Unreachable.error("no response").into())
+        })
+    }
+}
+
+impl Objects for ObjectServer {
+    fn put(&self, name: String, value: Bytes, if_exists: IfExists) -> Reply<'_, ()> {
+        let sent =
+            self.send(&name.clone(), move |bucket| bucket.put(&name, value.clone(), if_exists));
+        Box::pin(async { sent.await? })
+    }
+
+    fn get(&self, name: String) -> Reply<'_, Option<Bytes>> {
+        self.send(&name.clone(), move |bucket| bucket.objects.get(&name).cloned())
+    }
+
+    fn list(&self, start: String, after: Option<String>, limit: usize) -> Reply<'_, Vec<Entry>> {
+        self.send(&start.clone(), move |bucket| bucket.list(&start, after.as_ref(), limit))
+    }
+
+    fn delete(&self, names: Vec<String>) -> Reply<'_, ()> {
+        self.send(&names[0].clone(), move |bucket| bucket.delete(&names))
+    }
+}
+
+impl Backend for ObjectServer {
+    type Store = ObjectBackup;
+
+    const HAS_SERVICE_FAULTS: bool = false;
+
+    fn network(&self) -> &Network {
+        &self.network
+    }
+
+    /// It keeps two revisions, so that late writes often find theirs deleted.
+    fn client(&self) -> Arc<ObjectBackup> {
+        Arc::new(
+            ObjectBackup::new(Arc::new(self.clone()), PREFIX, self.network.rng.random()).keeping(2),
+        )
+    }
+
+    fn rows(&self) -> Rows {
+        self.bucket.lock().rows.clone()
+    }
+
+    async fn store_with(&self, _: &Rows) -> Option<Arc<ObjectBackup>> {
+        None
+    }
+}
+
+impl fmt::Display for ObjectServer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("memory://bucket")
+    }
+}
+
+impl fmt::Debug for ObjectServer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
