@@ -11,6 +11,7 @@ use metafs_tls::{Issued, Pem, Usage, describe, issue, issue_authority};
 
 use super::java_store;
 use super::secrets::{Files, Inputs, Secrets};
+use crate::build::config_map;
 use crate::build::pod_counts::PodCounts;
 use crate::names::datanodes::HostNames;
 use crate::names::{self, files};
@@ -57,7 +58,10 @@ pub fn update(inputs: Inputs<'_>, spec: &Security, secrets: &mut Secrets) -> Res
 fn approach(inputs: Inputs<'_>, wanted: Pem, secrets: &mut Secrets) -> bool {
     let live = secrets.servers.pem();
     let both = union(&live.authorities, &wanted.authorities);
-    let is_in_use = !inputs.fetched.pods.is_empty() && check(inputs, &live).is_ok();
+    // The live certificate need not name the servers that are being added.
+    let first = config_map::host(inputs.cluster, &names::pod(&inputs.cluster.name, 0));
+    let is_in_use = !inputs.fetched.pods.is_empty()
+        && live.check(&first, Usage::Member, inputs.now.into()).is_ok();
     if is_in_use && both != live.authorities {
         secrets.servers.set_pem(&Pem { authorities: both, ..live });
         secrets.last_step = Some(inputs.now);

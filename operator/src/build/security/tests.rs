@@ -220,6 +220,20 @@ fn a_certificate_of_another_authority_comes_in_three_steps() {
 }
 
 #[test]
+fn another_authority_comes_in_steps_while_servers_are_added() {
+    let security = json!({ "tls": { "secretName": "own" } });
+    let mut world = World::new(json!({ "replicas": 1, "security": security }));
+    let first = world.put_certificate(HOST, Usage::Member);
+    world.reconcile();
+    world.start_pods();
+    world.put_certificate(&HOST.replace("demo-0", "*"), Usage::Member);
+    world.declare(json!({ "replicas": 3, "security": security }));
+    world.reconcile();
+    assert_eq!(world.cluster.security.change, Some(Change::Authority));
+    assert_eq!(world.pem().certificate, first);
+}
+
+#[test]
 fn an_expired_authority_is_replaced_at_once() {
     let mut world = World::running(json!({}));
     (world.now, world.delivered) = (world.now + 4000 * DAY, false);
