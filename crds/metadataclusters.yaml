@@ -31,15 +31,15 @@ spec:
       jsonPath: .status.observersReady
       name: Observers
       type: string
-    - description: Whether the backup in Tablestore is up to date
+    - description: Whether the backup is up to date
       jsonPath: .status.conditions[?(@.type=="Synced")].status
       name: Synced
       type: string
     - description: Age in seconds of the oldest change that is not backed up yet
-      jsonPath: .status.tablestore.lagSeconds
+      jsonPath: .status['backup','tablestore'].lagSeconds
       name: Lag
       type: integer
-    - description: State of the restore from Tablestore
+    - description: State of the restore from the backup
       jsonPath: .status.recovery.state
       name: Recovery
       type: string
@@ -50,8 +50,8 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: Cluster whose backup was found in Tablestore and is not replaced
-      jsonPath: .status.tablestore.existingBackup.clusterName
+    - description: Cluster whose backup was found and is not replaced
+      jsonPath: .status['backup','tablestore'].existingBackup.clusterName
       name: Backup
       priority: 1
       type: string
@@ -103,6 +103,21 @@ spec:
     - description: Newest format version that all servers support
       jsonPath: .status.formatVersion.supported
       name: Supported
+      priority: 1
+      type: integer
+    - description: Age of the last successful verification of the backup
+      jsonPath: .status.backup.lastVerifiedTime
+      name: Verified
+      priority: 1
+      type: date
+    - description: How far back a restore can go
+      jsonPath: .status.backup.earliestRestorableTime
+      name: History
+      priority: 1
+      type: date
+    - description: Bytes that deleted files take until their retention ends
+      jsonPath: .status.undelete.spaceBytes
+      name: Kept
       priority: 1
       type: integer
     name: v1alpha1
@@ -352,6 +367,247 @@ spec:
                 default: true
                 description: Whether the servers write a line to the audit log for each client operation. A change restarts nothing.
                 type: boolean
+              backup:
+                description: 'Backup of the namespace to S3, GCS, Azure or Tablestore, or restore from it. Default: none. A change restarts nothing, except for one of podIdentity.'
+                properties:
+                  azure:
+                    description: A container of Azure Blob Storage. It needs format version 4.
+                    properties:
+                      account:
+                        description: Name of the storage account.
+                        maxLength: 63
+                        pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                        type: string
+                      container:
+                        description: Name of the container. It must exist.
+                        maxLength: 63
+                        pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                        type: string
+                      endpoint:
+                        description: 'URL of the account. Default: the one in Azure''s public cloud.'
+                        maxLength: 512
+                        pattern: ^https?://[\[A-Za-z0-9][-._:/\[\]A-Za-z0-9]*$
+                        type: string
+                    required:
+                    - account
+                    - container
+                    type: object
+                  caSecret:
+                    description: 'Secret with the certificates of a private authority that has signed the store''s certificate, as PEM. Default key: ca.crt.'
+                    properties:
+                      key:
+                        description: Key of the value. The description of the parent field names the default.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      name:
+                        description: Name of the Secret.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  credentialsSecret:
+                    description: Secret with the credentials, in the namespace of the resource. For s3 and tablestore it has the keys accessKeyId and accessKeySecret; s3 also takes AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For gcs it has serviceAccountKey, and for azure accountKey or sasToken. The servers use changed credentials without a restart.
+                    properties:
+                      accessKeyIdKey:
+                        default: accessKeyId
+                        description: Key in the Secret that holds the id of an access key.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[-._A-Za-z0-9]+$
+                        type: string
+                      accessKeySecretKey:
+                        default: accessKeySecret
+                        description: Key in the Secret that holds the secret of an access key.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[-._A-Za-z0-9]+$
+                        type: string
+                      name:
+                        description: Name of the Secret.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                        type: string
+                      securityTokenKey:
+                        default: securityToken
+                        description: Key in the Secret that holds an STS token. The Secret does not need this key.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[-._A-Za-z0-9]+$
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  existingBackup:
+                    default: Refuse
+                    description: 'What a new, empty cluster with the mode AsyncUpload does if it finds a backup under its prefix. Refuse: it serves no client and leaves the backup alone, so that you can decide. Restore: it restores the backup, then takes writes and continues the backup.'
+                    enum:
+                    - Refuse
+                    - Restore
+                    type: string
+                  gcs:
+                    description: A bucket of Google Cloud Storage. It needs format version 4.
+                    properties:
+                      bucket:
+                        description: Name of the bucket. It must exist.
+                        maxLength: 255
+                        pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                        type: string
+                      endpoint:
+                        description: 'URL of the store. Default: Google''s public one.'
+                        maxLength: 512
+                        pattern: ^https?://[\[A-Za-z0-9][-._:/\[\]A-Za-z0-9]*$
+                        type: string
+                    required:
+                    - bucket
+                    type: object
+                  mode:
+                    default: Disabled
+                    description: 'What the store is used for. AsyncUpload: the leader keeps a backup of the namespace up to date, and no client waits for it. Recovery: a new cluster restores the backup, and is read-only until the mode changes. Disabled: neither. Recovery must be set when the resource is created; afterwards change it to AsyncUpload or Disabled.'
+                    enum:
+                    - Disabled
+                    - AsyncUpload
+                    - Recovery
+                    type: string
+                  onRecovered:
+                    default: StayReadOnly
+                    description: 'What happens after a successful restore with the mode Recovery. StayReadOnly: the namespace stays read-only until the mode changes. AsyncUpload: it takes writes and continues the backup at once.'
+                    enum:
+                    - StayReadOnly
+                    - AsyncUpload
+                    type: string
+                  podIdentity:
+                    description: Instead of a Secret, the servers use the identity that the cloud gives to their ServiceAccount, which has the name of the resource. A change restarts the pods one by one.
+                    properties:
+                      clientId:
+                        description: 'For azure: the client id of the identity that trusts the ServiceAccount.'
+                        maxLength: 64
+                        pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                        type: string
+                      roleArn:
+                        description: 'For s3: the IAM role that trusts the ServiceAccount (IRSA). Default: the role that EKS Pod Identity associates with it.'
+                        maxLength: 2048
+                        pattern: ^arn:[-\w+=,.@:/]+$
+                        type: string
+                      serviceAccount:
+                        description: 'For gcs: the address of the IAM service account to act as. Default: the ServiceAccount itself has access to the bucket.'
+                        maxLength: 254
+                        pattern: ^[-\w.]+@[-\w.]+$
+                        type: string
+                      tenantId:
+                        description: 'For azure: the tenant of that identity.'
+                        maxLength: 253
+                        pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                        type: string
+                    type: object
+                  prefix:
+                    description: First part of the names of the backup's objects or table, such as metafs/warehouse. A restore needs the value of the lost cluster, so choose one and note it. The default contains the uid of the resource; status.backup.prefix shows it. Prefix and store can be changed only while the mode is Disabled.
+                    maxLength: 200
+                    pattern: ^[-\w][-.\w]*(/[-\w][-.\w]*)*$
+                    type: string
+                  replaceBackupOf:
+                    description: Id of a cluster whose backup this cluster may replace with its own; status.backup.existingBackup.clusterId shows it. No other backup is replaced, so the field can stay.
+                    maxLength: 128
+                    pattern: ^[A-Za-z0-9]([-._A-Za-z0-9]*[A-Za-z0-9])?$
+                    type: string
+                  replacedBackupRetentionHours:
+                    default: 24
+                    description: Hours for which a replaced backup is kept, so that it can be put back. They count only while a cluster uploads.
+                    format: int32
+                    maximum: 8760
+                    minimum: 0
+                    type: integer
+                  retentionHours:
+                    description: 'Hours that a restore can go back in time. The contents of deleted files stay on DataNodes only for spec.undelete.retentionHours. It needs format version 4. Default: 0, which keeps no history.'
+                    format: double
+                    maximum: 876000
+                    minimum: 0
+                    type: number
+                  s3:
+                    description: A bucket of Amazon S3, or of a compatible store such as MinIO. It needs format version 4.
+                    properties:
+                      bucket:
+                        description: Name of the bucket. It must exist.
+                        maxLength: 255
+                        pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                        type: string
+                      endpoint:
+                        description: 'URL of the store, such as https://minio.example.com:9000. Default: AWS.'
+                        maxLength: 512
+                        pattern: ^https?://[\[A-Za-z0-9][-._:/\[\]A-Za-z0-9]*$
+                        type: string
+                      region:
+                        description: 'Region of the bucket. Default: us-east-1.'
+                        maxLength: 63
+                        pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                        type: string
+                      virtualHostedStyle:
+                        default: false
+                        description: Whether requests have the bucket in the host name instead of the path.
+                        type: boolean
+                    required:
+                    - bucket
+                    type: object
+                  tablestore:
+                    description: An instance of Alibaba Cloud Tablestore.
+                    properties:
+                      endpoint:
+                        description: URL of the instance's endpoint, such as https://INSTANCE.REGION.vpc.tablestore.aliyuncs.com.
+                        maxLength: 512
+                        pattern: ^https?://[\[A-Za-z0-9][-._:/\[\]A-Za-z0-9]*$
+                        type: string
+                      instance:
+                        description: Name of the instance.
+                        maxLength: 63
+                        pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                        type: string
+                      region:
+                        description: Region of the instance. With a region, requests have signatures of version 4, and without one of version 2.
+                        maxLength: 63
+                        pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                        type: string
+                    required:
+                    - endpoint
+                    - instance
+                    type: object
+                  takeover:
+                    default: false
+                    description: Take the backup over from the cluster that owns it, even if that cluster is alive. It then stops uploading. While false, this cluster waits until the owner is gone. A takeover does not permit to replace a backup; replaceBackupOf does. Set it back to false afterwards.
+                    type: boolean
+                  targetTime:
+                    description: 'Time that a new cluster with the mode Recovery goes back to, such as "2026-03-01 14:29:59 +01:00" or "2h ago". The cluster is read-only until the mode changes. The time applies once, so the field can stay. It needs format version 4. Default: the latest state.'
+                    maxLength: 100
+                    minLength: 1
+                    type: string
+                  verifyIntervalHours:
+                    description: 'Hours between two verifications of the whole backup; 0 switches them off. It needs format version 4. Default: 24.'
+                    format: double
+                    maximum: 876000
+                    minimum: 0
+                    type: number
+                type: object
+                x-kubernetes-validations:
+                - message: spec.backup must have exactly one of s3, gcs, azure and tablestore
+                  rule: '[has(self.s3), has(self.gcs), has(self.azure), has(self.tablestore)].exists_one(x, x)'
+                - message: spec.backup must have either credentialsSecret or podIdentity
+                  rule: has(self.credentialsSecret) != has(self.podIdentity)
+                - fieldPath: .podIdentity
+                  message: 'spec.backup.podIdentity must suit the store: s3 can have roleArn, gcs can have serviceAccount, azure needs clientId and tenantId, and tablestore needs credentialsSecret instead'
+                  rule: '!has(self.podIdentity) || (!has(self.tablestore) && (!has(self.podIdentity.roleArn) || has(self.s3)) && (!has(self.podIdentity.serviceAccount) || has(self.gcs)) && has(self.podIdentity.clientId) == has(self.azure) && has(self.podIdentity.tenantId) == has(self.azure))'
+                - fieldPath: .prefix
+                  message: 'spec.backup.prefix must name the backup if the mode is Recovery or existingBackup is Restore: the default contains the uid of the resource, so no other one finds it'
+                  rule: has(self.prefix) || (self.mode != 'Recovery' && self.existingBackup != 'Restore')
+                - fieldPath: .prefix
+                  message: 'spec.backup.prefix is part of a table''s name in Tablestore: use letters, digits and underscores, not beginning with a digit'
+                  rule: '!has(self.tablestore) || !has(self.prefix) || self.prefix.matches(''^[A-Za-z_][A-Za-z0-9_]*$'')'
+                - message: 'the store and the prefix can change only while spec.backup.mode is Disabled: set the mode to Disabled, change them, and set the mode again; this starts a new backup'
+                  rule: 'oldSelf.mode == ''Disabled'' || ((has(self.prefix) ? self.prefix : '''') == (has(oldSelf.prefix) ? oldSelf.prefix : '''') && (has(self.s3) && has(self.s3.bucket) ? self.s3.bucket : '''') == (has(oldSelf.s3) && has(oldSelf.s3.bucket) ? oldSelf.s3.bucket : '''') && (has(self.s3) && has(self.s3.endpoint) ? self.s3.endpoint : '''') == (has(oldSelf.s3) && has(oldSelf.s3.endpoint) ? oldSelf.s3.endpoint : '''') && (has(self.gcs) && has(self.gcs.bucket) ? self.gcs.bucket : '''') == (has(oldSelf.gcs) && has(oldSelf.gcs.bucket) ? oldSelf.gcs.bucket : '''') && (has(self.gcs) && has(self.gcs.endpoint) ? self.gcs.endpoint : '''') == (has(oldSelf.gcs) && has(oldSelf.gcs.endpoint) ? oldSelf.gcs.endpoint : '''') && (has(self.azure) && has(self.azure.account) ? self.azure.account : '''') == (has(oldSelf.azure) && has(oldSelf.azure.account) ? oldSelf.azure.account : '''') && (has(self.azure) && has(self.azure.container) ? self.azure.container : '''') == (has(oldSelf.azure) && has(oldSelf.azure.container) ? oldSelf.azure.container : '''') && (has(self.azure) && has(self.azure.endpoint) ? self.azure.endpoint : '''') == (has(oldSelf.azure) && has(oldSelf.azure.endpoint) ? oldSelf.azure.endpoint : '''') && (has(self.tablestore) && has(self.tablestore.instance) ? self.tablestore.instance : '''') == (has(oldSelf.tablestore) && has(oldSelf.tablestore.instance) ? oldSelf.tablestore.instance : '''') && (has(self.tablestore) && has(self.tablestore.endpoint) ? self.tablestore.endpoint : '''') == (has(oldSelf.tablestore) && has(oldSelf.tablestore.endpoint) ? oldSelf.tablestore.endpoint : ''''))'
+                - fieldPath: .onRecovered
+                  message: 'spec.backup.onRecovered must be StayReadOnly with a targetTime: check the restored files, and then set the mode to AsyncUpload'
+                  rule: '!has(self.targetTime) || self.mode != ''Recovery'' || self.onRecovered == ''StayReadOnly'''
               continueFrom:
                 description: Node id of a server in status.survivors, in quotes. A cluster that has lost its majority continues from the volume of this server, and loses the writes that it lacks. The request works once. It is refused while a quorum answers, and stays refused until the field is removed or changed.
                 maxLength: 16
@@ -2693,21 +2949,21 @@ spec:
                   message: spec.storage.size must be at least 256Mi
                   rule: quantity(string(self.size)).compareTo(quantity('256Mi')) >= 0
               tablestore:
-                description: 'Backup of the namespace to Alibaba Cloud Tablestore, or restore from it. Default: none. A change restarts nothing.'
+                description: 'Backup of the namespace to Alibaba Cloud Tablestore, or restore from it. This is another way to write spec.backup with tablestore. Default: none. A change restarts nothing.'
                 properties:
                   credentialsSecret:
                     description: Secret with the credentials for Tablestore, in the namespace of the resource. The servers use changed credentials without a restart.
                     properties:
                       accessKeyIdKey:
                         default: accessKeyId
-                        description: Key in the Secret that holds the AccessKey id.
+                        description: Key in the Secret that holds the id of an access key.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[-._A-Za-z0-9]+$
                         type: string
                       accessKeySecretKey:
                         default: accessKeySecret
-                        description: Key in the Secret that holds the AccessKey secret.
+                        description: Key in the Secret that holds the secret of an access key.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[-._A-Za-z0-9]+$
@@ -2781,6 +3037,12 @@ spec:
                     maximum: 8760
                     minimum: 0
                     type: integer
+                  retentionHours:
+                    description: 'Hours that a restore can go back in time. The contents of deleted files stay on DataNodes only for spec.undelete.retentionHours. It needs format version 4. Default: 0, which keeps no history.'
+                    format: double
+                    maximum: 876000
+                    minimum: 0
+                    type: number
                   tablePrefix:
                     description: 'First part of the name of the backup''s table: letters, digits and underscores, not beginning with a digit. A restore needs the value of the lost cluster, so choose one and note it. The default contains the uid of the resource; status.tablestore.tablePrefix shows it. Can be changed only while the mode is Disabled.'
                     maxLength: 200
@@ -2791,6 +3053,17 @@ spec:
                     default: false
                     description: Take the backup over from the cluster that owns it, even if that cluster is alive. It then stops uploading. While false, this cluster waits until the owner is gone. A takeover does not permit to replace a backup; replaceBackupOf does. Set it back to false afterwards.
                     type: boolean
+                  targetTime:
+                    description: 'Time that a new cluster with the mode Recovery goes back to, such as "2026-03-01 14:29:59 +01:00" or "2h ago". The cluster is read-only until the mode changes. The time applies once, so the field can stay. It needs format version 4. Default: the latest state.'
+                    maxLength: 100
+                    minLength: 1
+                    type: string
+                  verifyIntervalHours:
+                    description: 'Hours between two verifications of the whole backup; 0 switches them off. It needs format version 4. Default: 24.'
+                    format: double
+                    maximum: 876000
+                    minimum: 0
+                    type: number
                 required:
                 - credentialsSecret
                 - endpoint
@@ -2811,6 +3084,9 @@ spec:
                   rule: oldSelf.mode == 'Disabled' || self.endpoint == oldSelf.endpoint
                 - message: 'spec.tablestore.tablePrefix can change only while spec.tablestore.mode is Disabled: set the mode to Disabled, change the prefix, and set the mode again; this starts a new backup'
                   rule: oldSelf.mode == 'Disabled' || (has(self.tablePrefix) == has(oldSelf.tablePrefix) && (!has(self.tablePrefix) || self.tablePrefix == oldSelf.tablePrefix))
+                - fieldPath: .onRecovered
+                  message: 'spec.tablestore.onRecovered must be StayReadOnly with a targetTime: check the restored files, and then set the mode to AsyncUpload'
+                  rule: '!has(self.targetTime) || self.mode != ''Recovery'' || self.onRecovered == ''StayReadOnly'''
               trashCheckpointIntervalMinutes:
                 description: 'Minutes between two checkpoints of the trash (fs.trash.checkpoint.interval). It needs format version 4. Default, and upper limit: trashIntervalMinutes. A change restarts nothing.'
                 format: int64
@@ -2824,9 +3100,21 @@ spec:
                 maximum: 5256000
                 minimum: 0
                 type: integer
+              undelete:
+                description: 'Keeps deleted and overwritten files, so that metactl undelete can bring them back. It needs format version 4. Default: off. The last value stays in force if the field is removed. A change restarts nothing.'
+                properties:
+                  retentionHours:
+                    description: Hours for which they are kept, with their blocks. Their space is free only afterwards. 0 switches this off for later deletions.
+                    format: double
+                    maximum: 876000
+                    minimum: 0
+                    type: number
+                required:
+                - retentionHours
+                type: object
               volumeRetention:
                 default: Retain
-                description: 'What happens to the volumes when the MetadataCluster is deleted. Retain: the volumes and the Secret NAME-cluster stay, and a new MetadataCluster of the same name uses them again. Delete: they are deleted too. The volumes of DataNodes always stay.'
+                description: 'What happens to the volumes when the MetadataCluster is deleted. Retain: the volumes and the Secret NAME-cluster stay, and a new MetadataCluster of the same name uses them again. Delete: they are deleted too, after up to 30 seconds in which the backup catches up. The volumes of DataNodes always stay.'
                 enum:
                 - Retain
                 - Delete
@@ -2837,6 +3125,178 @@ spec:
               observedGeneration: -1
             description: What the operator last observed of the cluster.
             properties:
+              backup:
+                description: State of the backup, with spec.backup or spec.tablestore.
+                properties:
+                  backfill:
+                    description: Progress of the base backup.
+                    properties:
+                      etaSeconds:
+                        description: Remaining seconds at the present rate.
+                        format: int64
+                        type: integer
+                      percent:
+                        description: Progress in percent.
+                        format: int32
+                        type: integer
+                      rows:
+                        description: Number of rows that are written.
+                        format: int64
+                        type: integer
+                      rowsPerSecond:
+                        description: Rows written in a second at the present rate.
+                        format: int64
+                        type: integer
+                      rowsTotal:
+                        description: Number of rows in total.
+                        format: int64
+                        type: integer
+                    required:
+                    - percent
+                    - rows
+                    - rowsPerSecond
+                    - rowsTotal
+                    type: object
+                  checkpointIndex:
+                    description: Index of the last log entry that is backed up.
+                    format: int64
+                    type: integer
+                  checkpointTime:
+                    description: Time up to which everything is backed up.
+                    format: date-time
+                    type: string
+                  earliestRestorableTime:
+                    description: Earliest time that a new cluster can have as its targetTime.
+                    format: date-time
+                    type: string
+                  existingBackup:
+                    description: Backup that was found under the prefix and is not replaced.
+                    properties:
+                      bytes:
+                        description: Total size of all files in bytes.
+                        format: int64
+                        type: integer
+                      clusterId:
+                        description: Id of the cluster that was backed up.
+                        maxLength: 4096
+                        type: string
+                      clusterName:
+                        description: Name of that cluster, such as MetadataCluster default/demo.
+                        maxLength: 4096
+                        type: string
+                      directories:
+                        description: Number of directories, including the root directory.
+                        format: int64
+                        type: integer
+                      files:
+                        description: Number of files.
+                        format: int64
+                        type: integer
+                      lastWriteTime:
+                        description: Time of the last change in the backup.
+                        format: date-time
+                        type: string
+                    required:
+                    - bytes
+                    - clusterId
+                    - clusterName
+                    - directories
+                    - files
+                    type: object
+                  lagEntries:
+                    description: Number of log entries that are not backed up yet.
+                    format: int64
+                    type: integer
+                  lagSeconds:
+                    description: Age in seconds of the oldest log entry that is not backed up yet.
+                    format: int64
+                    type: integer
+                  lastVerifiedTime:
+                    description: Time at which the whole backup was last read and found intact.
+                    format: date-time
+                    type: string
+                  latestRestorableTime:
+                    description: Latest time that a new cluster can have as its targetTime.
+                    format: date-time
+                    type: string
+                  location:
+                    description: The store and the prefix, such as s3://bucket/warehouse.
+                    maxLength: 4096
+                    type: string
+                  mode:
+                    description: What the cluster does with its backup. After a restore with onRecovered AsyncUpload, the mode in force is AsyncUpload, although the spec says Recovery.
+                    enum:
+                    - Disabled
+                    - AsyncUpload
+                    - Recovery
+                    type: string
+                  owner:
+                    description: Cluster that owns the backup, if it is another one.
+                    properties:
+                      clusterId:
+                        description: Id of the cluster; empty if it is not known.
+                        maxLength: 4096
+                        type: string
+                      epoch:
+                        description: Number of times that the backup has changed its owner.
+                        format: int64
+                        type: integer
+                      name:
+                        description: Name of the cluster, such as MetadataCluster default/demo.
+                        maxLength: 4096
+                        type: string
+                    required:
+                    - clusterId
+                    - epoch
+                    - name
+                    type: object
+                  phase:
+                    description: 'What the upload is doing. Starting: it examines what is in the store. WaitingForOwner: another cluster owns the backup and is alive. TakingOver: it takes the backup over from its previous owner. Backfill: it writes the base backup. Tailing: it writes the journal of changes. Fenced: another cluster has taken the backup over. BackupExists: there is a backup that must not be replaced.'
+                    enum:
+                    - Starting
+                    - WaitingForOwner
+                    - TakingOver
+                    - Backfill
+                    - Tailing
+                    - Fenced
+                    - BackupExists
+                    type: string
+                  prefix:
+                    description: First part of the names in the store. A restore of this cluster needs it.
+                    maxLength: 4096
+                    type: string
+                  restored:
+                    description: The target of the restore, and what it costs to open the restored cluster. The numbers appear when DataNodes have reported, and stay until the cluster is opened.
+                    properties:
+                      filesToCutBack:
+                        description: Number of files that were appended to later. Opening the cluster cuts that data off.
+                        format: int64
+                        type: integer
+                      filesWithLostBlocks:
+                        description: Number of files with a block that was deleted or truncated later.
+                        format: int64
+                        type: integer
+                      orphanedBlocks:
+                        description: Number of blocks that were written later, and belong to no restored file.
+                        format: int64
+                        type: integer
+                      reportedDataNodes:
+                        description: Number of DataNodes that have reported. Blocks that only others have count as lost.
+                        format: int64
+                        type: integer
+                      targetTime:
+                        description: The targetTime as the leader understood it.
+                        format: date-time
+                        type: string
+                    type: object
+                  verificationPercent:
+                    description: Progress of the running verification in percent.
+                    format: int32
+                    type: integer
+                required:
+                - location
+                - prefix
+                type: object
               bytes:
                 description: Total size of all files in bytes.
                 format: int64
@@ -2850,7 +3310,7 @@ spec:
                 maxLength: 4096
                 type: string
               conditions:
-                description: Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted, FormatCurrent and FeaturesAvailable. From format version 4 also OldOperatorsLockedOut. With spec.tablestore also Synced, Uploading, Recovered, ReadOnly and RemoteFenced. With DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and BlocksFromFuture. With a trash also TrashEmptied, and with spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a change also Reconciling. Each has a reason, and a message that says what to do.
+                description: Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted, FormatCurrent and FeaturesAvailable. From format version 4 also OldOperatorsLockedOut. With a backup also Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. With DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and BlocksFromFuture. With a trash also TrashEmptied, and with spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a change also Reconciling. Each has a reason, and a message that says what to do.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -3152,7 +3612,7 @@ spec:
                 format: int32
                 type: integer
               recovery:
-                description: State of the restore from Tablestore, if the cluster was restored or is to be.
+                description: State of the restore from the backup, if the cluster was restored or is to be.
                 properties:
                   bytes:
                     description: Total size of all restored files in bytes.
@@ -3274,7 +3734,7 @@ spec:
                 description: What the remaining servers and the backup have. Present only while no quorum answers.
                 properties:
                   backup:
-                    description: The complete backup in Tablestore.
+                    description: The complete backup in the store.
                     properties:
                       bytes:
                         description: Total size of all files in bytes.
@@ -3367,7 +3827,7 @@ spec:
                 - servers
                 type: object
               tablestore:
-                description: State of the backup in Tablestore.
+                description: State of a backup in Tablestore. status.backup has the same, and more.
                 properties:
                   backfill:
                     description: Progress of the base backup.
@@ -3449,7 +3909,7 @@ spec:
                     format: int64
                     type: integer
                   mode:
-                    description: What the cluster does with the backup in Tablestore. After a restore with onRecovered AsyncUpload, the mode in force is AsyncUpload, although the spec says Recovery.
+                    description: What the cluster does with its backup. After a restore with onRecovered AsyncUpload, the mode in force is AsyncUpload, although the spec says Recovery.
                     enum:
                     - Disabled
                     - AsyncUpload
@@ -3476,7 +3936,7 @@ spec:
                     - name
                     type: object
                   phase:
-                    description: 'What the upload is doing. Starting: it examines what is in Tablestore. WaitingForOwner: another cluster owns the backup and is alive. TakingOver: it takes the backup over from its previous owner. Backfill: it writes the base backup. Tailing: it writes the journal of changes. Fenced: another cluster has taken the backup over. BackupExists: there is a backup that must not be replaced.'
+                    description: 'What the upload is doing. Starting: it examines what is in the store. WaitingForOwner: another cluster owns the backup and is alive. TakingOver: it takes the backup over from its previous owner. Backfill: it writes the base backup. Tailing: it writes the journal of changes. Fenced: another cluster has taken the backup over. BackupExists: there is a backup that must not be replaced.'
                     enum:
                     - Starting
                     - WaitingForOwner
@@ -3497,6 +3957,31 @@ spec:
                 description: Raft term. It increases with each election.
                 format: int64
                 type: integer
+              undelete:
+                description: What is kept of deleted files, with spec.undelete.
+                properties:
+                  bytes:
+                    description: Total size of these files in bytes.
+                    format: int64
+                    type: integer
+                  deletions:
+                    description: Number of deletions that can be undone, each of a file or a tree.
+                    format: int64
+                    type: integer
+                  files:
+                    description: Number of files in them.
+                    format: int64
+                    type: integer
+                  spaceBytes:
+                    description: The same with all replicas.
+                    format: int64
+                    type: integer
+                required:
+                - bytes
+                - deletions
+                - files
+                - spaceBytes
+                type: object
               uri:
                 description: Value of fs.defaultFS for clients. The ConfigMap NAME-discovery has the configuration files that make it work.
                 maxLength: 4096
@@ -3527,15 +4012,32 @@ spec:
         - fieldPath: .spec.storage
           message: 'spec.storage.storageClassName cannot change once a volume exists (status.storageSize): create another MetadataCluster and copy the files'
           rule: '(has(self.spec.storage.storageClassName) ? self.spec.storage.storageClassName : '''') == (has(oldSelf.spec.storage.storageClassName) ? oldSelf.spec.storage.storageClassName : '''') || (has(self.status) && has(self.status.storageSize) && self.status.storageSize == ''0'')'
+        - fieldPath: .spec.backup
+          message: 'spec.backup and spec.tablestore cannot both be set: a cluster has one backup'
+          rule: '!has(self.spec.backup) || !has(self.spec.tablestore)'
         - fieldPath: .spec.tablestore.mode
           message: 'spec.tablestore.mode can be Recovery only from the creation of a MetadataCluster on, because only an empty namespace can be restored into: create another MetadataCluster with this mode'
-          rule: '!has(self.spec.tablestore) || self.spec.tablestore.mode != ''Recovery'' || (has(oldSelf.spec.tablestore) && oldSelf.spec.tablestore.mode == ''Recovery'')'
+          rule: '(has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.mode) ? self.spec.tablestore.mode : '''') != ''Recovery'' || ((has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.mode) ? oldSelf.spec.tablestore.mode : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : '''')) == ''Recovery'' || (has(self.status) && has(self.status.conditions) && self.status.conditions.exists(c, c.reason == ''TargetTimeRefused'')))'
+        - fieldPath: .spec.backup.mode
+          message: 'spec.backup.mode can be Recovery only from the creation of a MetadataCluster on, because only an empty namespace can be restored into: create another MetadataCluster with this mode'
+          rule: '(has(self.spec) && has(self.spec.backup) && has(self.spec.backup.mode) ? self.spec.backup.mode : '''') != ''Recovery'' || ((has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.mode) ? oldSelf.spec.tablestore.mode : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : '''')) == ''Recovery'' || (has(self.status) && has(self.status.conditions) && self.status.conditions.exists(c, c.reason == ''TargetTimeRefused'')))'
+        - message: 'targetTime of spec.backup or spec.tablestore applies only to a restore that has not begun: create another MetadataCluster with the mode Recovery and this time'
+          rule: '(has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.targetTime) ? self.spec.tablestore.targetTime : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.targetTime) ? self.spec.backup.targetTime : '''')) == '''' || (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.targetTime) ? self.spec.tablestore.targetTime : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.targetTime) ? self.spec.backup.targetTime : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.targetTime) ? oldSelf.spec.tablestore.targetTime : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.targetTime) ? oldSelf.spec.backup.targetTime : '''')) || (((has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.mode) ? oldSelf.spec.tablestore.mode : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : '''')) == ''Recovery'' || (has(self.status) && has(self.status.conditions) && self.status.conditions.exists(c, c.reason == ''TargetTimeRefused''))) && (has(self.status) && has(self.status.recovery) && has(self.status.recovery.state) ? self.status.recovery.state : '''') in ['''', ''Waiting''])'
         - fieldPath: .spec.tablestore
-          message: 'spec.tablestore can be removed only while its mode is Disabled: set spec.tablestore.mode to Disabled first'
-          rule: has(self.spec.tablestore) || !has(oldSelf.spec.tablestore) || oldSelf.spec.tablestore.mode == 'Disabled'
+          message: 'spec.tablestore can be removed only while its mode is Disabled: set spec.tablestore.mode to Disabled first, or give spec.backup the same instance, endpoint and prefix'
+          rule: 'has(self.spec.tablestore) || !has(oldSelf.spec.tablestore) || oldSelf.spec.tablestore.mode == ''Disabled'' || ((has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.instance) ? self.spec.tablestore.instance : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.instance) ? self.spec.backup.tablestore.instance : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.instance) ? oldSelf.spec.tablestore.instance : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.instance) ? oldSelf.spec.backup.tablestore.instance : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.endpoint) ? self.spec.tablestore.endpoint : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.endpoint) ? self.spec.backup.tablestore.endpoint : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.endpoint) ? oldSelf.spec.tablestore.endpoint : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.endpoint) ? oldSelf.spec.backup.tablestore.endpoint : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.tablePrefix) ? oldSelf.spec.tablestore.tablePrefix : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.prefix) ? oldSelf.spec.backup.prefix : '''')))'
+        - fieldPath: .spec.backup
+          message: 'spec.backup can be removed only while its mode is Disabled: set spec.backup.mode to Disabled, and wait until status.backup.mode shows it'
+          rule: 'has(self.spec.backup) || !has(oldSelf.spec.backup) || (oldSelf.spec.backup.mode == ''Disabled'' && (has(self.status) && has(self.status.backup) && has(self.status.backup.mode) ? self.status.backup.mode : '''') in ['''', ''Disabled'']) || (has(self.spec.tablestore) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.instance) ? self.spec.tablestore.instance : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.instance) ? self.spec.backup.tablestore.instance : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.instance) ? oldSelf.spec.tablestore.instance : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.instance) ? oldSelf.spec.backup.tablestore.instance : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.endpoint) ? self.spec.tablestore.endpoint : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.endpoint) ? self.spec.backup.tablestore.endpoint : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.endpoint) ? oldSelf.spec.tablestore.endpoint : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.endpoint) ? oldSelf.spec.backup.tablestore.endpoint : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.tablePrefix) ? oldSelf.spec.tablestore.tablePrefix : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.prefix) ? oldSelf.spec.backup.prefix : '''')))'
         - fieldPath: .spec.tablestore.credentialsSecret.name
           message: 'spec.tablestore.credentialsSecret.name must not be the name of the resource followed by -tablestore: the operator makes a Secret of that name; choose another one'
-          rule: '!has(self.spec.tablestore) || self.spec.tablestore.credentialsSecret.name != self.metadata.name + ''-tablestore'''
+          rule: '(has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.credentialsSecret) && has(self.spec.tablestore.credentialsSecret.name) ? self.spec.tablestore.credentialsSecret.name : '''') != self.metadata.name + ''-tablestore'''
+        - fieldPath: .spec.backup.credentialsSecret.name
+          message: 'spec.backup.credentialsSecret.name must not be the name of the resource followed by -tablestore: the operator makes a Secret of that name; choose another one'
+          rule: '(has(self.spec) && has(self.spec.backup) && has(self.spec.backup.credentialsSecret) && has(self.spec.backup.credentialsSecret.name) ? self.spec.backup.credentialsSecret.name : '''') != self.metadata.name + ''-tablestore'''
+        - fieldPath: .spec.backup.caSecret.name
+          message: 'spec.backup.caSecret.name must not be the name of the resource followed by -tablestore: the operator makes a Secret of that name; choose another one'
+          rule: '(has(self.spec) && has(self.spec.backup) && has(self.spec.backup.caSecret) && has(self.spec.backup.caSecret.name) ? self.spec.backup.caSecret.name : '''') != self.metadata.name + ''-tablestore'''
         - fieldPath: .spec.dataNodes
           message: 'spec.dataNodes cannot be removed, and its storage.disks cannot change, while DataNodes exist: set spec.dataNodes.replicas to 0, and wait until status.dataNodes.replicas is 0'
           rule: '!has(oldSelf.spec.dataNodes) || (has(self.spec.dataNodes) && self.spec.dataNodes.storage.disks == oldSelf.spec.dataNodes.storage.disks) || (oldSelf.spec.dataNodes.replicas == 0 && has(self.status) && has(self.status.dataNodes) && self.status.dataNodes.replicas == 0)'

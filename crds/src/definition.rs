@@ -7,7 +7,7 @@
 use kube::CustomResourceExt;
 use serde_json::{Map, Value, json};
 
-use crate::MetadataCluster;
+use crate::{BackupTimes, MetadataCluster};
 
 /// Limits for values without a limit of their own (types of Kubernetes, texts in the status).
 const MAX_STRING: u64 = 4096;
@@ -32,6 +32,7 @@ pub enum DefinitionError {
 pub fn metadatacluster() -> Result<Value, DefinitionError> {
     let mut crd = serde_json::to_value(MetadataCluster::crd())?;
     if let Some(schema) = crd.pointer_mut("/spec/versions/0/schema/openAPIV3Schema") {
+        add_tablestore_times(schema);
         complete(schema);
         // Kubernetes checks these itself.
         if let Some(properties) = schema.get_mut("properties").and_then(Value::as_object_mut) {
@@ -53,6 +54,15 @@ pub fn metadatacluster() -> Result<Value, DefinitionError> {
 /// [`DefinitionError`]
 pub fn metadatacluster_yaml() -> Result<String, DefinitionError> {
     Ok(serde_yaml::to_string(&metadatacluster()?)?)
+}
+
+/// Copies the fields of [`BackupTimes`] from `spec.backup` to `spec.tablestore`.
+fn add_tablestore_times(schema: &mut Value) {
+    let spec = &mut schema["properties"]["spec"]["properties"];
+    let times = schemars::schema_for!(BackupTimes).to_value();
+    for (name, _) in times["properties"].as_object().into_iter().flatten() {
+        spec["tablestore"]["properties"][name] = spec["backup"]["properties"][name].clone();
+    }
 }
 
 /// Completes a schema and all schemas in it.

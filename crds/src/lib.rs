@@ -15,16 +15,18 @@ pub mod status;
 
 pub use copy::{CopyOwner, UploadPhase};
 pub use spec::{
-    Access, BlockTokens, CredentialsSecret, DataNodeStorage, DataNodes, Defaults, ExistingBackup,
-    FormatVersion, ImagePullPolicy, Kerberos, Ldap, Leases, Limits, MetadataCluster,
-    MetadataClusterSpec, ObserverReads, OnRecovered, Permissions, Protection, ProxyUser, Raft,
-    Scheduling, SecretValue, Security, ServiceAccounts, Storage, Tablestore, TablestoreMode, Tls,
-    Tokens, User, VolumeRetention,
+    Access, AzureContainer, Backup, BackupTimes, BlockTokens, CredentialsSecret, DataNodeStorage,
+    DataNodes, Defaults, ExistingBackup, FormatVersion, GcsBucket, ImagePullPolicy, Kerberos, Ldap,
+    Leases, Limits, MetadataCluster, MetadataClusterSpec, ObserverReads, OnRecovered, Permissions,
+    PodIdentity, Protection, ProxyUser, Raft, S3Bucket, Scheduling, SecretValue, Security,
+    ServiceAccounts, Storage, Tablestore, TablestoreInstance, TablestoreMode, Tls, Tokens,
+    Undelete, User, VolumeRetention,
 };
 pub use status::{
-    BackfillStatus, BackupOwner, BackupSummary, DataNodeStatus, DataNodesStatus, ForcedRole,
-    FormatVersionStatus, MemberRole, MemberStatus, MetadataClusterStatus, RecoveryState,
-    RecoveryStatus, SurvivorStatus, SurvivorsStatus, TablestoreStatus, condition,
+    BackfillStatus, BackupOwner, BackupStatus, BackupSummary, DataNodeStatus, DataNodesStatus,
+    ForcedRole, FormatVersionStatus, MemberRole, MemberStatus, MetadataClusterStatus,
+    RecoveryState, RecoveryStatus, RestoredStatus, SurvivorStatus, SurvivorsStatus,
+    TablestoreStatus, UndeleteStatus, condition,
 };
 
 /// API group of all resources, and prefix of the project's own labels and annotations.

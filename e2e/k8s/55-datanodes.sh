@@ -1,28 +1,33 @@
 #!/usr/bin/env bash
-# Keeps a large file while DataNodes leave and restart, servers come and go, and the cluster is
-# restored from its backup. Each block has one replica, so the loss of any volume shows. At the end,
-# with two replicas, a DataNode loses its disks.
+# Keeps a large file while DataNodes leave and restart, and servers come and go. The file is deleted
+# and undeleted, and the cluster is restored from S3: to the second before a mistake, and by the
+# same manifest. Each block has one replica, so the loss of any volume shows. At the end, with two
+# replicas, a DataNode loses its disks.
 set -euo pipefail
 export METAFS_NAME=blocks
 # shellcheck source=SCRIPTDIR/../cluster/metafs.sh
 source "$(dirname "$(readlink -f "$0")")/../cluster/metafs.sh"
 # shellcheck source=SCRIPTDIR/../cluster/datanodes.sh
 source "$LIB/datanodes.sh"
-# shellcheck source=SCRIPTDIR/../cluster/tablestore.sh
-source "$LIB/tablestore.sh"
+# shellcheck source=SCRIPTDIR/../cluster/minio.sh
+source "$LIB/minio.sh"
 
 cleanup() {
   delete_cluster
   delete_datanode_volumes
-  delete_emulator
+  delete_minio
 }
+
+# With takeover, a new cluster does not wait for the lease of the deleted one to end.
+RESTORING='existingBackup: Restore, takeover: true, retentionHours: 1'
+backup='mode: AsyncUpload'
 
 # declare_cluster DATANODES HANDLERS [SPEC LINE...]: applies the manifest, and waits until it is in
 # force. Another number of handlers restarts the DataNodes.
 declare_cluster() {
   local site="hdfsSite: {dfs.heartbeat.interval: '1', dfs.datanode.handler.count: '$2'}"
   make_cluster 'replicas: 1' "$SMALL" 'defaults: {replication: 1, blockSizeBytes: 1048576}' \
-    "$(tablestore_spec AsyncUpload blocks ', existingBackup: Restore, takeover: true')" \
+    "$(s3_spec metafs/blocks "$backup, $RESTORING")" 'undelete: {retentionHours: 1}' \
     "$(datanodes_spec "$1" ", storage: {disks: 2}, $site")" "${@:3}"
   wait_ready 420 || { mdc -o jsonpath='{.status.conditions}' && return 1; }
 }
@@ -68,35 +73,67 @@ delete_cluster_and_pods() {
   delete_cluster
   wait_for 120 "the DataNodes to end" prints '' datanode_uids
 }
+write_tree() {
+  hdfs -mkdir /tree
+  write_large_file /tree/large
+}
+# status_shows FIELD VALUE
+status_shows() { wait_for 120 "status.$1" prints "$2" mdc_field ".status.$1"; }
+# is_restorable TIME: such times sort as texts.
+is_restorable() { [[ $(mdc_field .status.backup.latestRestorableTime) > $1 ]]; }
+now() { date -u +%Y-%m-%dT%H:%M:%SZ; }
 
-must "the Tablestore emulator starts" start_emulator
+must "MinIO starts" start_minio
 must "a cluster with three DataNodes becomes ready" declare_cluster 3 4
 check "the rack of each DataNode is the zone of its node" racks_are_zones
 check "the pods pass the restricted Pod Security level" pods_are_restricted
 must "the Hadoop client starts" start_client
-must "a file of 30 blocks is written" write_large_file /large
+must "a file of 30 blocks is written" write_tree
 check "the last DataNode has some of them" has_blocks "$NAME-datanode-2"
+check "the backup in S3 is verified" wait_condition BackupVerified 120
+must "the file's tree is deleted" hdfs -rm -r -skipTrash /tree
+check "the status shows the kept space" status_shows undelete.spaceBytes 30888896
 
 must "the last DataNode is decommissioned" declare_cluster 2 4
 check "its volumes are deleted" wait_for 120 "the volumes" prints 4 claim_count
+must "the tree is undeleted" metactl "$NAME-0" undelete restore /tree
 uids=$(datanode_uids)
 must "a new property is rolled out" declare_cluster 2 5
 check "each DataNode has restarted" all_restarted "$uids"
-check "the file has the same SHA-256" large_file_is_intact /large
+check "the file has the same SHA-256" large_file_is_intact /tree/large
 
 uids=$(datanode_uids)
 must "the DataNodes report to a new server, and to a restarted one" \
   declare_cluster 2 5 'readReplicas: 1' 'raft: {heartbeatMs: 250}'
 check "no DataNode has restarted for this" prints "$uids" datanode_uids
 
-must "everything is backed up" wait_condition Synced 120
+target=$(now)
+must "the file is overwritten by mistake" \
+  in_client sh -c 'sleep 1; seq 100000 | hadoop fs -put -f - /tree/large'
+must "the mistake is backed up" wait_for 60 "the backup" is_restorable "$(now)"
+mdc -o wide
 must "the cluster is deleted with the volumes of its servers" delete_cluster_and_pods
-must "the manifest is applied again" declare_cluster 2 5
+backup="mode: Recovery, targetTime: '$target'"
+must "a cluster with the time before the mistake is created" declare_cluster 2 5
+must "the Hadoop client starts for it" start_client
+check "both DataNodes are counted" status_shows backup.restored.reportedDataNodes 2
+check "no file has lost blocks" status_shows backup.restored.filesWithLostBlocks 0
+check "the block of the mistake will be an orphan" status_shows backup.restored.orphanedBlocks 1
+check "the file has the SHA-256 from before the mistake" large_file_is_intact /tree/large
+check "the cluster is read-only" prints RecoveryFinished condition_field ReadOnly reason
+backup="mode: AsyncUpload, targetTime: '$target'"
+must "it is opened, and the time stays in the manifest" declare_cluster 2 5
+must "it continues the backup" wait_condition Synced 120
+# The deletion of the cluster waits for the upload of this change.
+must "it takes a write" hdfs -mv /tree /later
+
+must "the cluster loses all servers again" delete_cluster_and_pods
+must "the same manifest is applied" declare_cluster 2 5
 check "the backup is restored" wait_condition Recovered 120
 check "no block is missing" wait_condition BlocksHealthy 120
 must "the Hadoop client starts again" start_client
-check "the restored file has the same SHA-256" large_file_is_intact /large
-must "each block gets a second replica" in_client timeout 240 hadoop fs -setrep -w 2 /large
+check "the restored file has the same SHA-256" large_file_is_intact /later/large
+must "each block gets a second replica" in_client timeout 240 hadoop fs -setrep -w 2 /later/large
 check "a DataNode that loses its disks is replaced" lose_disks "$NAME-datanode-1"
-check "the file outlasts these disks" large_file_is_intact /large
+check "the file outlasts these disks" large_file_is_intact /later/large
 check "another DataNode joins with the discovery ConfigMap alone" datanode_joins_from_elsewhere

@@ -35,6 +35,11 @@ set_key() {
   in_namespace patch secret tablestore-credentials --type=merge \
     -p "{\"stringData\":{\"accessKeyId\":\"$1\",\"accessKeySecret\":\"$2\"}}"
 }
+move_to_spec_backup() {
+  patch_cluster "$(mdc -o json | jq -c '.spec.tablestore | {spec: {tablestore: null, backup:
+    {mode, credentialsSecret, prefix: .tablePrefix, tablestore: {instance, endpoint}}}}')"
+}
+lag_is_shown() { [[ $(mdc --no-headers) =~ True\ +[0-9]+\ +FINISH ]]; }
 sorted_listing() { hdfs -ls / | sort; }
 leader_status() { metactl "$(leader)" status -detail; }
 
@@ -81,5 +86,8 @@ check "the mode is changed to AsyncUpload" \
   patch_cluster '{"spec":{"tablestore":{"mode":"AsyncUpload"}}}'
 check "the cluster accepts writes" wait_for 60 "a write" hdfs -mkdir -p /after
 check "the new writes are backed up" wait_condition Synced 600
+check "the running backup moves to spec.backup" move_to_spec_backup
+check "it is verified" wait_condition BackupVerified 600
+check "the column LAG has a number" wait_for 60 "the column" lag_is_shown
 check "no pod has restarted after the restore" prints "$pods" pod_uids
 mdc -o wide

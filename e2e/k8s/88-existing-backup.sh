@@ -51,10 +51,13 @@ check "the condition reports BackupExists" \
   wait_for 180 "the condition" prints BackupExists ready_reason
 check "the status shows the number of files" prints 50 backup_files
 mdc -o wide
-# The lease of the deleted cluster ends after a minute.
-sleep 80
-check "the condition still reports BackupExists after a minute" prints BackupExists ready_reason
-check "the backup still has all files" prints 50 backup_files
+# The simulations of metaserver/backup show this too.
+if [[ -n ${METAFS_FULL:-} ]]; then
+  # The lease of the deleted cluster ends after a minute.
+  sleep 80
+  check "the condition still reports BackupExists after a minute" prints BackupExists ready_reason
+  check "the backup still has all files" prints 50 backup_files
+fi
 check "existingBackup is changed to Restore" apply_restoring_manifest
 check "the backup is restored" wait_condition Recovered 300
 check "the cluster is ready" wait_ready 60
@@ -64,18 +67,21 @@ check "the cluster accepts writes" write_files /second
 check "the new writes are backed up" wait_condition Synced 120
 before=$(counts)
 
-must "the cluster is deleted with its volumes a second time" delete_cluster
-must "the manifest with Restore is applied" apply_restoring_manifest
-check "the cluster restores the backup without help" wait_condition Recovered 300
-check "the restored cluster is ready" wait_ready 60
-must "the Hadoop client starts a third time" start_client
-check "the counts are the same after the second restore" prints "$before" counts
-pods=$(pod_uids)
-check "the manifest with Restore is applied to the running cluster" apply_restoring_manifest
-check "the running cluster accepts writes" write_files /third
-check "these writes are backed up" wait_condition Synced 120
-check "no pod has restarted" prints "$pods" pod_uids
-before=$(counts)
+# 55-datanodes shows this too.
+if [[ -n ${METAFS_FULL:-} ]]; then
+  must "the cluster is deleted with its volumes a second time" delete_cluster
+  must "the manifest with Restore is applied" apply_restoring_manifest
+  check "the cluster restores the backup without help" wait_condition Recovered 300
+  check "the restored cluster is ready" wait_ready 60
+  must "the Hadoop client starts a third time" start_client
+  check "the counts are the same after the second restore" prints "$before" counts
+  pods=$(pod_uids)
+  check "the manifest with Restore is applied to the running cluster" apply_restoring_manifest
+  check "the running cluster accepts writes" write_files /third
+  check "these writes are backed up" wait_condition Synced 120
+  check "no pod has restarted" prints "$pods" pod_uids
+  before=$(counts)
+fi
 
 check "all volumes are deleted, but not the Secret" delete_volumes
 check "an Event reports that the cluster is lost and a new one starts" \

@@ -43,6 +43,10 @@ spec:
                 metafs.dev/cluster: warehouse
     priorityClassName: system-cluster-critical
   trashIntervalMinutes: 1440
+  # metactl undelete brings back what was deleted or overwritten in the last day, also past the
+  # trash. Its space is free only afterwards. s3-backup.yaml shows how to add a backup.
+  undelete:
+    retentionHours: 24
   limits:
     inlineLimitBytes: 262144
   permissions:

@@ -92,6 +92,15 @@ pub fn backup_summary(backup: &admin::Backup) -> crds::BackupSummary {
     }
 }
 
+pub fn undelete(kept: &admin::UndeleteStatus) -> crds::UndeleteStatus {
+    crds::UndeleteStatus {
+        deletions: int(kept.deletions),
+        files: int(kept.files),
+        bytes: int(kept.bytes),
+        space_bytes: int(kept.space_bytes),
+    }
+}
+
 pub fn backfill(progress: &admin::Progress) -> crds::BackfillStatus {
     let admin::Progress { rows_done, rows_total, percent, rows_per_second, eta_seconds } =
         *progress;

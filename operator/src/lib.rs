@@ -19,6 +19,7 @@
 //! one continues from what it observes.
 
 pub mod apply;
+pub mod backup_form;
 pub mod build;
 pub mod cluster_secret;
 pub mod config;

@@ -30,6 +30,7 @@ pub struct Metrics {
     steps: Counter,
     leading: Gauge,
     cluster_ready: Family<ClusterLabels, Gauge>,
+    backup_verified: Family<ClusterLabels, Gauge>,
 }
 
 impl Default for Metrics {
@@ -57,7 +58,21 @@ impl Default for Metrics {
             "1 if the condition Ready of the MetadataCluster is True",
             cluster_ready.clone(),
         );
-        Self { registry, reconciles, reconcile_seconds, steps, leading, cluster_ready }
+        let backup_verified = Family::default();
+        registry.register(
+            "backup_verified_timestamp_seconds",
+            "When the backup of the MetadataCluster was last found intact",
+            backup_verified.clone(),
+        );
+        Self {
+            registry,
+            reconciles,
+            reconcile_seconds,
+            steps,
+            leading,
+            cluster_ready,
+            backup_verified,
+        }
     }
 }
 
@@ -77,7 +92,7 @@ impl Metrics {
         self.leading.set(leading.into());
     }
 
-    /// Sets whether a cluster is ready. `None` removes its metric.
+    /// Sets whether a cluster is ready. `None` removes all its metrics.
     pub fn set_ready(&self, cluster: &ClusterLabels, ready: Option<bool>) {
         match ready {
             Some(ready) => {
@@ -85,7 +100,17 @@ impl Metrics {
             }
             None => {
                 self.cluster_ready.remove(cluster);
+                self.backup_verified.remove(cluster);
             }
+        }
+    }
+
+    /// Sets the time of the last verification. It stays while the cluster has no leader.
+    pub fn set_backup_verified(&self, cluster: &ClusterLabels, seconds: Option<i64>) {
+        if let Some(seconds) = seconds {
+            self.backup_verified.get_or_create(cluster).set(seconds);
+        } else {
+            self.backup_verified.remove(cluster);
         }
     }
 
@@ -111,6 +136,8 @@ mod tests {
         metrics.set_ready(&cluster, Some(true));
         let line = "metafs_operator_cluster_ready{namespace=\"data\",name=\"demo\"} 1";
         assert!(metrics.encode().unwrap().contains(line));
+        metrics.set_backup_verified(&cluster, Some(1_700_000_000));
+        assert!(metrics.encode().unwrap().contains("name=\"demo\"} 1700000000"));
         metrics.set_ready(&cluster, None);
         assert!(!metrics.encode().unwrap().contains("demo"));
     }

@@ -1,6 +1,6 @@
 //! Triggers reconciles for changes that the watches of the controller do not cover:
 //!
-//! - of the user's Secret with credentials for Tablestore. The watch selects it by its name, so no
+//! - of the user's Secret with credentials for the backup. The watch selects it by its name, so no
 //!   other Secret is read.
 //! - of the leader's status: its role, its backup, and the counts of the namespace. One request
 //!   every two seconds reads it.

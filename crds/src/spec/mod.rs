@@ -4,12 +4,18 @@
 //! Every field is optional or has a default in the schema. Absent fields are not serialized,
 //! because CEL's `has()` counts `null` as present.
 
+#![allow(dead_code, reason = "KubeSchema derives unused copies of a struct with serde(remote)")]
+
+mod backup;
+mod backup_rules;
 mod datanodes;
 mod format;
 mod hdfs;
 mod kubernetes;
 mod security;
+mod stores;
 mod tablestore;
+mod tablestore_times;
 
 use k8s_openapi::api::core::v1::{LocalObjectReference, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
@@ -18,6 +24,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::status::MetadataClusterStatus;
 
+pub use backup::{Backup, BackupTimes, Undelete};
 pub use datanodes::{DataNodeStorage, DataNodes};
 pub use format::FormatVersion;
 pub use hdfs::{Defaults, Leases, Limits, ObserverReads, Permissions, ProxyUser, User};
@@ -26,6 +33,7 @@ pub use metafs_namespace::settings::{ExistingBackup, OnRecovered, TablestoreMode
 pub use security::{
     BlockTokens, Kerberos, Ldap, Protection, SecretValue, Security, ServiceAccounts, Tls, Tokens,
 };
+pub use stores::{AzureContainer, GcsBucket, PodIdentity, S3Bucket, TablestoreInstance};
 pub use tablestore::{CredentialsSecret, Tablestore};
 
 /// The declared state of a cluster of metadata servers.
@@ -75,19 +83,19 @@ pub use tablestore::{CredentialsSecret, Tablestore};
         name = "Synced",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"Synced\")].status",
-        description = "Whether the backup in Tablestore is up to date"
+        description = "Whether the backup is up to date"
     ),
     printcolumn(
         name = "Lag",
         type_ = "integer",
-        json_path = ".status.tablestore.lagSeconds",
+        json_path = ".status['backup','tablestore'].lagSeconds",
         description = "Age in seconds of the oldest change that is not backed up yet"
     ),
     printcolumn(
         name = "Recovery",
         type_ = "string",
         json_path = ".status.recovery.state",
-        description = "State of the restore from Tablestore"
+        description = "State of the restore from the backup"
     ),
     printcolumn(
         name = "Files",
@@ -99,9 +107,9 @@ pub use tablestore::{CredentialsSecret, Tablestore};
     printcolumn(
         name = "Backup",
         type_ = "string",
-        json_path = ".status.tablestore.existingBackup.clusterName",
+        json_path = ".status['backup','tablestore'].existingBackup.clusterName",
         priority = 1,
-        description = "Cluster whose backup was found in Tablestore and is not replaced"
+        description = "Cluster whose backup was found and is not replaced"
     ),
     printcolumn(
         name = "DataNodes",
@@ -173,6 +181,27 @@ pub use tablestore::{CredentialsSecret, Tablestore};
         priority = 1,
         description = "Newest format version that all servers support"
     ),
+    printcolumn(
+        name = "Verified",
+        type_ = "date",
+        json_path = ".status.backup.lastVerifiedTime",
+        priority = 1,
+        description = "Age of the last successful verification of the backup"
+    ),
+    printcolumn(
+        name = "History",
+        type_ = "date",
+        json_path = ".status.backup.earliestRestorableTime",
+        priority = 1,
+        description = "How far back a restore can go"
+    ),
+    printcolumn(
+        name = "Kept",
+        type_ = "integer",
+        json_path = ".status.undelete.spaceBytes",
+        priority = 1,
+        description = "Bytes that deleted files take until their retention ends"
+    ),
     validation = Rule::new(
         "size(self.metadata.name) <= 40 && \
          self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')"
@@ -229,34 +258,17 @@ pub use tablestore::{CredentialsSecret, Tablestore};
              (status.storageSize): create another MetadataCluster and copy the files"
         )
         .field_path(".spec.storage"),
-    validation = Rule::new(
-        "!has(self.spec.tablestore) || self.spec.tablestore.mode != 'Recovery' || \
-         (has(oldSelf.spec.tablestore) && oldSelf.spec.tablestore.mode == 'Recovery')"
-    )
-        .message(
-            "spec.tablestore.mode can be Recovery only from the creation of a MetadataCluster on, \
-             because only an empty namespace can be restored into: create another MetadataCluster \
-             with this mode"
-        )
-        .field_path(".spec.tablestore.mode"),
-    validation = Rule::new(
-        "has(self.spec.tablestore) || !has(oldSelf.spec.tablestore) || \
-         oldSelf.spec.tablestore.mode == 'Disabled'"
-    )
-        .message(
-            "spec.tablestore can be removed only while its mode is Disabled: set \
-             spec.tablestore.mode to Disabled first"
-        )
-        .field_path(".spec.tablestore"),
-    validation = Rule::new(
-        "!has(self.spec.tablestore) || \
-         self.spec.tablestore.credentialsSecret.name != self.metadata.name + '-tablestore'"
-    )
-        .message(
-            "spec.tablestore.credentialsSecret.name must not be the name of the resource followed \
-             by -tablestore: the operator makes a Secret of that name; choose another one"
-        )
-        .field_path(".spec.tablestore.credentialsSecret.name"),
+    validation = Rule::new("!has(self.spec.backup) || !has(self.spec.tablestore)")
+        .message("spec.backup and spec.tablestore cannot both be set: a cluster has one backup")
+        .field_path(".spec.backup"),
+    validation = backup_rules::recovery_starts_at_creation("tablestore"),
+    validation = backup_rules::recovery_starts_at_creation("backup"),
+    validation = backup_rules::target_time_changes_before_the_restore(),
+    validation = backup_rules::tablestore_is_removed_while_disabled(),
+    validation = backup_rules::backup_is_removed_while_disabled(),
+    validation = backup_rules::secret_is_not_the_copy("spec.tablestore.credentialsSecret.name"),
+    validation = backup_rules::secret_is_not_the_copy("spec.backup.credentialsSecret.name"),
+    validation = backup_rules::secret_is_not_the_copy("spec.backup.caSecret.name"),
     validation = Rule::new(
         "!has(oldSelf.spec.dataNodes) || (has(self.spec.dataNodes) && \
          self.spec.dataNodes.storage.disks == oldSelf.spec.dataNodes.storage.disks) || \
@@ -270,7 +282,7 @@ pub use tablestore::{CredentialsSecret, Tablestore};
         )
         .field_path(".spec.dataNodes"),
 )]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", remote = "Self")]
 pub struct MetadataClusterSpec {
     /// Number of servers, each with a vote and its own volume: 1, 3, 5, 7 or 9. Three servers
     /// tolerate the loss of one, and five the loss of two. A single server is not replicated. You
@@ -341,7 +353,8 @@ pub struct MetadataClusterSpec {
 
     /// What happens to the volumes when the MetadataCluster is deleted. Retain: the volumes and the
     /// Secret NAME-cluster stay, and a new MetadataCluster of the same name uses them again.
-    /// Delete: they are deleted too. The volumes of DataNodes always stay.
+    /// Delete: they are deleted too, after up to 30 seconds in which the backup catches up. The
+    /// volumes of DataNodes always stay.
     #[serde(default)]
     pub volume_retention: VolumeRetention,
 
@@ -395,10 +408,25 @@ pub struct MetadataClusterSpec {
     #[serde(default)]
     pub leases: Leases,
 
-    /// Backup of the namespace to Alibaba Cloud Tablestore, or restore from it. Default: none. A
-    /// change restarts nothing.
+    /// Backup of the namespace to S3, GCS, Azure or Tablestore, or restore from it. Default: none.
+    /// A change restarts nothing, except for one of podIdentity.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<Backup>,
+
+    /// Backup of the namespace to Alibaba Cloud Tablestore, or restore from it. This is another way
+    /// to write spec.backup with tablestore. Default: none. A change restarts nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tablestore: Option<Tablestore>,
+
+    /// More fields of spec.tablestore. They count only together with [`Self::tablestore`].
+    #[serde(skip)]
+    pub tablestore_times: BackupTimes,
+
+    /// Keeps deleted and overwritten files, so that metactl undelete can bring them back. It needs
+    /// format version 4. Default: off. The last value stays in force if the field is removed. A
+    /// change restarts nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undelete: Option<Undelete>,
 
     /// Minutes for which deleted files stay in the trash (fs.trash.interval), for clients that use
     /// the trash. 0 switches it off. A change restarts nothing.
@@ -555,7 +583,10 @@ impl Default for MetadataClusterSpec {
             limits: Limits::default(),
             defaults: Defaults::default(),
             leases: Leases::default(),
+            backup: None,
             tablestore: None,
+            tablestore_times: BackupTimes::default(),
+            undelete: None,
             trash_interval_minutes: 0,
             empty_trash: None,
             trash_checkpoint_interval_minutes: None,

@@ -8,6 +8,8 @@ use kube::KubeSchema;
 use metafs_namespace::settings::{ExistingBackup, OnRecovered, TablestoreMode};
 use serde::{Deserialize, Serialize};
 
+use super::backup_rules;
+
 /// Backup of the namespace to Tablestore, or restore from it.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
@@ -48,6 +50,7 @@ use serde::{Deserialize, Serialize};
              set the mode to Disabled, change the prefix, and set the mode again; this starts a \
              new backup"
         ),
+    validation = backup_rules::target_time_stays_read_only("tablestore"),
 )]
 pub struct Tablestore {
     /// What Tablestore is used for. AsyncUpload: the leader keeps a backup of the namespace up to
@@ -129,11 +132,11 @@ pub struct Tablestore {
     pub replaced_backup_retention_hours: i32,
 }
 
-fn default_retention() -> i32 {
+pub(super) fn default_retention() -> i32 {
     24
 }
 
-/// A Secret with credentials for Tablestore, and the names of its keys.
+/// A Secret with credentials for the store, and the names of its keys.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct CredentialsSecret {
@@ -141,12 +144,12 @@ pub struct CredentialsSecret {
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$"))]
     pub name: String,
 
-    /// Key in the Secret that holds the AccessKey id.
+    /// Key in the Secret that holds the id of an access key.
     #[serde(default = "default_access_key_id")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._A-Za-z0-9]+$"))]
     pub access_key_id_key: String,
 
-    /// Key in the Secret that holds the AccessKey secret.
+    /// Key in the Secret that holds the secret of an access key.
     #[serde(default = "default_access_key_secret")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._A-Za-z0-9]+$"))]
     pub access_key_secret_key: String,

@@ -1,4 +1,4 @@
-//! `status.tablestore` and `status.recovery`: the backup in Tablestore and the restore from it.
+//! `status.backup`, `status.tablestore` and `status.recovery`: the backup and the restore from it.
 //!
 //! Numbers that change all the time are written at most every 4 seconds, all other changes at
 //! once.
@@ -10,6 +10,99 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::spec::TablestoreMode;
+
+/// State of the backup in any store.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+#[serde(rename_all = "camelCase")]
+pub struct BackupStatus {
+    /// Mode in force.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mode: Option<TablestoreMode>,
+
+    /// What the upload is doing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub phase: Option<UploadPhase>,
+
+    /// Cluster that owns the backup, if it is another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<BackupOwner>,
+
+    /// Backup that was found under the prefix and is not replaced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub existing_backup: Option<BackupSummary>,
+
+    /// First part of the names in the store. A restore of this cluster needs it.
+    pub prefix: String,
+
+    /// The store and the prefix, such as s3://bucket/warehouse.
+    pub location: String,
+
+    /// Index of the last log entry that is backed up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checkpoint_index: Option<i64>,
+
+    /// Time up to which everything is backed up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checkpoint_time: Option<Time>,
+
+    /// Number of log entries that are not backed up yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lag_entries: Option<i64>,
+
+    /// Age in seconds of the oldest log entry that is not backed up yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lag_seconds: Option<i64>,
+
+    /// Progress of the base backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backfill: Option<BackfillStatus>,
+
+    /// Time at which the whole backup was last read and found intact.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_verified_time: Option<Time>,
+
+    /// Progress of the running verification in percent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verification_percent: Option<i32>,
+
+    /// Earliest time that a new cluster can have as its targetTime.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earliest_restorable_time: Option<Time>,
+
+    /// Latest time that a new cluster can have as its targetTime.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latest_restorable_time: Option<Time>,
+
+    /// The target of the restore, and what it costs to open the restored cluster. The numbers
+    /// appear when DataNodes have reported, and stay until the cluster is opened.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored: Option<RestoredStatus>,
+}
+
+/// The target of a restore, and how the DataNodes differ from the restored namespace.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+#[serde(rename_all = "camelCase")]
+pub struct RestoredStatus {
+    /// The targetTime as the leader understood it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target_time: Option<Time>,
+
+    /// Number of files with a block that was deleted or truncated later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub files_with_lost_blocks: Option<i64>,
+
+    /// Number of files that were appended to later. Opening the cluster cuts that data off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub files_to_cut_back: Option<i64>,
+
+    /// Number of blocks that were written later, and belong to no restored file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub orphaned_blocks: Option<i64>,
+
+    /// Number of DataNodes that have reported. Blocks that only others have count as lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reported_data_nodes: Option<i64>,
+}
 
 /// State of the backup in Tablestore.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
@@ -53,6 +146,23 @@ pub struct TablestoreStatus {
     /// Progress of the base backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backfill: Option<BackfillStatus>,
+}
+
+impl From<BackupStatus> for TablestoreStatus {
+    fn from(backup: BackupStatus) -> Self {
+        Self {
+            mode: backup.mode,
+            phase: backup.phase,
+            owner: backup.owner,
+            existing_backup: backup.existing_backup,
+            table_prefix: backup.prefix,
+            checkpoint_index: backup.checkpoint_index,
+            checkpoint_time: backup.checkpoint_time,
+            lag_entries: backup.lag_entries,
+            lag_seconds: backup.lag_seconds,
+            backfill: backup.backfill,
+        }
+    }
 }
 
 /// Origin and size of a complete backup.

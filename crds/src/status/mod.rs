@@ -7,6 +7,7 @@ mod backup;
 mod datanodes;
 mod format;
 mod survivors;
+mod undelete;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::KubeSchema;
@@ -14,11 +15,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use backup::{
-    BackfillStatus, BackupOwner, BackupSummary, RecoveryState, RecoveryStatus, TablestoreStatus,
+    BackfillStatus, BackupOwner, BackupStatus, BackupSummary, RecoveryState, RecoveryStatus,
+    RestoredStatus, TablestoreStatus,
 };
 pub use datanodes::{DataNodeStatus, DataNodesStatus, MAX_LISTED_DATANODES};
 pub use format::FormatVersionStatus;
 pub use survivors::{SurvivorStatus, SurvivorsStatus};
+pub use undelete::UndeleteStatus;
 
 /// Types of the conditions in the status.
 pub mod condition {
@@ -54,9 +57,9 @@ pub mod condition {
     pub const FEATURES_AVAILABLE: &str = "FeaturesAvailable";
     /// Operators that do not know the format version leave the cluster alone.
     pub const OLD_OPERATORS_LOCKED_OUT: &str = "OldOperatorsLockedOut";
-    /// Everything that was acknowledged until 5 seconds ago is in Tablestore.
+    /// Everything that was acknowledged until 5 seconds ago is in the backup.
     pub const SYNCED: &str = "Synced";
-    /// The leader writes the backup in Tablestore.
+    /// The leader writes the backup.
     pub const UPLOADING: &str = "Uploading";
     /// The namespace was restored from a backup and is identical to it.
     pub const RECOVERED: &str = "Recovered";
@@ -64,6 +67,8 @@ pub mod condition {
     pub const READ_ONLY: &str = "ReadOnly";
     /// Another cluster has taken the backup over.
     pub const REMOTE_FENCED: &str = "RemoteFenced";
+    /// The last verification found the backup intact.
+    pub const BACKUP_VERIFIED: &str = "BackupVerified";
     /// All declared DataNodes have reported their blocks to all servers, and no other one is dead.
     pub const DATANODES_READY: &str = "DataNodesReady";
     /// No live DataNode reports a failed disk.
@@ -88,11 +93,11 @@ pub struct MetadataClusterStatus {
 
     /// Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted,
     /// FormatCurrent and FeaturesAvailable. From format version 4 also OldOperatorsLockedOut. With
-    /// spec.tablestore also Synced, Uploading, Recovered, ReadOnly and RemoteFenced. With DataNodes
-    /// also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and
-    /// BlocksFromFuture. With a trash also TrashEmptied, and with spec.continueFrom also Continued.
-    /// With TLS or spec.security also SecurityReady. During a change also Reconciling. Each has a
-    /// reason, and a message that says what to do.
+    /// a backup also Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. With
+    /// DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup,
+    /// OrphanedBlocks and BlocksFromFuture. With a trash also TrashEmptied, and with
+    /// spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a
+    /// change also Reconciling. Each has a reason, and a message that says what to do.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
@@ -177,11 +182,19 @@ pub struct MetadataClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_nodes: Option<DataNodesStatus>,
 
-    /// State of the backup in Tablestore.
+    /// What is kept of deleted files, with spec.undelete.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undelete: Option<UndeleteStatus>,
+
+    /// State of the backup, with spec.backup or spec.tablestore.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<BackupStatus>,
+
+    /// State of a backup in Tablestore. status.backup has the same, and more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tablestore: Option<TablestoreStatus>,
 
-    /// State of the restore from Tablestore, if the cluster was restored or is to be.
+    /// State of the restore from the backup, if the cluster was restored or is to be.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<RecoveryStatus>,
 

@@ -13,7 +13,7 @@ pub struct SurvivorsStatus {
     #[schemars(length(max = 32))]
     pub servers: Vec<SurvivorStatus>,
 
-    /// The complete backup in Tablestore.
+    /// The complete backup in the store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<BackupSummary>,
 

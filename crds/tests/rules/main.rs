@@ -3,6 +3,7 @@
 //! METAFS_TEST_KUBECONFIG must name a kubeconfig with the rights of an administrator. A control
 //! plane without nodes is enough.
 
+mod backup;
 mod change;
 mod creation;
 

@@ -48,7 +48,7 @@ pub struct AppliedObjects {
     pub datanode_resize_error: Option<String>,
     /// Why an object cannot be applied until a person changes something.
     pub object_error: Option<String>,
-    /// What is wrong with the credentials for Tablestore.
+    /// What is wrong with the credentials for the backup.
     pub credentials_error: Option<String>,
     /// Version of the Secret with these credentials, if it exists.
     pub credentials_version: Option<String>,
@@ -57,8 +57,7 @@ pub struct AppliedObjects {
 impl AppliedObjects {
     /// The objects of a paused cluster, to which nothing is applied.
     pub fn unchanged(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> Self {
-        let credentials =
-            pod_credentials(cluster.tablestore.as_ref(), fetched.user_credentials.as_ref());
+        let credentials = pod_credentials(cluster.backup.as_ref(), fetched);
         Self {
             voter_set: fetched.voter_set.clone(),
             read_replica_set: fetched.read_replica_set.clone(),
@@ -202,7 +201,7 @@ async fn apply_policy(
         .await
 }
 
-/// Applies the Secret with the credentials for Tablestore. Wrong credentials do not affect the rest
+/// Applies the Secret with the credentials for the backup. Wrong credentials do not affect the rest
 /// of the cluster.
 async fn apply_credentials(
     applier: &Applier,
@@ -211,8 +210,7 @@ async fn apply_credentials(
     applied: &mut AppliedObjects,
 ) -> Result<(), Error> {
     let live = fetched.tablestore_secret.as_ref();
-    let credentials =
-        pod_credentials(cluster.tablestore.as_ref(), fetched.user_credentials.as_ref());
+    let credentials = pod_credentials(cluster.backup.as_ref(), fetched);
     if let Some(foreign) = live.filter(|live| !is_managed(&live.metadata, &cluster.name)) {
         applied.credentials_error = credentials.map(|_| {
             format!(

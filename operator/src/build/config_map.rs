@@ -15,7 +15,7 @@ use crate::validate::ValidatedCluster;
 pub const CONFIG_DIR: &str = "/etc/metafs/config";
 /// Mount path of the cluster's Secret.
 pub const SECRET_DIR: &str = "/etc/metafs/secret";
-/// Mount path of the credentials for Tablestore. It always exists.
+/// Mount path of the credentials for the backup. It always exists.
 pub const TABLESTORE_DIR: &str = "/etc/metafs/tablestore";
 /// Mount path of the volume.
 pub const DATA_DIR: &str = "/var/lib/metafs";

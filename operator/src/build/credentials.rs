@@ -1,16 +1,19 @@
-//! Selects the credentials that the pods mount from the user's Secret. Pure.
+//! Selects the credentials that the pods mount from the user's Secrets. Pure.
 //!
-//! The pods mount a Secret of the operator, with fixed names. So neither a change of
-//! `spec.tablestore` nor a missing Secret changes the pod template.
+//! The pods mount a Secret of the operator, with fixed names. So neither a change of the store nor
+//! a missing Secret changes the pod template.
 
 use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
+use metafs_crds::{CredentialsSecret, SecretValue};
+use metafs_namespace::settings::Location;
 use metafs_settings_file::text;
 
-use crate::validate::backup::{CredentialsRef, ValidatedTablestore};
+use crate::fetch::FetchedObjects;
+use crate::validate::backup::ValidatedBackup;
 
 /// File with the AccessKey id.
 pub const ACCESS_KEY_ID: &str = "accessKeyId";
@@ -18,80 +21,146 @@ pub const ACCESS_KEY_ID: &str = "accessKeyId";
 pub const ACCESS_KEY_SECRET: &str = "accessKeySecret";
 /// File with an STS token. It is optional.
 pub const SECURITY_TOKEN: &str = "securityToken";
+/// File with private authorities.
+const AUTHORITIES: &str = "ca.crt";
+
+/// For a file of S3, the keys under which other programs expect its value.
+const AWS_KEYS: [(&str, &str); 5] = [
+    (ACCESS_KEY_ID, "AWS_ACCESS_KEY_ID"),
+    (ACCESS_KEY_SECRET, "secretAccessKey"),
+    (ACCESS_KEY_SECRET, "AWS_SECRET_ACCESS_KEY"),
+    (SECURITY_TOKEN, "sessionToken"),
+    (SECURITY_TOKEN, "AWS_SESSION_TOKEN"),
+];
+
+type Files = BTreeMap<String, ByteString>;
 
 /// The credentials that the pods mount.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PodCredentials {
     /// The files. There are none if the credentials are incomplete.
-    pub data: BTreeMap<String, ByteString>,
+    pub data: Files,
     /// What is wrong with the user's Secret, and what to do.
     pub error: Option<String>,
 }
 
-/// Returns the credentials for the pods. `None`: the resource has no `spec.tablestore`.
+/// Returns the credentials for the pods. `None`: the resource declares no backup.
 ///
-/// The servers need credentials also while the mode is Disabled: they release their backup in
-/// Tablestore. But then missing credentials are no error.
+/// The servers need credentials also while the mode is Disabled: they release their backup. But
+/// then missing credentials are no error.
 pub fn pod_credentials(
-    tablestore: Option<&ValidatedTablestore>,
-    secret: Option<&Secret>,
+    backup: Option<&ValidatedBackup>,
+    fetched: &FetchedObjects,
 ) -> Option<PodCredentials> {
-    let tablestore = tablestore?;
-    let PodCredentials { data, error } = select(&tablestore.credentials, secret);
-    Some(PodCredentials { data, error: error.filter(|_| tablestore.needs_credentials()) })
+    let backup = backup?;
+    Some(match files(backup, fetched) {
+        Ok(data) => PodCredentials { data, error: None },
+        Err(error) => PodCredentials {
+            data: Files::new(),
+            error: backup.needs_credentials().then_some(error),
+        },
+    })
 }
 
-fn select(credentials: &CredentialsRef, secret: Option<&Secret>) -> PodCredentials {
-    let CredentialsRef { secret: name, id_key, secret_key, token_key } = credentials;
-    let incomplete = |error: String| PodCredentials { data: BTreeMap::new(), error: Some(error) };
-    let Some(secret) = secret.filter(|secret| secret.name_any() == *name) else {
-        return incomplete(format!(
-            "Secret {name} (spec.tablestore.credentialsSecret) does not exist in this namespace: \
-             create it with the keys {id_key} and {secret_key}"
-        ));
+fn files(backup: &ValidatedBackup, fetched: &FetchedObjects) -> Result<Files, String> {
+    let mut files = match &backup.credentials {
+        Some(credentials) => keys(backup, credentials, fetched.user_credentials.as_ref())?,
+        None => Files::new(),
     };
-    let value = |key: &str| {
-        let bytes = &secret.data.as_ref()?.get(key)?.0;
-        // Servers report a value that is no text.
-        let value = text::decode(bytes).map_or_else(|_| bytes.clone(), String::into_bytes);
-        (!value.trim_ascii().is_empty()).then_some(ByteString(value))
-    };
-    let missing: Vec<&str> = [id_key, secret_key]
-        .into_iter()
-        .map(String::as_str)
-        .filter(|key| value(key).is_none())
-        .collect();
-    if !missing.is_empty() {
-        return incomplete(format!(
-            "Secret {name} has no value under key {}: add it, or set the correct key in \
-             spec.tablestore.credentialsSecret",
-            missing.join(" and ")
-        ));
+    if let Some(ca) = &backup.ca_secret {
+        files.insert(AUTHORITIES.into(), authorities(ca, fetched.security.get(&ca.name))?);
     }
-    let files = [
-        (ACCESS_KEY_ID, value(id_key)),
-        (ACCESS_KEY_SECRET, value(secret_key)),
-        (SECURITY_TOKEN, value(token_key)),
-    ];
-    let data =
-        files.into_iter().filter_map(|(file, value)| Some((file.to_owned(), value?))).collect();
-    PodCredentials { data, error: None }
+    Ok(files)
+}
+
+fn keys(
+    backup: &ValidatedBackup,
+    credentials: &CredentialsSecret,
+    secret: Option<&Secret>,
+) -> Result<Files, String> {
+    let CredentialsSecret { name, access_key_id_key, access_key_secret_key, security_token_key } =
+        credentials;
+    let secret = secret.filter(|secret| secret.name_any() == *name);
+    let mut files = Files::new();
+    let mut copy = |file: &str, key: &str| {
+        // A key that the user has named has no substitute.
+        let has_aliases = matches!(backup.location, Location::S3(_)) && file == key;
+        let mut aliases = AWS_KEYS.iter().filter(|(of, _)| has_aliases && *of == file);
+        let found = value(secret, key).or_else(|| aliases.find_map(|(_, key)| value(secret, key)));
+        files.extend(found.map(|found| (file.to_owned(), found)));
+        files.contains_key(file)
+    };
+    let mut one_of = |keys: &[&str]| {
+        if keys.iter().any(|key| copy(key, key)) { String::new() } else { keys.join(" or ") }
+    };
+    let missing = match backup.location {
+        Location::Gcs(_) => one_of(&["serviceAccountKey"]),
+        Location::Azure(_) => one_of(&["accountKey", "sasToken"]),
+        Location::S3(_) | Location::Tablestore(_) => {
+            copy(SECURITY_TOKEN, security_token_key);
+            let needed =
+                [(ACCESS_KEY_ID, access_key_id_key), (ACCESS_KEY_SECRET, access_key_secret_key)];
+            let missing = needed.into_iter().filter(|(file, key)| !copy(file, key));
+            missing.map(|(_, key)| key.as_str()).collect::<Vec<_>>().join(" and ")
+        }
+        Location::Directory(_) => String::new(),
+    };
+    let field = format!("{}.credentialsSecret", backup.form);
+    match secret {
+        None => Err(format!(
+            "Secret {name} ({field}) does not exist in this namespace: create it with {missing}"
+        )),
+        Some(_) if missing.is_empty() => Ok(files),
+        Some(_) => Err(format!(
+            "Secret {name} has no value under key {missing}: add it, or correct {field}"
+        )),
+    }
+}
+
+fn authorities(ca: &SecretValue, secret: Option<&Secret>) -> Result<ByteString, String> {
+    let (name, key) = (&ca.name, ca.key.as_deref().unwrap_or(AUTHORITIES));
+    let is_pem = |pem: &ByteString| {
+        metafs_tls::describe(&String::from_utf8_lossy(&pem.0)).is_ok_and(|found| !found.is_empty())
+    };
+    value(secret, key).filter(is_pem).ok_or_else(|| {
+        let state = if secret.is_some() { "has no certificate" } else { "does not exist" };
+        format!("Secret {name} (spec.backup.caSecret) {state}: it needs PEM under key {key}")
+    })
+}
+
+/// The value of a key, unless it is blank.
+fn value(secret: Option<&Secret>, key: &str) -> Option<ByteString> {
+    let bytes = &secret?.data.as_ref()?.get(key)?.0;
+    // Servers report a value that is no text.
+    let value = text::decode(bytes).map_or_else(|_| bytes.clone(), String::into_bytes);
+    (!value.trim_ascii().is_empty()).then_some(ByteString(value))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::status::backup::tests::upload_spec;
-    use metafs_crds::{CredentialsSecret, Tablestore, TablestoreMode};
+    use crate::validate::tests::valid;
+    use metafs_crds::{MetadataClusterSpec, Tablestore, TablestoreMode};
     use serde_json::json;
 
-    fn tablestore(mode: TablestoreMode) -> ValidatedTablestore {
+    fn pod_credentials(
+        backup: Option<&ValidatedBackup>,
+        user: Option<&Secret>,
+    ) -> Option<PodCredentials> {
+        let security = user.map(|user| (user.name_any(), user.clone())).into_iter().collect();
+        let fetched =
+            FetchedObjects { user_credentials: user.cloned(), security, ..Default::default() };
+        super::pod_credentials(backup, &fetched)
+    }
+
+    fn tablestore(mode: TablestoreMode) -> ValidatedBackup {
         let credentials_secret = CredentialsSecret {
             access_key_secret_key: "SECRET".into(),
             ..CredentialsSecret::named("keys")
         };
-        let tablestore = Tablestore { mode, credentials_secret, ..upload_spec() };
-        ValidatedTablestore::new(tablestore, "data", "demo", "u").unwrap()
+        let tablestore = Some(Tablestore { mode, credentials_secret, ..upload_spec() });
+        valid(MetadataClusterSpec { tablestore, ..Default::default() }).backup.unwrap()
     }
 
     fn secret(data: serde_json::Value) -> Secret {
@@ -110,6 +179,31 @@ mod tests {
             secret(json!({ "accessKeyId": "YQ==", "SECRET": "Yg==", "securityToken": "dA==" }));
         let credentials = pod_credentials(Some(&tablestore), Some(&user)).unwrap();
         assert_eq!(credentials.data[SECURITY_TOKEN].0, b"t");
+    }
+
+    #[test]
+    fn each_store_gets_its_own_files_or_an_error_with_their_keys() {
+        let place = json!({ "bucket": "b", "account": "a", "container": "c" });
+        let aws = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
+        for (store, ca, [one, other], files, error) in [
+            ("s3", None, aws, "accessKeyId accessKeySecret", ""),
+            ("s3", Some("keys"), aws, "", "has no certificate"),
+            ("s3", Some("ca"), aws, "", "Secret ca (spec.backup.caSecret) does not exist"),
+            ("gcs", None, ["serviceAccountKey", "other"], "serviceAccountKey", ""),
+            ("gcs", None, aws, "", "under key serviceAccountKey:"),
+            ("azure", None, ["sasToken", "other"], "sasToken", ""),
+            ("azure", None, aws, "", "under key accountKey or sasToken:"),
+        ] {
+            let spec = json!({ "backup": {
+                "mode": "AsyncUpload", store: place, "credentialsSecret": { "name": "keys" },
+                "caSecret": ca.map(|name| json!({ "name": name })),
+            }});
+            let backup = valid(serde_json::from_value(spec).unwrap()).backup;
+            let user = secret(json!({ one: "YQ==", other: "Yg==", "ca.crt": "Yw==" }));
+            let got = pod_credentials(backup.as_ref(), Some(&user)).unwrap();
+            assert_eq!(got.data.into_keys().collect::<Vec<_>>().join(" "), files);
+            assert!(got.error.unwrap_or_default().contains(error), "{error}");
+        }
     }
 
     #[test]

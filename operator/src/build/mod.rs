@@ -10,6 +10,7 @@ pub mod network_policy;
 pub mod pdb;
 pub mod pod;
 mod pod_counts;
+mod pod_identity;
 pub mod secret;
 pub mod security;
 pub mod service_account;

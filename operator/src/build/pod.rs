@@ -14,6 +14,7 @@ use kube::core::ObjectMeta;
 use metafs_crds::{ImagePullPolicy, Scheduling};
 
 use super::config_map::{CONFIG_DIR, DATA_DIR, FILE, SECRET_DIR, TABLESTORE_DIR};
+use super::pod_identity;
 use super::security::pods::secure_server;
 use crate::cluster_secret;
 use crate::names::{self, Group};
@@ -46,7 +47,7 @@ pub fn template(cluster: &ValidatedCluster, group: Group, config_hash: &str) -> 
             ..restricted_pod(cluster, &cluster.scheduling, selector, others)
         }),
     };
-    secure_server(cluster, template)
+    secure_server(cluster, pod_identity::add_to(cluster, template))
 }
 
 pub(super) fn pod_metadata(
@@ -232,7 +233,7 @@ fn secret_volume(cluster: &ValidatedCluster) -> Volume {
     }
 }
 
-/// Mounts the credentials for Tablestore. The volume is optional and always declared, so that
+/// Mounts the credentials for the backup. The volume is optional and always declared, so that
 /// adding credentials does not restart the pods.
 fn tablestore_volume(cluster: &ValidatedCluster) -> Volume {
     Volume {

@@ -1,4 +1,4 @@
-//! The Secret with the credentials for Tablestore that the pods mount. It is a copy of the user's
+//! The Secret with the credentials for the backup that the pods mount. It is a copy of the user's
 //! Secret ([`crate::build::credentials`]).
 
 use k8s_openapi::api::core::v1::Secret;

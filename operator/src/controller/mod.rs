@@ -1,6 +1,7 @@
 //! The controller: watches the MetadataClusters, and reconciles them.
 
 mod context;
+mod last_upload;
 mod reconcile;
 mod security;
 mod status_writer;

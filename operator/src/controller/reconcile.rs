@@ -12,6 +12,7 @@ use metafs_crds::{MetadataCluster, MetadataClusterStatus};
 use tracing::{debug, info, warn};
 
 use super::context::Context;
+use super::last_upload;
 use super::security::reconcile_secrets;
 use super::status_writer::{StatusWriter, untyped_resources};
 use crate::apply::{self, AppliedObjects, resize};
@@ -91,6 +92,9 @@ async fn reconcile_resource(object: &GuardedCluster, context: &Context) -> Resul
         Err(invalid) => return report_unreadable(context, &labels, object, &invalid.error).await,
     };
     if resource.meta().deletion_timestamp.is_some() {
+        if last_upload::is_pending(context, &labels, resource).await? {
+            return Ok(Action::requeue(AFTER_STEP));
+        }
         return Ok(match finalize::finalize(&context.client, resource).await? {
             Progress::Waiting => Action::requeue(AFTER_STEP),
             Progress::Done => {
@@ -192,8 +196,9 @@ fn add_existing_state(cluster: &mut ValidatedCluster, fetched: &FetchedObjects) 
     cluster.image = build::upgrade::template_image(cluster, fetched);
     cluster.secret_owner = fetched.secret.as_ref().and_then(|secret| secret.owner_ref(&()));
     cluster.new_volume_size = resize::new_volume_size(cluster, &fetched.claims);
-    if let Some(tablestore) = &mut cluster.settings.tablestore {
-        tablestore.stands_in_for = fetched.record().stands_in_for;
+    if let Some(mut backup) = cluster.settings.backup() {
+        backup.stands_in_for = fetched.record().stands_in_for;
+        cluster.settings.set_backup(Some(backup));
     }
 }
 

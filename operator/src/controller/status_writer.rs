@@ -32,6 +32,8 @@ impl StatusWriter<'_> {
         let is_ready =
             status.conditions.iter().any(|c| c.type_ == condition::READY && c.status == "True");
         context.metrics.set_ready(labels, Some(is_ready));
+        let verified = status.backup.as_ref().and_then(|backup| backup.last_verified_time.as_ref());
+        context.metrics.set_backup_verified(labels, verified.map(|time| time.0.as_second()));
         let interval = context.settings.poll.min(COUNT_INTERVAL);
         let last_write = context.with_history(labels, |history| history.status_written);
         let numbers_due = last_write.is_none_or(|last| last.elapsed() >= interval);
@@ -84,6 +86,8 @@ impl StatusWriter<'_> {
                     commit: None,
                     format_version: None,
                     survivors: None,
+                    backup: None,
+                    undelete: None,
                     ..status.clone()
                 };
                 self.patch(names::STATUS_MANAGER, json!(known)).await

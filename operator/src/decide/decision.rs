@@ -46,6 +46,8 @@ pub enum Reason {
     OperatorTooOld,
     /// Something is wrong with the declared security.
     SecurityInvalid,
+    /// A new cluster would get a format version without the declared backup.
+    FormatTooLow,
 }
 
 impl Reason {
@@ -71,6 +73,7 @@ impl Reason {
             Reason::ImageRefused => "ImageRefused",
             Reason::OperatorTooOld => "OperatorTooOld",
             Reason::SecurityInvalid => "SecurityInvalid",
+            Reason::FormatTooLow => "FormatTooLow",
         }
     }
 
@@ -87,6 +90,7 @@ impl Reason {
                 | Reason::ImageRefused
                 | Reason::OperatorTooOld
                 | Reason::SecurityInvalid
+                | Reason::FormatTooLow
         )
     }
 
@@ -112,6 +116,7 @@ impl Reason {
             | Reason::DataNodeLost
             | Reason::ImageRefused
             | Reason::SecurityInvalid
+            | Reason::FormatTooLow
             | Reason::OperatorTooOld => false,
         }
     }

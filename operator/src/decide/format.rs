@@ -47,9 +47,10 @@ pub fn plan(leader: Leader<'_>) -> Plan {
 }
 
 /// The format version of a new cluster. One that replaces a lost cluster gets the version of that
-/// one, which its backup has too.
+/// one, which its backup has too, unless the declared store needs a higher one.
 pub fn first(view: &View) -> Format {
-    let limit = if view.record.stands_in_for.is_some() { view.upgrade.lock } else { limit(view) };
+    let of_lost = view.upgrade.lock.max(view.upgrade.lowest_first.min(limit(view)));
+    let limit = if view.record.stands_in_for.is_some() { of_lost } else { limit(view) };
     view.servers().map(|server| server.supported_formats.newest).fold(limit, Format::min)
 }
 
@@ -117,7 +118,8 @@ fn raise(leader: Leader<'_>, decision: &Decision) -> Option<Format> {
     let view = leader.view;
     if leader.status.settings_generation.is_none() && decision.step.is_none() {
         // The formation was interrupted. The lock has the version that it had chosen.
-        return Some(view.upgrade.lock.min(first(view))).filter(|to| *to > view.format());
+        return Some(view.upgrade.lock.max(view.upgrade.lowest_first).min(first(view)))
+            .filter(|to| *to > view.format());
     }
     match plan(leader) {
         Plan::Due(to) if decision.reason == Reason::Ready => Some(to),

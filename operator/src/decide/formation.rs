@@ -9,7 +9,7 @@
 //!
 //! If the recorded volumes are gone and the others are pristine, the cluster existed before, and
 //! its data is lost or elsewhere. The operator then forms no cluster, and reports what to do. The
-//! exception is a spec that asks to restore the backup in Tablestore. Then the operator records a
+//! exception is a spec that asks to restore the backup from its store. Then the operator records a
 //! new cluster in place of the lost one, which serves no client before the restore. This requires
 //! new volume claims, because an old claim with an empty volume usually means that a disk is not
 //! mounted.
@@ -116,7 +116,25 @@ fn form(view: &View) -> Option<Decision> {
     let cluster_id = pristine.iter().find_map(|(_, server)| server.cluster_id.clone());
     let step = Step::RecordFormation { nodes, cluster_id };
     let message = "All servers have started. Recording the id of the new cluster.";
-    Some(Decision::take(step, Reason::Forming, message))
+    format_too_low(view).or(Some(Decision::take(step, Reason::Forming, message)))
+}
+
+/// Forms no cluster that would open empty because its format version lacks the declared backup.
+fn format_too_low(view: &View) -> Option<Decision> {
+    let (first, needed) = (format::first(view), view.upgrade.lowest_first);
+    if first >= needed {
+        return None;
+    }
+    let restart = view.members.iter().filter(|_| view.template_observed).find_map(|member| {
+        let pod = member.pod.as_ref().filter(|pod| pod.outdated && !pod.terminating)?;
+        Some(rolling::restart(view, member, pod, "it has an older template"))
+    });
+    let message = format!(
+        "{} needs format version {needed}, and the new cluster would get {first}. Use a newer \
+         spec.image, and set spec.formatVersion.pin to 0.",
+        view.backup_form
+    );
+    restart.or(Some(Decision::wait(Reason::FormatTooLow, message)))
 }
 
 /// Decides while a cluster id is recorded, but no volume has a log.
@@ -142,7 +160,7 @@ fn form_recorded(
             members,
             format: format::first(view),
         };
-        return Some(Decision::take(step, Reason::Forming, message));
+        return format_too_low(view).or(Some(Decision::take(step, Reason::Forming, message)));
     }
     if view.voter_group().any(|member| view.expects_pod(member) && member.server.is_none()) {
         // Most likely the cluster is formed, and its members do not answer.
@@ -184,7 +202,7 @@ fn restore(view: &View, cluster_id: &str, pristine: &[(&MemberView, &Status)]) -
     // The new cluster gets a new id. So an old volume that turns up later is recognized.
     let message = format!(
         "All volumes of cluster {cluster_id} are lost. Forming a new cluster that restores its \
-         backup from Tablestore."
+         backup."
     );
     let step = Step::RecordRestore { lost: cluster_id.to_owned(), nodes };
     Some(Decision::take(step, Reason::Forming, message))
@@ -192,10 +210,11 @@ fn restore(view: &View, cluster_id: &str, pristine: &[(&MemberView, &Status)]) -
 
 fn volumes_lost(view: &View, cluster_id: &str) -> Decision {
     let message = format!(
-        "Cluster {cluster_id} existed before, and all volumes are empty now. If there is a backup \
-         in Tablestore, set spec.tablestore.existingBackup to Restore. If you have the volumes of \
-         a majority of the servers, bring them back unchanged, but never a single one from a \
-         snapshot. To start with an empty namespace, delete Secret {}.",
+        "Cluster {cluster_id} existed before, and all volumes are empty now. If there is a \
+         backup, set {}.existingBackup to Restore. If you have the volumes of a majority of the \
+         servers, bring them back unchanged, but never a single one from a snapshot. To start with \
+         an empty namespace, delete Secret {}.",
+        view.backup_form,
         names::secret(&view.cluster),
     );
     Decision::wait(Reason::VolumesLost, message)

@@ -22,7 +22,9 @@ pub fn cluster_tasks(leader: Leader<'_>) -> Vec<Housekeeping> {
     let view = leader.view;
     let mut tasks = Vec::new();
     let applied = leader.status.settings_generation;
-    if applied.is_none_or(|applied| applied < view.settings_generation) {
+    // The first settings decide whether the cluster opens empty, so they must have the backup.
+    let may_start = view.format() >= view.upgrade.lowest_first;
+    if applied.map_or(may_start, |applied| applied < view.settings_generation) {
         tasks.push(Housekeeping::PutSettings);
     }
     if view.restore_roles {

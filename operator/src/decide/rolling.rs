@@ -160,7 +160,7 @@ pub fn stuck<'a>(members: impl Iterator<Item = &'a MemberView>) -> Option<Decisi
     (!stuck.is_empty()).then(|| Decision::wait(Reason::PodStuck, stuck.join("; ")))
 }
 
-fn restart(view: &View, member: &MemberView, pod: &PodView, why: &str) -> Decision {
+pub fn restart(view: &View, member: &MemberView, pod: &PodView, why: &str) -> Decision {
     let reason = if view.leader().is_some() { Reason::Rolling } else { Reason::Forming };
     let step = Step::Restart { pod: member.name.clone(), uid: pod.uid.clone() };
     Decision::take(step, reason, format!("Restarting {}: {why}.", member.name))

@@ -41,7 +41,7 @@ pub struct FetchedObjects {
     pub lock: Format,
     /// The pod that checks a new image.
     pub image_check: Option<Pod>,
-    /// Secret with the credentials for Tablestore that the pods mount. Others may have made it.
+    /// Secret with the credentials for the backup that the pods mount. Others may have made it.
     pub tablestore_secret: Option<Secret>,
     /// The user's Secret with the credentials.
     pub user_credentials: Option<Secret>,
@@ -52,7 +52,7 @@ pub struct FetchedObjects {
 }
 
 /// Fetches all objects. `credentials` is the name of the user's Secret with credentials for
-/// Tablestore.
+/// the backup.
 ///
 /// # Errors
 /// [`Error::Kubernetes`]
@@ -122,7 +122,7 @@ pub async fn fetch(
         tablestore_secret: tablestore_secret
             .context(|| format!("reading Secret {tablestore_secret_name}"))?,
         user_credentials: user_credentials
-            .context(|| "reading the Secret in spec.tablestore.credentialsSecret".into())?,
+            .context(|| "reading the Secret with the backup's credentials".into())?,
         datanodes: FetchedDataNodes::default(),
         security: BTreeMap::new(),
     })

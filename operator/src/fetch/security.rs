@@ -11,8 +11,8 @@ use crate::names;
 use crate::validate::ValidatedCluster;
 use crate::validate::security::secret_names;
 
-/// Fetches the operator's Secrets, and the user's for the declared and the accepted security.
-/// Returns those that exist, by their names.
+/// Fetches the operator's Secrets, and the user's for the declared and the accepted security and
+/// for the authority of the backup's store. Returns those that exist, by their names.
 ///
 /// # Errors
 /// [`Error::Kubernetes`]
@@ -23,6 +23,9 @@ pub async fn fetch(
     let name = &cluster.name;
     let mut wanted = BTreeSet::from([names::authority(name), names::server_files(name)]);
     wanted.extend(cluster.datanodes.as_ref().map(|_| names::datanodes::files(name)));
+    wanted.extend(
+        cluster.backup.iter().flat_map(|backup| &backup.ca_secret).map(|ca| ca.name.clone()),
+    );
     for spec in cluster.upgrade_record.security.iter().chain([&cluster.declared_security]) {
         wanted.extend(secret_names(spec).cloned());
     }

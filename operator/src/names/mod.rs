@@ -18,7 +18,7 @@ pub const LOCK_MANAGER: &str = "metafs-operator-lock";
 pub const FINALIZER: &str = "metafs.dev/volumes";
 /// Pod annotation with the hash of the configuration. It covers only what requires a restart.
 pub const CONFIG_HASH: &str = "metafs.dev/config-hash";
-/// Pod annotation with the version of the Secret that has the credentials for Tablestore.
+/// Pod annotation with the version of the Secret that has the credentials for the backup.
 ///
 /// A kubelet updates mounted files when the pod changes, and otherwise only about once a minute.
 pub const CREDENTIALS_VERSION: &str = "metafs.dev/tablestore-credentials";
@@ -215,7 +215,7 @@ pub fn server_files(cluster: &str) -> String {
     format!("{cluster}-server-files")
 }
 
-/// Secret with the credentials for Tablestore that the pods mount.
+/// Secret with the credentials for the backup that the pods mount.
 pub fn tablestore_secret(cluster: &str) -> String {
     format!("{cluster}-tablestore")
 }

@@ -30,7 +30,7 @@ use crate::error::Error;
 use crate::fetch::FetchedObjects;
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
-use crate::validate::backup::ValidatedTablestore;
+use crate::validate::backup::ValidatedBackup;
 use crate::view::upgrade::{ImageAnswer, NextImage, UpgradeView};
 use crate::view::{MemberView, View, VolumeView};
 
@@ -116,6 +116,7 @@ pub async fn observe(
         raise_after: cluster.raise_after,
         pin: cluster.pin,
         lock: fetched.lock,
+        lowest_first: cluster.backup.as_ref().map_or(Format::V3, ValidatedBackup::first_format),
         last_format: last.map_or(Format::V3, |last| Format(last.current)),
         healthy_for: last.and_then(|last| upgrade::healthy_for(last, &members, now)),
         next_image: (cluster.image != cluster.declared_image).then(|| NextImage {
@@ -135,10 +136,8 @@ pub async fn observe(
         template_observed: voter_set.template_observed()
             && (read_replica_pods == 0 || read_replica_set.template_observed()),
         record: fetched.record(),
-        restores_backup: cluster
-            .tablestore
-            .as_ref()
-            .is_some_and(ValidatedTablestore::restores_backup),
+        backup_form: cluster.backup.as_ref().map(|backup| backup.form).unwrap_or_default(),
+        restores_backup: cluster.backup.as_ref().is_some_and(ValidatedBackup::restores_backup),
         members,
         settings_generation: cluster.settings.generation,
         restore_roles: cluster.restore_roles,
@@ -155,7 +154,7 @@ pub async fn observe(
     let datanodes =
         datanodes::observe(client, cluster, &fetched.datanodes, set, admin, &view).await?;
     let (settings, _) = cluster.settings_at(view.format());
-    let stored_backup = match cluster.tablestore {
+    let stored_backup = match cluster.backup {
         Some(_) => stored_backup::observe(admin, &view).await,
         None => None,
     };

@@ -8,7 +8,7 @@ use tracing::warn;
 use super::admin::AdminClients;
 use crate::view::View;
 
-/// A server waits five seconds for Tablestore.
+/// A server waits five seconds for the backup.
 const TIMEOUT: Duration = Duration::from_secs(7);
 
 /// Returns the backup, or why there is none. `None`: a quorum answers, or no survivor does.

@@ -51,20 +51,22 @@ pub fn status(
     let leader = view.leader();
     let reported = ReportedBackup::new(view);
     let observers = Observers::new(cluster, view, previous);
-    let backup = cluster.tablestore.as_ref().map(|tablestore| {
+    let backup = cluster.backup.as_ref().map(|backup| {
         let inputs = ConditionInputs {
-            tablestore,
+            backup,
+            is_held_back: cluster.settings_at(view.format()).0.backup_mode().is_none(),
+            datanodes: cluster.datanodes.as_ref().map_or(0, |datanodes| datanodes.replicas),
             credentials_error: blockers.credentials_error.as_deref(),
             settings_error: blockers.settings_error.as_deref(),
             previous,
         };
-        (tablestore, backup_conditions::conditions(&reported, inputs))
+        (backup, backup_conditions::conditions(&reported, inputs))
     });
 
     let summary = Summary::new(cluster, view, decision, blockers, &reported, previous);
     let mut values = Vec::from(summary.conditions());
     values.extend([
-        (condition_type::AVAILABLE, available(view, decision, blockers, &reported)),
+        (condition_type::AVAILABLE, available(cluster, view, decision, blockers, &reported)),
         (condition_type::OBSERVERS_READY, observers.condition.clone()),
         (condition_type::STORAGE_READY, storage::condition(cluster, view, blockers)),
         (condition_type::INTACT, integrity::condition(view, previous)),
@@ -80,11 +82,13 @@ pub fn status(
     values.extend(backup.iter().flat_map(|(_, conditions)| conditions.clone()));
     values.extend(view.datanodes.iter().flat_map(datanodes::conditions));
 
-    let recovery = backup.as_ref().and_then(|(tablestore, conditions)| {
+    let recovery = backup.as_ref().and_then(|(backup, conditions)| {
         let (_, recovered) =
             conditions.iter().find(|(type_, _)| *type_ == condition_type::RECOVERED)?;
-        backup_status::recovery(tablestore, &reported, recovered, previous)
+        backup_status::recovery(backup, &reported, recovered, previous)
     });
+    let backup = backup.map(|(backup, _)| backup_status::backup(backup, &reported, previous));
+    let is_tablestore = cluster.backup.as_ref().is_some_and(|backup| backup.is_tablestore());
     let members: Vec<MemberStatus> = view
         .members
         .iter()
@@ -127,8 +131,12 @@ pub fn status(
         data_nodes: view.datanodes.as_ref().map(|datanodes| {
             datanodes::status(datanodes, previous.and_then(|last| last.data_nodes.as_ref()))
         }),
-        tablestore: backup
-            .map(|(tablestore, _)| backup_status::tablestore(tablestore, &reported, previous)),
+        tablestore: backup.clone().filter(|_| is_tablestore).map(Into::into),
+        backup,
+        undelete: match leader {
+            Some(leader) => leader.status.undelete.as_ref().map(convert::undelete),
+            None => previous.and_then(|last| last.undelete.clone()),
+        },
         recovery,
         survivors: continuation::survivors(view),
         members,
@@ -137,6 +145,7 @@ pub fn status(
 
 /// The condition Available: whether clients are served.
 fn available(
+    cluster: &ValidatedCluster,
     view: &View,
     decision: &Decision,
     blockers: &Blockers,
@@ -145,7 +154,9 @@ fn available(
     let Some(leader) = view.leader() else {
         return ConditionValue::new(false, decision.reason.as_str(), &decision.message);
     };
-    if let Some(closed) = backup_conditions::closed(reported, blockers.credentials_error.as_deref())
+    let credentials_error = blockers.credentials_error.as_deref();
+    if let Some(closed) =
+        backup_conditions::closed(reported, cluster.backup.as_ref(), credentials_error)
     {
         return closed;
     }
@@ -236,6 +247,7 @@ pub fn stalled(
         (condition_type::RECOVERED, None, false),
         (condition_type::READ_ONLY, None, false),
         (condition_type::REMOTE_FENCED, None, true),
+        (condition_type::BACKUP_VERIFIED, None, true),
         (condition_type::DATANODES_READY, None, true),
         (condition_type::DISKS_HEALTHY, None, true),
         (condition_type::BLOCKS_HEALTHY, None, true),
@@ -352,6 +364,7 @@ fn without_volatile_numbers(status: &MetadataClusterStatus) -> MetadataClusterSt
     status.files = None;
     status.directories = None;
     status.bytes = None;
+    status.undelete = status.undelete.map(|_| Default::default());
     for member in &mut status.members {
         member.applied_index = None;
         member.lag = None;

@@ -5,7 +5,9 @@ use metafs_crds::{MetadataClusterStatus, condition};
 use super::condition::ConditionValue;
 use crate::convert::sentence;
 use crate::decide::{Decision, Reason};
-use crate::status::backup::conditions::{BACKUP_EXISTS, SETTINGS_REFUSED, closed, restore_limit};
+use crate::status::backup::conditions::{
+    BACKUP_EXISTS, SETTINGS_REFUSED, TARGET_TIME_REFUSED, closed, refused_target, restore_limit,
+};
 use crate::validate::ValidatedCluster;
 use crate::view::backup::{ReportedBackup, is_running};
 use crate::view::{MemberView, View};
@@ -26,7 +28,7 @@ pub struct Blockers {
     pub step_error: Option<String>,
     /// Why the servers reject the settings.
     pub settings_error: Option<String>,
-    /// What is wrong with the credentials for Tablestore.
+    /// What is wrong with the credentials for the backup.
     pub credentials_error: Option<String>,
 }
 
@@ -97,9 +99,12 @@ impl Summary {
             }
             sentences.push(message);
         }
-        if let Some(closed) = closed(reported, blockers.credentials_error.as_deref()) {
+        let closed =
+            closed(reported, cluster.backup.as_ref(), blockers.credentials_error.as_deref());
+        if let Some(closed) = closed.or_else(|| refused_target(reported)) {
             if reason == Reason::Ready {
-                let stalled = closed.reason == BACKUP_EXISTS;
+                let stalled =
+                    [BACKUP_EXISTS, TARGET_TIME_REFUSED].contains(&closed.reason.as_str());
                 return Self {
                     reason: closed.reason,
                     message: closed.message,

@@ -1,77 +1,103 @@
-//! Checks `spec.tablestore`, and converts it to settings of the servers.
+//! Checks `spec.backup` or `spec.tablestore`, and converts it to settings of the servers.
 
-use metafs_crds::{CredentialsSecret, ExistingBackup, Tablestore, TablestoreMode};
-use metafs_namespace::settings;
+use metafs_admin_api::Format;
+use metafs_crds::{
+    AzureContainer, Backup, BackupTimes, CredentialsSecret, ExistingBackup, GcsBucket, PodIdentity,
+    S3Bucket, SecretValue, Tablestore, TablestoreInstance, TablestoreMode,
+};
+use metafs_namespace::settings::{
+    AzureLocation, BackupSettings, GcsLocation, Hours, Identity, Location, S3Location,
+    TablestoreLocation,
+};
 
+use crate::backup_form::BackupForm;
+use crate::names;
 use crate::validate::invalid::Invalid;
 
-/// `spec.tablestore` without violations, with all defaults filled in.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ValidatedTablestore {
+/// The declared backup without violations, with all defaults filled in.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ValidatedBackup {
+    pub form: BackupForm,
     /// Part of the replicated settings.
-    pub settings: settings::Tablestore,
-    pub credentials: CredentialsRef,
+    pub settings: BackupSettings,
+    pub location: Location,
+    /// The user's Secret. `None`: the servers use `pod_identity`.
+    pub credentials: Option<CredentialsSecret>,
+    pub pod_identity: Option<PodIdentity>,
+    pub ca_secret: Option<SecretValue>,
 }
 
-/// The user's Secret with the credentials, and the names of its keys.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CredentialsRef {
-    pub secret: String,
-    pub id_key: String,
-    pub secret_key: String,
-    /// Key of an STS token, which may be absent.
-    pub token_key: String,
+/// Returns the backup of either form as a `spec.backup`.
+///
+/// # Errors
+/// The spec has both forms.
+pub fn declared(
+    backup: Option<Backup>,
+    tablestore: Option<Tablestore>,
+    times: BackupTimes,
+) -> Result<Option<(BackupForm, Backup)>, Invalid> {
+    match (backup, tablestore) {
+        (backup, None) => Ok(backup.map(|backup| (BackupForm::Backup, backup))),
+        (None, Some(older)) => Ok(Some((BackupForm::Tablestore, Backup { times, ..older.into() }))),
+        (Some(_), Some(_)) => {
+            Err(Invalid::field("spec.backup", "cannot be set together with spec.tablestore"))
+        }
+    }
 }
 
-impl ValidatedTablestore {
-    /// Checks `tablestore` and fills in the defaults.
+impl ValidatedBackup {
+    /// Checks `backup` and fills in the defaults.
     ///
     /// # Errors
     /// A rule that it violates.
     pub fn new(
-        tablestore: Tablestore,
+        (form, backup): (BackupForm, Backup),
         namespace: &str,
         name: &str,
         uid: &str,
     ) -> Result<Self, Invalid> {
-        let Tablestore {
+        check(form, &backup, name)?;
+        let Backup {
             mode,
-            instance,
-            endpoint,
-            region,
+            s3,
+            gcs,
+            azure,
+            tablestore,
+            prefix,
             credentials_secret,
-            table_prefix,
+            pod_identity,
+            ca_secret,
             on_recovered,
             takeover,
             existing_backup,
             replace_backup_of,
             replaced_backup_retention_hours,
-        } = tablestore;
-        if existing_backup == ExistingBackup::Restore && table_prefix.is_none() {
-            return Err(Invalid::field(
-                "spec.tablestore.tablePrefix",
-                "must be set if existingBackup is Restore, because the default contains the uid \
-                 of the resource",
-            ));
-        }
-        if mode == TablestoreMode::Recovery && table_prefix.is_none() {
-            return Err(Invalid::field(
-                "spec.tablestore.tablePrefix",
-                "must name the backup to restore",
-            ));
-        }
-        let CredentialsSecret {
-            name: secret,
-            access_key_id_key,
-            access_key_secret_key,
-            security_token_key,
-        } = credentials_secret;
-        let settings = settings::Tablestore {
+            times: BackupTimes { retention_hours, verify_interval_hours, target_time },
+        } = backup;
+        let identity = if pod_identity.is_some() { Identity::Pod } else { Identity::Keys };
+        let url = |endpoint: String| endpoint.trim_end_matches('/').to_owned();
+        let settings = BackupSettings {
             mode,
-            endpoint: endpoint.trim_end_matches('/').to_owned(),
-            instance,
-            region,
-            table_prefix: table_prefix.unwrap_or_else(|| default_prefix(namespace, name, uid)),
+            prefix: prefix.unwrap_or_else(|| default_prefix(namespace, name, uid)),
+            tablestore: tablestore.map(|TablestoreInstance { instance, endpoint, region }| {
+                TablestoreLocation { endpoint: url(endpoint), instance, region }
+            }),
+            s3: s3.map(|S3Bucket { bucket, region, endpoint, virtual_hosted_style }| {
+                let endpoint = endpoint.map(url);
+                S3Location { bucket, region, endpoint, virtual_hosted_style, identity }
+            }),
+            gcs: gcs.map(|GcsBucket { bucket, endpoint }| GcsLocation {
+                bucket,
+                endpoint: endpoint.map(url),
+                identity,
+            }),
+            azure: azure.map(|AzureContainer { account, container, endpoint }| AzureLocation {
+                account,
+                container,
+                endpoint: endpoint.map(url),
+                identity,
+            }),
+            directory: None,
             on_recovered,
             takeover,
             existing_backup,
@@ -81,31 +107,93 @@ impl ValidatedTablestore {
                 .unwrap_or_default(),
             // The reconcile sets it after it has read the cluster's Secret.
             stands_in_for: None,
+            retention_hours: retention(&format!("{form}.retentionHours"), retention_hours)?,
+            verify_interval_hours: hours(
+                &format!("{form}.verifyIntervalHours"),
+                verify_interval_hours,
+            )?,
+            target_time,
         };
+        let location = settings.location().map_err(|error| Invalid::field("spec", error))?;
         Ok(Self {
+            form,
             settings,
-            credentials: CredentialsRef {
-                secret,
-                id_key: access_key_id_key,
-                secret_key: access_key_secret_key,
-                token_key: security_token_key,
-            },
+            location,
+            credentials: credentials_secret,
+            pod_identity,
+            ca_secret,
         })
     }
 
     /// Whether a new cluster restores an existing backup.
     pub fn restores_backup(&self) -> bool {
-        self.settings.mode == settings::TablestoreMode::AsyncUpload
-            && self.settings.existing_backup == settings::ExistingBackup::Restore
+        self.settings.mode == TablestoreMode::AsyncUpload
+            && self.settings.existing_backup == ExistingBackup::Restore
     }
 
     /// Whether missing credentials are an error.
     pub fn needs_credentials(&self) -> bool {
-        self.settings.mode != settings::TablestoreMode::Disabled
+        self.settings.mode != TablestoreMode::Disabled
+    }
+
+    pub fn is_tablestore(&self) -> bool {
+        matches!(self.location, Location::Tablestore(_))
+    }
+
+    /// The lowest format version of a new cluster. Below it, the servers would not get the store or
+    /// the target time, and open with other files than the user expects.
+    pub fn first_format(&self) -> Format {
+        let is_older = self.is_tablestore() && self.settings.target_time.is_none();
+        if is_older || self.settings.mode == TablestoreMode::Disabled {
+            Format::V3
+        } else {
+            Format::V4
+        }
     }
 }
 
-/// The default of `tablePrefix`, at most 144 bytes.
+/// Checks the rules that the settings cannot show.
+fn check(form: BackupForm, backup: &Backup, cluster: &str) -> Result<(), Invalid> {
+    if backup.prefix.is_none() && backup.existing_backup == ExistingBackup::Restore {
+        let message = "must be set if existingBackup is Restore, because the default contains the \
+                       uid of the resource";
+        return Err(Invalid::field(form.prefix(), message));
+    }
+    if backup.prefix.is_none() && backup.mode == TablestoreMode::Recovery {
+        return Err(Invalid::field(form.prefix(), "must name the backup to restore"));
+    }
+    if backup.credentials_secret.is_some() == backup.pod_identity.is_some() {
+        let message = "must have either credentialsSecret or podIdentity";
+        return Err(Invalid::field(form.to_string(), message));
+    }
+    let copy = names::tablestore_secret(cluster);
+    for (field, secret) in [
+        ("credentialsSecret", backup.credentials_secret.as_ref().map(|secret| &secret.name)),
+        ("caSecret", backup.ca_secret.as_ref().map(|secret| &secret.name)),
+    ] {
+        if secret == Some(&copy) {
+            return Err(Invalid::field(
+                format!("{form}.{field}.name"),
+                format!("must not be {copy}, which the operator makes: choose another name"),
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn hours(field: &str, number: Option<f64>) -> Result<Option<Hours>, Invalid> {
+    number.map(Hours::try_from).transpose().map_err(|error| Invalid::field(field, error))
+}
+
+/// Converts a retention. 0 becomes `None`, which needs no format version.
+///
+/// # Errors
+/// The number is out of range.
+pub fn retention(field: &str, number: Option<f64>) -> Result<Option<Hours>, Invalid> {
+    Ok(hours(field, number)?.filter(|hours| hours.period().is_some()))
+}
+
+/// The default of the prefix, at most 144 bytes.
 ///
 /// Table names cannot have the characters `-` and `.` of Kubernetes names. The uid distinguishes
 /// names that become equal, and a resource from an earlier one of the same name.
@@ -122,7 +210,19 @@ fn default_prefix(namespace: &str, name: &str, uid: &str) -> String {
 mod tests {
     use super::*;
     use crate::status::backup::tests::upload_spec;
+    use crate::validate::tests::valid;
+    use metafs_crds::MetadataClusterSpec;
     use proptest::prelude::*;
+    use serde_json::json;
+
+    fn validated(
+        spec: Tablestore,
+        namespace: &str,
+        name: &str,
+        uid: &str,
+    ) -> Result<ValidatedBackup, Invalid> {
+        ValidatedBackup::new((BackupForm::Tablestore, spec.into()), namespace, name, uid)
+    }
 
     fn spec(mode: TablestoreMode, table_prefix: Option<&str>) -> Tablestore {
         Tablestore {
@@ -135,36 +235,29 @@ mod tests {
 
     #[test]
     fn a_spec_becomes_settings() {
-        let wanted = ValidatedTablestore::new(
+        let wanted = validated(
             spec(TablestoreMode::AsyncUpload, None),
             "data",
             "my-demo",
             "0b5c9ab9-5d6f-4c53-9d3c-0a3c5b1d2e3f",
         )
         .unwrap();
+        assert_eq!(wanted.settings.prefix, "metafs_data_my_demo_0b5c9ab95d6f4c539d3c0a3c5b1d2e3f");
         assert_eq!(
-            wanted.settings.table_prefix,
-            "metafs_data_my_demo_0b5c9ab95d6f4c539d3c0a3c5b1d2e3f"
+            wanted.settings.tablestore.as_ref().unwrap().endpoint,
+            "https://inst.example.com"
         );
-        assert_eq!(wanted.settings.endpoint, "https://inst.example.com");
         assert!(wanted.needs_credentials());
-        assert_eq!(wanted.credentials.id_key, "accessKeyId");
-        let off = ValidatedTablestore::new(
-            spec(TablestoreMode::Disabled, Some("mine")),
-            "data",
-            "demo",
-            "u",
-        );
+        assert_eq!(wanted.credentials.unwrap().access_key_id_key, "accessKeyId");
+        let off = validated(spec(TablestoreMode::Disabled, Some("mine")), "data", "demo", "u");
         let off = off.unwrap();
-        assert_eq!(off.settings.table_prefix, "mine");
+        assert_eq!(off.settings.prefix, "mine");
         assert!(!off.needs_credentials());
     }
 
     #[test]
     fn a_restore_needs_a_table_prefix() {
-        let recovery = |prefix| {
-            ValidatedTablestore::new(spec(TablestoreMode::Recovery, prefix), "d", "n", "u")
-        };
+        let recovery = |prefix| validated(spec(TablestoreMode::Recovery, prefix), "d", "n", "u");
         assert!(recovery(Some("lost")).is_ok());
         assert!(recovery(None).unwrap_err().to_string().contains("tablePrefix"));
     }
@@ -174,11 +267,49 @@ mod tests {
         let restore = |prefix| {
             let existing_backup = ExistingBackup::Restore;
             let spec = Tablestore { existing_backup, ..spec(TablestoreMode::AsyncUpload, prefix) };
-            ValidatedTablestore::new(spec, "d", "n", "u")
+            validated(spec, "d", "n", "u")
         };
         let restored = restore(Some("mine")).unwrap().settings.existing_backup;
-        assert_eq!(restored, settings::ExistingBackup::Restore);
+        assert_eq!(restored, ExistingBackup::Restore);
         assert!(restore(None).unwrap_err().to_string().contains("tablePrefix"));
+    }
+
+    #[test]
+    fn both_forms_give_servers_of_format_3_the_same_backup_in_tablestore() {
+        let tablestore = spec(TablestoreMode::AsyncUpload, None);
+        let backup = Some(tablestore.clone().into());
+        let moved = valid(MetadataClusterSpec { backup, ..Default::default() });
+        let mut older = MetadataClusterSpec { tablestore: Some(tablestore), ..Default::default() };
+        assert_eq!(moved.settings, valid(older.clone()).settings);
+        assert!(moved.settings.tablestore.is_some());
+
+        older.tablestore_times.retention_hours = Some(48.0);
+        let retaining = valid(older);
+        let (settings, held_back) = retaining.settings_at(Format::V3);
+        assert_eq!((settings, held_back.len()), (moved.settings, 1));
+        let raised = retaining.settings_at(Format::V4).0.backup().unwrap();
+        assert_eq!(raised.retention_hours, Some(Hours::whole(48)));
+    }
+
+    #[test]
+    fn an_object_store_and_undelete_become_settings_of_format_4() {
+        let spec = json!({
+            "undelete": { "retentionHours": 0.5 },
+            "backup": {
+                "mode": "AsyncUpload", "podIdentity": {}, "verifyIntervalHours": 0,
+                "s3": { "bucket": "b", "endpoint": "https://s3.example.com/" },
+            },
+        });
+        let cluster = valid(serde_json::from_value(spec).unwrap());
+        assert_eq!(cluster.settings.undelete_retention().unwrap().as_secs(), 1800);
+        assert_eq!(cluster.settings_at(Format::V3).1.len(), 2);
+        let backup = cluster.backup.unwrap();
+        assert_eq!((backup.first_format(), backup.settings.verify_interval()), (Format::V4, None));
+        let S3Location { endpoint, identity, .. } = backup.settings.s3.unwrap();
+        assert_eq!(
+            (endpoint.as_deref(), identity),
+            (Some("https://s3.example.com"), Identity::Pod)
+        );
     }
 
     proptest! {
@@ -189,9 +320,9 @@ mod tests {
             uid in "[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}",
         ) {
             let tablestore = spec(TablestoreMode::AsyncUpload, None);
-            let wanted = ValidatedTablestore::new(tablestore, &namespace, &name, &uid).unwrap();
+            let wanted = validated(tablestore, &namespace, &name, &uid).unwrap();
             let settings = metafs_namespace::Settings {
-                tablestore: Some(wanted.settings),
+                backup: Some(wanted.settings),
                 ..metafs_namespace::Settings::default()
             };
             prop_assert!(settings.check().is_ok());

@@ -7,7 +7,7 @@ use metafs_crds::quantity::InvalidQuantity;
 pub enum Invalid {
     #[error("{field}: {message}")]
     Field {
-        field: &'static str,
+        field: String,
         /// What to change.
         message: String,
     },
@@ -19,7 +19,7 @@ pub enum Invalid {
 }
 
 impl Invalid {
-    pub fn field(field: &'static str, message: impl Into<String>) -> Self {
-        Invalid::Field { field, message: message.into() }
+    pub fn field(field: impl Into<String>, message: impl Into<String>) -> Self {
+        Invalid::Field { field: field.into(), message: message.into() }
     }
 }

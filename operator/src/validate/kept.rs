@@ -23,7 +23,12 @@ const KEPT: &[(&str, Protects)] = &[
     ("spec.limits.minBlockSizeBytes", |bytes| *bytes != 0),
     ("spec.emptyTrash", |empties| *empties == false),
     ("spec.security", |security| *security != json!({})),
+    ("spec.undelete.retentionHours", |hours| hours.as_f64() > Some(0.0)),
+    (BACKUP, |backup| backup["mode"] != "Disabled"),
+    (TABLESTORE_RETENTION, |hours| hours.as_f64() > Some(0.0)),
 ];
+const BACKUP: &str = "spec.backup";
+const TABLESTORE_RETENTION: &str = "spec.tablestore.retentionHours";
 
 /// Returns the spec with the recorded values of its absent fields, and updates `recorded` with the
 /// present ones.
@@ -35,6 +40,8 @@ pub fn complete(
     recorded: &mut BTreeMap<String, String>,
 ) -> Result<MetadataClusterSpec, Invalid> {
     let mut spec = spec.clone();
+    // No rollback adds or removes spec.tablestore.
+    recorded.remove(if spec.tablestore.is_some() { BACKUP } else { TABLESTORE_RETENTION });
     for &(path, protects) in KEPT {
         let unreadable = |error| {
             Invalid::field(path, format!("its kept value is unreadable ({error}): set the field"))
@@ -78,6 +85,25 @@ mod tests {
         // A wait of 0 is not kept for the next upgrade.
         assert_eq!(complete(&pruned, &mut recorded).unwrap(), pruned);
         assert_eq!(recorded, of_newer_operator);
+    }
+
+    #[test]
+    fn a_backup_outlasts_a_rollback_but_not_a_move_or_the_mode_disabled() {
+        let (mut recorded, none) = (BTreeMap::new(), MetadataClusterSpec::default());
+        let mut completed = |spec: &MetadataClusterSpec| complete(spec, &mut recorded).unwrap();
+        let tablestore = Some(crate::status::backup::tests::upload_spec());
+        let mut moved =
+            MetadataClusterSpec { backup: tablestore.clone().map(Into::into), ..none.clone() };
+        let older = MetadataClusterSpec { tablestore, ..none.clone() };
+        let mut retaining = older.clone();
+        retaining.tablestore_times.retention_hours = Some(48.0);
+        for (declared, pruned) in [(&moved, &none), (&retaining, &older), (&moved, &none)] {
+            assert_eq!(completed(declared), *declared);
+            assert_eq!(completed(pruned), *declared);
+        }
+        moved.backup.as_mut().unwrap().mode = metafs_crds::TablestoreMode::Disabled;
+        assert_eq!(completed(&moved), moved);
+        assert_eq!(completed(&none), none);
     }
 
     #[test]

@@ -26,12 +26,12 @@ use metafs_crds::{
 };
 use metafs_namespace::Settings;
 
-use self::backup::ValidatedTablestore;
+use self::backup::ValidatedBackup;
 use self::datanodes::ValidatedDataNodes;
 use self::invalid::Invalid;
+use crate::config;
 use crate::security_state::SecurityState;
 use crate::upgrade_record::UpgradeRecord;
-use crate::{config, names};
 
 /// Endings of the names of Services and StatefulSets.
 const NAME_SUFFIXES: [&str; 5] = ["-members", "-active", "-observers", "-read", "-datanode"];
@@ -101,7 +101,7 @@ pub struct ValidatedCluster {
     pub cluster_domain: String,
     /// The declared settings. Servers get [`Self::settings_at`].
     pub settings: Settings,
-    pub tablestore: Option<ValidatedTablestore>,
+    pub backup: Option<ValidatedBackup>,
     /// The user asked to reset forced roles ([`metafs_crds::RESTORE_ROLES_ANNOTATION`]).
     pub restore_roles: bool,
 }
@@ -115,9 +115,9 @@ impl ValidatedCluster {
         (limited, held_back)
     }
 
-    /// Name of the user's Secret with credentials for Tablestore.
+    /// Name of the user's Secret with credentials for the backup.
     pub fn credentials_secret(&self) -> Option<&str> {
-        Some(&self.tablestore.as_ref()?.credentials.secret)
+        Some(&self.backup.as_ref()?.credentials.as_ref()?.name)
     }
 }
 
@@ -164,7 +164,10 @@ pub fn validate(
         limits,
         defaults,
         leases,
+        backup,
         tablestore,
+        tablestore_times,
+        undelete,
         trash_interval_minutes,
         empty_trash,
         trash_checkpoint_interval_minutes,
@@ -205,16 +208,9 @@ pub fn validate(
     )?;
     let storage_bytes = quantity::value(&storage.size)?;
     let nameservice = nameservice.unwrap_or_else(|| name.clone());
-    let tablestore = tablestore
-        .map(|tablestore| ValidatedTablestore::new(tablestore, &namespace, &name, &uid))
+    let backup = backup::declared(backup, tablestore, tablestore_times)?
+        .map(|declared| ValidatedBackup::new(declared, &namespace, &name, &uid))
         .transpose()?;
-    let reserved = names::tablestore_secret(&name);
-    if tablestore.as_ref().is_some_and(|tablestore| tablestore.credentials.secret == reserved) {
-        return Err(Invalid::field(
-            "spec.tablestore.credentialsSecret.name",
-            format!("must not be {reserved}, which the operator makes: choose another name"),
-        ));
-    }
     let settings = settings::SettingsSpec {
         generation: settings::generation(created.0.as_second(), generation),
         nameservice: &nameservice,
@@ -230,7 +226,8 @@ pub fn validate(
         trash_checkpoint_interval_minutes,
         access_time_precision_milliseconds,
         audit_log,
-        tablestore: tablestore.as_ref().map(|tablestore| tablestore.settings.clone()),
+        backup: backup.as_ref().map(|backup| backup.settings.clone()),
+        undelete,
     }
     .into_settings()?;
     Ok(ValidatedCluster {
@@ -274,7 +271,7 @@ pub fn validate(
         installation: config.installation.clone(),
         cluster_domain: config.cluster_domain.clone(),
         settings,
-        tablestore,
+        backup,
         restore_roles: cluster.annotations().contains_key(metafs_crds::RESTORE_ROLES_ANNOTATION),
     })
 }

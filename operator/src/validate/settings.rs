@@ -4,11 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use metafs_admin_api::Format;
-use metafs_crds::{Defaults, Leases, Limits, Permissions, ProxyUser, User};
+use metafs_crds::{Defaults, Leases, Limits, Permissions, ProxyUser, Undelete, User};
 use metafs_namespace::Settings;
 use metafs_namespace::principal::check_name;
-use metafs_namespace::settings::{self, MAX_INLINE_LIMIT, Tablestore};
+use metafs_namespace::settings::{self, BackupSettings, MAX_INLINE_LIMIT, UndeleteSettings};
 
+use super::backup::retention;
 use super::invalid::Invalid;
 use crate::names::{self, Group};
 
@@ -29,7 +30,8 @@ pub struct SettingsSpec<'a> {
     pub trash_checkpoint_interval_minutes: Option<u32>,
     pub access_time_precision_milliseconds: Option<u64>,
     pub audit_log: bool,
-    pub tablestore: Option<Tablestore>,
+    pub backup: Option<BackupSettings>,
+    pub undelete: Option<Undelete>,
 }
 
 impl SettingsSpec<'_> {
@@ -65,7 +67,8 @@ impl SettingsSpec<'_> {
             // The schema limits the number of characters, and the servers the number of bytes.
             check_name(name).map_err(|error| Invalid::field("spec.permissions", error.message))?;
         }
-        let settings = Settings {
+        let kept_for = self.undelete.map(|undelete| undelete.retention_hours);
+        let mut settings = Settings {
             generation: self.generation,
             nameservice: self.nameservice.to_owned(),
             superuser,
@@ -94,8 +97,12 @@ impl SettingsSpec<'_> {
             trash_checkpoint_interval_minutes: self
                 .trash_checkpoint_interval_minutes
                 .filter(|minutes| *minutes != 0),
-            tablestore: self.tablestore,
+            undelete: retention("spec.undelete.retentionHours", kept_for)?
+                .map(|retention_hours| UndeleteSettings { retention_hours }),
+            tablestore: None,
+            backup: None,
         };
+        settings.set_backup(self.backup);
         // The servers check the settings too. An error here reaches the user sooner.
         settings.check().map_err(|error| Invalid::field("spec", error.to_string()))?;
         Ok(settings)

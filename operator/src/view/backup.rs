@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use metafs_admin_api::{
-    BackupOwner, BackupStatus, Problem, ProblemReport, RecoveryState, RecoveryStatus, Role, Status,
-    UploadPhase, UploadStatus,
+    BackupOwner, BackupStatus, BackupVerification, Problem, ProblemReport, RecoveryState,
+    RecoveryStatus, RestoredBlocks, Role, Status, UploadPhase, UploadStatus,
 };
 use metafs_namespace::settings::TablestoreMode;
 
@@ -46,6 +46,12 @@ impl<'a> ReportedBackup<'a> {
         self.leader_backup()?.upload.as_ref()
     }
 
+    /// The verifications, once the leader owns the backup and knows their results.
+    pub fn verification(&self) -> Option<&'a BackupVerification> {
+        let owns = matches!(self.upload()?.phase, UploadPhase::Backfill | UploadPhase::Tailing);
+        self.leader_backup()?.verification.as_ref().filter(|_| owns)
+    }
+
     /// The restore. Its state is replicated, so any member can report it.
     pub fn recovery(&self) -> Option<&'a RecoveryStatus> {
         self.replicated?.recovery.as_ref()
@@ -74,6 +80,9 @@ pub fn persistent(problem: Option<&ProblemReport>) -> Option<&ProblemReport> {
         | Problem::Damaged
         | Problem::Mismatch
         | Problem::NewerFormat
+        | Problem::BucketMissing
+        | Problem::UnsafeStore
+        | Problem::TargetTimeRefused
         | Problem::Other => true,
     })
 }
@@ -99,6 +108,9 @@ pub struct TriggerState {
     mode: Option<TablestoreMode>,
     read_only: bool,
     closed: bool,
+    has_window: bool,
+    verified_ms: Option<i64>,
+    is_damaged: bool,
     upload: Option<UploadTriggerState>,
     recovery: Option<RecoveryTriggerState>,
 }
@@ -120,6 +132,7 @@ struct RecoveryTriggerState {
     percent: u8,
     problem: Option<Problem>,
     source: Option<BackupOwner>,
+    blocks: Option<RestoredBlocks>,
 }
 
 impl TriggerState {
@@ -127,6 +140,7 @@ impl TriggerState {
         let backup = status.backup.as_ref();
         let upload = backup.and_then(|backup| backup.upload.as_ref());
         let recovery = backup.and_then(|backup| backup.recovery.as_ref());
+        let verification = backup.and_then(|backup| backup.verification.as_ref());
         let kind = |problem: &Option<ProblemReport>| {
             persistent(problem.as_ref()).map(|report| report.kind)
         };
@@ -138,6 +152,9 @@ impl TriggerState {
             mode: backup.map(|backup| backup.mode),
             read_only: backup.is_some_and(|backup| backup.read_only),
             closed: backup.is_some_and(|backup| backup.closed),
+            has_window: backup.is_some_and(|backup| backup.window.is_some()),
+            verified_ms: verification.and_then(|verification| verification.last_success_ms),
+            is_damaged: verification.is_some_and(|verification| verification.damage.is_some()),
             upload: upload.map(|upload| UploadTriggerState {
                 phase: upload.phase,
                 synced: upload.synced,
@@ -152,6 +169,7 @@ impl TriggerState {
                 percent: coarse_percent(recovery.progress.percent),
                 problem: kind(&recovery.problem),
                 source: recovery.source.clone(),
+                blocks: recovery.blocks,
             }),
         }
     }

@@ -19,6 +19,7 @@ use metafs_namespace::settings::DeclaredRole;
 use self::datanodes::DataNodesView;
 use self::security::SecurityView;
 use self::upgrade::UpgradeView;
+use crate::backup_form::BackupForm;
 use crate::names::Group;
 
 pub use self::pod::PodView;
@@ -65,6 +66,7 @@ pub struct View {
     pub record: FormationRecord,
     /// The spec asks to restore an existing backup into a new cluster.
     pub restores_backup: bool,
+    pub backup_form: BackupForm,
     /// All ordinals that are declared, or have a pod or a volume. The voters come first, each group
     /// in ascending order.
     pub members: Vec<MemberView>,
@@ -79,7 +81,7 @@ pub struct View {
     pub continue_from: Option<NodeId>,
     /// The backup, or why it is not known. `None`: no server was asked.
     pub stored_backup: Option<Result<StoredBackup, String>>,
-    /// Version of the Secret with credentials for Tablestore, if it exists.
+    /// Version of the Secret with credentials for the backup, if it exists.
     pub credentials_version: Option<String>,
     /// `None`: the cluster has no DataNodes.
     pub datanodes: Option<DataNodesView>,

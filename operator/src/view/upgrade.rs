@@ -11,6 +11,8 @@ pub struct UpgradeView {
     pub pin: Option<Format>,
     /// The format version of [`crate::format_lock`].
     pub lock: Format,
+    /// The lowest format version with which a new cluster may start.
+    pub lowest_first: Format,
     /// The format version in the status of the resource.
     pub last_format: Format,
     /// How long the operator has waited for the raise, according to the status of the resource.

@@ -63,6 +63,9 @@ fn uploading(upload: UploadStatus) -> BackupStatus {
         mode: settings::TablestoreMode::AsyncUpload,
         read_only: false,
         closed: false,
+        location: String::new(),
+        window: None,
+        verification: None,
         upload: Some(upload),
         recovery: None,
     }
@@ -73,6 +76,9 @@ fn recovering(state: RecoveryState) -> BackupStatus {
         mode: settings::TablestoreMode::Recovery,
         read_only: true,
         closed: false,
+        location: String::new(),
+        window: None,
+        verification: None,
         upload: None,
         recovery: Some(RecoveryStatus {
             state,
@@ -90,6 +96,8 @@ fn recovering(state: RecoveryState) -> BackupStatus {
             not_uploaded_entries: Some(0),
             started_ms: Some(1_700_000_001_000),
             finished_ms: None,
+            target_time_ms: None,
+            blocks: None,
         }),
     }
 }
@@ -231,6 +239,9 @@ async fn changed_credentials_are_copied_without_a_restart() {
             mode: settings::TablestoreMode::AsyncUpload,
             read_only: false,
             closed: false,
+            location: String::new(),
+            window: None,
+            verification: None,
             upload: None,
             recovery: None,
         },
@@ -414,5 +425,33 @@ async fn recovery_is_part_of_the_first_settings() {
         harness.event("demo", reason).await;
     }
     assert_eq!(pod_uids(&harness, "demo").await, uids, "a pod was restarted");
+    harness.finish(vec![operator]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an API server"]
+async fn volumes_are_deleted_only_after_the_last_upload() {
+    let harness = Harness::new().await;
+    let operator = harness.operator("one").await;
+    let mut with_backup = spec(1);
+    with_backup.backup = Some(tablestore_spec(TablestoreMode::AsyncUpload).into());
+    with_backup.volume_retention = metafs_crds::VolumeRetention::Delete;
+    let up_to = |checkpoint_index| {
+        uploading(UploadStatus { checkpoint_index, ..upload(UploadPhase::Tailing) })
+    };
+    harness.servers().set_backup("demo", up_to(0));
+    harness.create("demo", with_backup).await;
+    harness.ready("demo").await;
+    let resources = harness.api::<MetadataCluster>();
+    resources.delete("demo", &DeleteParams::default()).await.unwrap();
+    let sets = harness.api::<k8s_openapi::api::apps::v1::StatefulSet>();
+    let stopped = || {
+        until("the StatefulSet to be deleted", || async {
+            sets.get_opt("demo").await.unwrap().map_or(Ok(()), |_| Err("it exists"))
+        })
+    };
+    assert!(tokio::time::timeout(Duration::from_secs(3), stopped()).await.is_err());
+    harness.servers().set_backup("demo", up_to(u64::MAX));
+    tokio::time::timeout(REACTION_TIMEOUT, stopped()).await.unwrap();
     harness.finish(vec![operator]).await;
 }

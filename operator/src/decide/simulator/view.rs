@@ -32,6 +32,7 @@ impl Simulator {
             template_observed: true,
             record: self.record.clone(),
             restores_backup: self.restores_backup,
+            backup_form: Default::default(),
             members: ordinals.into_iter().map(|ordinal| self.member_view(ordinal)).collect(),
             settings_generation: SETTINGS_GENERATION,
             restore_roles: false,
@@ -169,6 +170,7 @@ impl Simulator {
             forced_roles: self.forced.clone(),
             backup: self.backup.clone(),
             trash: None,
+            undelete: None,
             namespace: NamespaceStats {
                 directories: 1,
                 files: self.files,

@@ -5,6 +5,7 @@ use std::time::Duration;
 use metafs_admin_api::{Build, Format, FormatRange, Status};
 
 use super::{formed, run_until_ready};
+use crate::decide::simulator::Simulator;
 use crate::decide::{Housekeeping, Reason, Step, decide, format};
 use crate::view::View;
 use crate::view::upgrade::{ImageAnswer, NextImage};
@@ -151,4 +152,19 @@ fn an_old_image_is_refused_while_no_server_answers() {
         (view.upgrade.lock, view.upgrade.last_format) = (Format(lock), Format(last));
         assert_eq!(decide(&view).housekeeping.contains(&Housekeeping::AcceptImage), accepted);
     }
+}
+
+#[test]
+fn no_cluster_is_formed_with_a_format_that_lacks_its_backup() {
+    let mut simulator = Simulator::new(3);
+    (0..5).for_each(|_| simulator.tick());
+    let mut view = simulator.view();
+    view.upgrade.lowest_first = Format::V4;
+    let decision = decide(&view);
+    assert_eq!((decision.reason, decision.step), (Reason::FormatTooLow, None));
+    // The user declares a newer image.
+    view.members[0].pod.as_mut().unwrap().outdated = true;
+    assert!(matches!(decide(&view).step, Some(Step::Restart { .. })));
+    servers(&mut view).for_each(|server| server.supported_formats.newest = Format::V4);
+    assert!(matches!(decide(&view).step, Some(Step::RecordFormation { .. })));
 }

@@ -1,5 +1,5 @@
-//! The conditions Synced, Uploading, Recovered, ReadOnly and RemoteFenced. They exist only with
-//! `spec.tablestore`.
+//! The conditions Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. They
+//! exist only with a declared backup.
 //!
 //! Synced, Uploading and RemoteFenced come from the present leader, after it has applied the
 //! present spec. So `kubectl wait` never returns because of an outdated status. Recovered and
@@ -8,14 +8,16 @@
 //! Messages have no numbers that change all the time. Those are in [`crate::status::backup::fields`].
 
 use metafs_admin_api::{
-    Backup, BackupOwner, Problem, ProblemReport, RecoveryState, RecoveryStatus, UploadPhase,
-    UploadStatus,
+    Backup, BackupOwner, Problem, ProblemReport, RecoveryState, RecoveryStatus, RestoredBlocks,
+    UploadPhase, UploadStatus,
 };
 use metafs_crds::{MetadataClusterStatus, condition};
 use metafs_namespace::settings::TablestoreMode;
 
+use super::verification;
+use crate::backup_form::BackupForm;
 use crate::status::condition::ConditionValue;
-use crate::validate::backup::ValidatedTablestore;
+use crate::validate::backup::ValidatedBackup;
 use crate::view::backup::{ReportedBackup, is_far_behind, persistent};
 
 /// Another cluster owns the backup and is alive.
@@ -30,11 +32,19 @@ pub const LAGGING: &str = "Lagging";
 pub const FAR_BEHIND: &str = "FarBehind";
 /// Another cluster has taken the backup over.
 pub const TAKEN_OVER: &str = "TakenOver";
+/// The target time cannot be restored.
+pub const TARGET_TIME_REFUSED: &str = "TargetTimeRefused";
+/// [`Problem::Other`] of an object store.
+pub const STORE_ERROR: &str = "StoreError";
 
 /// What the conditions depend on, apart from the servers' reports.
 #[derive(Clone, Copy, Debug)]
 pub struct ConditionInputs<'a> {
-    pub tablestore: &'a ValidatedTablestore,
+    pub backup: &'a ValidatedBackup,
+    /// Whether the servers get the backup only after a raise of the format version.
+    pub is_held_back: bool,
+    /// Number of declared DataNodes.
+    pub datanodes: u32,
     /// What is wrong with the user's Secret.
     pub credentials_error: Option<&'a str>,
     /// Why the servers reject the present spec.
@@ -42,17 +52,18 @@ pub struct ConditionInputs<'a> {
     pub previous: Option<&'a MetadataClusterStatus>,
 }
 
-/// Returns the five conditions with their types.
+/// Returns the conditions with their types.
 pub fn conditions(
     reported: &ReportedBackup<'_>,
     inputs: ConditionInputs<'_>,
-) -> [(&'static str, ConditionValue); 5] {
+) -> [(&'static str, ConditionValue); 6] {
     [
         (condition::SYNCED, synced(reported, inputs)),
         (condition::UPLOADING, uploading(reported, inputs)),
         (condition::RECOVERED, recovered(reported, inputs)),
-        (condition::READ_ONLY, read_only(reported)),
+        (condition::READ_ONLY, read_only(reported, inputs)),
         (condition::REMOTE_FENCED, fenced(reported, inputs)),
+        (condition::BACKUP_VERIFIED, verification::condition(reported, inputs.previous)),
     ]
 }
 
@@ -71,12 +82,15 @@ pub fn problem_reason(problem: Problem) -> &'static str {
         Problem::Damaged => "Damaged",
         Problem::Mismatch => "Mismatch",
         Problem::NewerFormat => "NewerFormat",
+        Problem::BucketMissing => "BucketMissing",
+        Problem::UnsafeStore => "UnsafeStore",
+        Problem::TargetTimeRefused => TARGET_TIME_REFUSED,
         Problem::Other => "TablestoreError",
     }
 }
 
 /// All results of [`problem_reason`].
-pub const PROBLEMS: [&str; 13] = [
+pub const PROBLEMS: [&str; 16] = [
     "CredentialsMissing",
     "CredentialsRefused",
     "PermissionDenied",
@@ -89,11 +103,18 @@ pub const PROBLEMS: [&str; 13] = [
     "Damaged",
     "Mismatch",
     "NewerFormat",
+    "BucketMissing",
+    "UnsafeStore",
+    TARGET_TIME_REFUSED,
     "TablestoreError",
 ];
 
-fn problem(ProblemReport { kind, message, seconds: _ }: &ProblemReport) -> ConditionValue {
-    ConditionValue::new(false, problem_reason(*kind), message)
+fn problem(report: &ProblemReport, backup: &ValidatedBackup) -> ConditionValue {
+    let reason = match report.kind {
+        Problem::Other if !backup.is_tablestore() => STORE_ERROR,
+        kind => problem_reason(kind),
+    };
+    ConditionValue::new(false, reason, &report.message)
 }
 
 fn credentials_missing(message: &str) -> ConditionValue {
@@ -104,6 +125,11 @@ fn credentials_missing(message: &str) -> ConditionValue {
 fn no_report(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Option<ConditionValue> {
     if reported.leader.is_none() {
         return Some(no_leader());
+    }
+    if inputs.is_held_back {
+        let message = "The backup starts after the raise of the format version (condition \
+                       FormatCurrent). Nothing is uploaded.";
+        return Some(ConditionValue::new(false, "FormatTooLow", message));
     }
     let is_outdated = !reported.settings_applied && inputs.settings_error.is_none();
     if is_outdated && !keeps_uploading(reported, inputs) {
@@ -126,7 +152,7 @@ fn no_leader() -> ConditionValue {
 /// is Disabled.
 fn keeps_uploading(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> bool {
     let uploads = |mode: TablestoreMode| mode == TablestoreMode::AsyncUpload;
-    uploads(inputs.tablestore.settings.mode)
+    uploads(inputs.backup.settings.mode)
         && reported.leader_backup().is_some_and(|backup| uploads(backup.mode))
 }
 
@@ -149,7 +175,7 @@ fn upload<'a>(
             return Err(ConditionValue::new(false, "Recovering", message));
         }
         Some(TablestoreMode::Disabled) | None => {
-            let message = "spec.tablestore.mode is Disabled. Nothing is uploaded.";
+            let message = format!("{}.mode is Disabled. Nothing is uploaded.", inputs.backup.form);
             return Err(ConditionValue::new(false, "Disabled", message));
         }
     }
@@ -161,26 +187,29 @@ fn upload<'a>(
 
 /// Returns what prevents the upload.
 fn upload_blocker(upload: &UploadStatus, inputs: ConditionInputs<'_>) -> Option<ConditionValue> {
-    let owner = upload.owner.as_ref();
+    let (owner, form) = (upload.owner.as_ref(), inputs.backup.form);
     match upload.phase {
         UploadPhase::Fenced => {
-            return Some(ConditionValue::new(false, "Fenced", taken_over(owner)));
+            return Some(ConditionValue::new(false, "Fenced", taken_over(owner, form)));
         }
         UploadPhase::WaitingForOwner => {
-            return Some(ConditionValue::new(false, WAITING_FOR_OWNER, waiting_for(owner)));
+            return Some(ConditionValue::new(false, WAITING_FOR_OWNER, waiting_for(owner, form)));
         }
         UploadPhase::BackupExists => {
-            return Some(ConditionValue::new(false, BACKUP_EXISTS, backup_exists(upload, false)));
+            return Some(ConditionValue::new(
+                false,
+                BACKUP_EXISTS,
+                backup_exists(upload, form, false),
+            ));
         }
         UploadPhase::Starting
         | UploadPhase::TakingOver
         | UploadPhase::Backfill
         | UploadPhase::Tailing => {}
     }
-    inputs
-        .credentials_error
-        .map(credentials_missing)
-        .or_else(|| persistent(upload.problem.as_ref()).map(problem))
+    inputs.credentials_error.map(credentials_missing).or_else(|| {
+        persistent(upload.problem.as_ref()).map(|report| problem(report, inputs.backup))
+    })
 }
 
 fn synced(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
@@ -189,7 +218,7 @@ fn synced(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Conditi
         Err(value) => return value,
     };
     if upload.synced {
-        let message = "Everything that was acknowledged until 5 seconds ago is in Tablestore.";
+        let message = "Everything that was acknowledged until 5 seconds ago is in the backup.";
         return ConditionValue::new(true, "Synced", message);
     }
     if let Some(blocker) = upload_blocker(upload, inputs) {
@@ -208,7 +237,7 @@ fn synced(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Conditi
         | UploadPhase::TakingOver
         | UploadPhase::WaitingForOwner
         | UploadPhase::BackupExists
-        | UploadPhase::Fenced => ("Starting", "The leader is inspecting Tablestore."),
+        | UploadPhase::Fenced => ("Starting", "The leader is inspecting the store."),
     };
     ConditionValue::new(false, reason, message)
 }
@@ -244,7 +273,7 @@ fn uploading(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
         | UploadPhase::WaitingForOwner
         | UploadPhase::BackupExists
         | UploadPhase::Fenced => {
-            ConditionValue::new(false, "Starting", "The leader is inspecting Tablestore.")
+            ConditionValue::new(false, "Starting", "The leader is inspecting the store.")
         }
     }
 }
@@ -255,15 +284,17 @@ fn recovered(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
     let (reason, message) = match state {
         RecoveryState::Finished => return finished(),
         RecoveryState::Failed => match report {
-            Some(report) => return problem(report),
+            Some(report) => return problem(report, inputs.backup),
             None => ("Failed", "The restore failed. See the leader's log for the cause."),
         },
         RecoveryState::Waiting => match persistent(report.as_ref()) {
-            Some(report) if inputs.credentials_error.is_none() => return problem(report),
+            Some(report) if inputs.credentials_error.is_none() => {
+                return problem(report, inputs.backup);
+            }
             _ => return waiting(inputs, source.as_ref()),
         },
         RecoveryState::Loading | RecoveryState::Verifying => match persistent(report.as_ref()) {
-            Some(report) => return problem(report),
+            Some(report) => return problem(report, inputs.backup),
             None if *state == RecoveryState::Loading => {
                 ("Loading", "The servers are reading the backup and do not serve clients yet.")
             }
@@ -275,7 +306,7 @@ fn recovered(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
 
 /// The condition Recovered while no server reports a restore.
 fn no_recovery(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
-    let is_declared = inputs.tablestore.settings.mode == TablestoreMode::Recovery;
+    let is_declared = inputs.backup.settings.mode == TablestoreMode::Recovery;
     match (reported.leader, reported.replicated) {
         // A finished restore stays finished, even while no server answers.
         (None, _) if was_recovered(inputs.previous) => finished(),
@@ -296,7 +327,9 @@ fn finished() -> ConditionValue {
 fn waiting(inputs: ConditionInputs<'_>, source: Option<&BackupOwner>) -> ConditionValue {
     match (inputs.credentials_error, source) {
         (Some(error), _) => credentials_missing(error),
-        (None, Some(_)) => ConditionValue::new(false, WAITING_FOR_OWNER, waiting_for(source)),
+        (None, Some(_)) => {
+            ConditionValue::new(false, WAITING_FOR_OWNER, waiting_for(source, inputs.backup.form))
+        }
         (None, None) => ConditionValue::new(false, "Waiting", "The restore has not begun yet."),
     }
 }
@@ -307,7 +340,7 @@ fn was_recovered(previous: Option<&MetadataClusterStatus>) -> bool {
     })
 }
 
-fn read_only(reported: &ReportedBackup<'_>) -> ConditionValue {
+fn read_only(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
     let Some(backup) = reported.replicated else {
         return match reported.leader {
             Some(_) => ConditionValue::unknown("NotReported", "The leader reports no restore."),
@@ -318,11 +351,16 @@ fn read_only(reported: &ReportedBackup<'_>) -> ConditionValue {
         return ConditionValue::new(false, "Writable", "The cluster accepts writes.");
     }
     let (reason, message) = match backup.recovery.as_ref().map(|recovery| recovery.state) {
-        Some(RecoveryState::Finished) => (
-            "RecoveryFinished",
-            "The restore has finished. Writes fail with error 25021 until spec.tablestore.mode is \
-             AsyncUpload or Disabled.",
-        ),
+        Some(RecoveryState::Finished) => {
+            let blocks = backup.recovery.as_ref().and_then(|recovery| recovery.blocks);
+            let message = format!(
+                "The restore has finished. Writes fail with error 25021 until {}.mode is \
+                 AsyncUpload or Disabled.{}",
+                inputs.backup.form,
+                cost_of_opening(blocks, inputs)
+            );
+            return ConditionValue::new(true, "RecoveryFinished", message);
+        }
         Some(RecoveryState::Failed) => (
             "RecoveryFailed",
             "The restore failed. See the condition Recovered for the cause and what to do.",
@@ -334,14 +372,37 @@ fn read_only(reported: &ReportedBackup<'_>) -> ConditionValue {
     ConditionValue::new(true, reason, message)
 }
 
+/// Says what has become of the blocks since the restored time, after a space.
+fn cost_of_opening(blocks: Option<RestoredBlocks>, inputs: ConditionInputs<'_>) -> String {
+    match blocks {
+        None if inputs.backup.settings.restores_to_a_time() => {
+            " The leader has not counted lost and orphaned blocks yet.".into()
+        }
+        Some(blocks) if blocks != RestoredBlocks::default() => {
+            let (reported, declared) = (blocks.reported_datanodes, u64::from(inputs.datanodes));
+            format!(
+                " Files that have lost blocks: {}. Files that will lose later appends: {}. Newer \
+                 blocks that will become orphans: {}. {reported} of {} DataNodes have reported.",
+                blocks.files_with_lost_blocks,
+                blocks.files_to_cut_back,
+                blocks.orphaned_blocks,
+                declared.max(reported)
+            )
+        }
+        _ => String::new(),
+    }
+}
+
 fn fenced(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
     if let Some(no_report) = no_report(reported, inputs) {
         return no_report;
     }
     match reported.upload() {
-        Some(upload) if upload.phase == UploadPhase::Fenced => {
-            ConditionValue::new(true, TAKEN_OVER, taken_over(upload.owner.as_ref()))
-        }
+        Some(upload) if upload.phase == UploadPhase::Fenced => ConditionValue::new(
+            true,
+            TAKEN_OVER,
+            taken_over(upload.owner.as_ref(), inputs.backup.form),
+        ),
         _ => {
             let message = "No other cluster has taken the backup over.";
             ConditionValue::new(false, "NotFenced", message)
@@ -359,27 +420,27 @@ fn owner_name(owner: Option<&BackupOwner>) -> String {
     }
 }
 
-fn waiting_for(owner: Option<&BackupOwner>) -> String {
+fn waiting_for(owner: Option<&BackupOwner>, form: BackupForm) -> String {
     format!(
-        "{} owns the backup and is alive. Stop that cluster, or set another \
-         spec.tablestore.tablePrefix for this one, or set spec.tablestore.takeover to true to take \
-         the backup over.",
-        owner_name(owner)
+        "{} owns the backup and is alive. Stop that cluster, or set another {} for this one, or \
+         set {form}.takeover to true to take the backup over.",
+        owner_name(owner),
+        form.prefix()
     )
 }
 
-fn taken_over(owner: Option<&BackupOwner>) -> String {
+fn taken_over(owner: Option<&BackupOwner>, form: BackupForm) -> String {
     format!(
         "{} has taken over the backup, so this cluster stopped uploading. Set \
-         spec.tablestore.mode to Disabled. Or, to take the backup back, stop that cluster and set \
-         spec.tablestore.takeover to true.",
+         {form}.mode to Disabled. Or, to take the backup back, stop that cluster and set \
+         {form}.takeover to true.",
         owner_name(owner)
     )
 }
 
 /// Describes the existing backup, and what to do about it. `closed`: the new cluster serves no
 /// client yet.
-fn backup_exists(upload: &UploadStatus, closed: bool) -> String {
+fn backup_exists(upload: &UploadStatus, form: BackupForm, closed: bool) -> String {
     let (origin, id) = match &upload.existing_backup {
         Some(Backup { cluster_id, cluster_name, .. }) if cluster_name.is_empty() => {
             (format!("cluster {cluster_id}"), cluster_id.as_str())
@@ -390,19 +451,21 @@ fn backup_exists(upload: &UploadStatus, closed: bool) -> String {
         None => ("another cluster".into(), "its id"),
     };
     let found = format!(
-        "Tablestore has a backup of {origin} with this tablePrefix \
-         (status.tablestore.existingBackup), and it is not replaced."
+        "The store has a backup of {origin} with this prefix (status.{}.existingBackup), and it is \
+         not replaced.",
+        form.section()
     );
     if closed {
         format!(
-            "{found} No client is served until you decide: set spec.tablestore.existingBackup to \
-             Restore to restore the backup, or set spec.tablestore.replaceBackupOf to {id} to give \
+            "{found} No client is served until you decide: set {form}.existingBackup to \
+             Restore to restore the backup, or set {form}.replaceBackupOf to {id} to give \
              it up."
         )
     } else {
         format!(
-            "{found} Set spec.tablestore.replaceBackupOf to {id} to give the backup up. Or set the \
-             mode to Disabled, change tablePrefix, and set the mode again."
+            "{found} Set {form}.replaceBackupOf to {id} to give the backup up. Or set the \
+             mode to Disabled, change {}, and set the mode again.",
+            form.prefix()
         )
     }
 }
@@ -410,20 +473,25 @@ fn backup_exists(upload: &UploadStatus, closed: bool) -> String {
 /// Returns why a new cluster serves no client yet. `None`: it does, or has another reason.
 pub fn closed(
     reported: &ReportedBackup<'_>,
+    backup: Option<&ValidatedBackup>,
     credentials_error: Option<&str>,
 ) -> Option<ConditionValue> {
+    let backup = backup?;
+    let form = backup.form;
     reported.replicated.filter(|backup| backup.closed)?;
     let upload = reported.upload();
     if let Some(upload) = upload.filter(|upload| upload.phase == UploadPhase::BackupExists) {
-        return Some(ConditionValue::new(false, BACKUP_EXISTS, backup_exists(upload, true)));
+        return Some(ConditionValue::new(false, BACKUP_EXISTS, backup_exists(upload, form, true)));
     }
-    let problem = persistent(upload.and_then(|upload| upload.problem.as_ref())).map(problem);
-    let cause = credentials_error.map(credentials_missing).or(problem);
+    let report = persistent(upload.and_then(|upload| upload.problem.as_ref()));
+    let cause =
+        credentials_error.map(credentials_missing).or(report.map(|report| problem(report, backup)));
     Some(match cause {
+        Some(cause) if cause.reason == TARGET_TIME_REFUSED => cause,
         Some(ConditionValue { status, reason, message }) => {
             let message = format!(
                 "The new cluster serves no client until it has looked for an existing backup. This \
-                 fails: {message} With spec.tablestore.mode Disabled the cluster starts empty."
+                 fails: {message} With {form}.mode Disabled the cluster starts empty."
             );
             ConditionValue { status, reason, message }
         }
@@ -432,6 +500,13 @@ pub fn closed(
             ConditionValue::new(false, "LookingForBackup", message)
         }
     })
+}
+
+/// Returns why a restore waits for another target time.
+pub fn refused_target(reported: &ReportedBackup<'_>) -> Option<ConditionValue> {
+    let ProblemReport { kind, message, .. } = reported.recovery()?.problem.as_ref()?;
+    (*kind == Problem::TargetTimeRefused)
+        .then(|| ConditionValue::new(false, TARGET_TIME_REFUSED, message))
 }
 
 /// How a restore limits the service for clients.

@@ -4,9 +4,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use metafs_admin_api::UploadPhase;
 use metafs_crds::{MetadataClusterStatus, RecoveryState, RecoveryStatus, condition};
 
+use super::verification::{DAMAGED, VERIFIED};
 use crate::events::ClusterEvent;
 use crate::status::backup::conditions::{
-    BACKUP_EXISTS, FAR_BEHIND, LAGGING, PROBLEMS, SETTINGS_REFUSED, TAKEN_OVER, WAITING_FOR_OWNER,
+    BACKUP_EXISTS, FAR_BEHIND, LAGGING, PROBLEMS, SETTINGS_REFUSED, STORE_ERROR, TAKEN_OVER,
+    WAITING_FOR_OWNER,
 };
 
 /// Returns the events for a change of the status.
@@ -19,6 +21,7 @@ pub fn changes(
     upload_events(change, &mut events);
     problem_events(change, &mut events);
     restore_events(change, &mut events);
+    verification_events(change, &mut events);
     events
 }
 
@@ -60,16 +63,16 @@ fn upload_events(change: Change<'_>, events: &mut Vec<ClusterEvent>) {
     // The condition is Unknown while no leader answers. That is no change of the upload.
     let (previous, current) = change.condition(condition::UPLOADING);
     if is_true(current) && (previous.is_none() || is_false(previous)) {
-        add("UploadStarted", "The leader is uploading the namespace to Tablestore.");
+        add("UploadStarted", "The leader is uploading the namespace.");
     }
     let is_disabled = current.is_some_and(|current| current.reason == "Disabled");
     if is_false(current) && is_true(previous) && is_disabled {
-        add("UploadStopped", "The upload to Tablestore was switched off.");
+        add("UploadStopped", "The upload was switched off.");
     }
-    let phase = |status: &MetadataClusterStatus| status.tablestore.as_ref()?.phase;
+    let phase = |status: &MetadataClusterStatus| super::fields::shown(status)?.phase;
     let (old, new) = (change.previous.and_then(phase), phase(change.current));
     if old != Some(UploadPhase::Backfill) && new == Some(UploadPhase::Backfill) {
-        add("BackfillStarted", "The leader is writing a base backup to Tablestore.");
+        add("BackfillStarted", "The leader is writing a base backup.");
     }
     if old == Some(UploadPhase::Backfill) && new == Some(UploadPhase::Tailing) {
         add("BackfillFinished", "The base backup is complete.");
@@ -79,7 +82,7 @@ fn upload_events(change: Change<'_>, events: &mut Vec<ClusterEvent>) {
     let was_interrupted =
         previous.is_some_and(|previous| [LAGGING, "NoLeader"].contains(&previous.reason.as_str()));
     if is_true(current) && !is_true(previous) && !was_interrupted {
-        add("Synced", "The backup in Tablestore is up to date.");
+        add("Synced", "The backup is up to date.");
     }
     if let Some(far_behind) = change.new_reason(condition::SYNCED, &[FAR_BEHIND]) {
         events.push(ClusterEvent::warning("SyncLost", "Upload", &far_behind.message));
@@ -88,6 +91,11 @@ fn upload_events(change: Change<'_>, events: &mut Vec<ClusterEvent>) {
 
 /// Problems of upload and restore, and their ends.
 fn problem_events(change: Change<'_>, events: &mut Vec<ClusterEvent>) {
+    let problems = [&PROBLEMS[..], &[STORE_ERROR]].concat();
+    let (begins, ends) = match change.current.tablestore {
+        Some(_) => ("TablestoreProblem", "TablestoreProblemEnded"),
+        None => ("BackupProblem", "BackupProblemEnded"),
+    };
     for (type_, action) in [(condition::UPLOADING, "Upload"), (condition::RECOVERED, "Recover")] {
         // For a failed restore there is the event RecoveryFailed.
         let restore_failed = type_ == condition::RECOVERED
@@ -96,17 +104,17 @@ fn problem_events(change: Change<'_>, events: &mut Vec<ClusterEvent>) {
                 .recovery
                 .as_ref()
                 .is_some_and(|recovery| recovery.state == RecoveryState::Failed);
-        if let Some(new) = change.new_reason(type_, &PROBLEMS).filter(|_| !restore_failed) {
+        if let Some(new) = change.new_reason(type_, &problems).filter(|_| !restore_failed) {
             let message = format!("{}: {}", new.reason, new.message);
-            events.push(ClusterEvent::warning("TablestoreProblem", action, message));
+            events.push(ClusterEvent::warning(begins, action, message));
         }
-        let is_problem = |condition: &&Condition| PROBLEMS.contains(&condition.reason.as_str());
+        let is_problem = |condition: &&Condition| problems.contains(&condition.reason.as_str());
         let (previous, current) = change.condition(type_);
         let has_ended =
             current.is_some_and(|current| current.status != "Unknown" && !is_problem(&current));
         if let Some(previous) = previous.filter(is_problem).filter(|_| has_ended) {
             let message = format!("The problem {} is resolved.", previous.reason);
-            events.push(ClusterEvent::normal("TablestoreProblemEnded", action, message));
+            events.push(ClusterEvent::normal(ends, action, message));
         }
         if let Some(waiting) = change.new_reason(type_, &[WAITING_FOR_OWNER]) {
             events.push(ClusterEvent::warning(WAITING_FOR_OWNER, action, &waiting.message));
@@ -125,6 +133,16 @@ fn problem_events(change: Change<'_>, events: &mut Vec<ClusterEvent>) {
     }
     if let Some(refused) = change.new_reason(condition::READY, &[SETTINGS_REFUSED]) {
         events.push(ClusterEvent::warning(SETTINGS_REFUSED, "ApplySettings", &refused.message));
+    }
+}
+
+fn verification_events(change: Change<'_>, events: &mut Vec<ClusterEvent>) {
+    if let Some(damaged) = change.new_reason(condition::BACKUP_VERIFIED, &[DAMAGED]) {
+        events.push(ClusterEvent::warning("BackupDamaged", "Verify", &damaged.message));
+    }
+    if change.new_reason(condition::BACKUP_VERIFIED, &[VERIFIED]).is_some() {
+        let message = "The leader has read the whole backup, and found it intact.";
+        events.push(ClusterEvent::normal("BackupVerified", "Verify", message));
     }
 }
 

@@ -1,40 +1,45 @@
-//! `status.tablestore` and `status.recovery`. While no leader answers, the numbers keep their last
+//! `status.backup` and `status.recovery`. While no leader answers, the numbers keep their last
 //! values.
 
 use metafs_admin_api as admin;
 use metafs_crds::{
-    BackfillStatus, MetadataClusterStatus, RecoveryState, RecoveryStatus, TablestoreStatus,
+    BackfillStatus, BackupStatus, MetadataClusterStatus, RecoveryState, RecoveryStatus,
+    RestoredStatus, TablestoreStatus,
 };
 use metafs_namespace::settings;
 
 use crate::convert::{self, int, time};
 use crate::status::condition::{ConditionStatus, ConditionValue};
-use crate::validate::backup::ValidatedTablestore;
+use crate::validate::backup::ValidatedBackup;
 use crate::view::backup::{ReportedBackup, coarse_percent};
 
-/// Returns `status.tablestore`.
-pub fn tablestore(
-    tablestore: &ValidatedTablestore,
+/// The upload as a status shows it. One of 0.1.0 has only `status.tablestore`.
+pub fn shown(status: &MetadataClusterStatus) -> Option<TablestoreStatus> {
+    status.backup.clone().map(Into::into).or_else(|| status.tablestore.clone())
+}
+
+/// Returns `status.backup`.
+pub fn backup(
+    declared: &ValidatedBackup,
     reported: &ReportedBackup<'_>,
     previous: Option<&MetadataClusterStatus>,
-) -> TablestoreStatus {
-    let table_prefix = tablestore.settings.table_prefix.clone();
-    let previous = previous
-        .and_then(|previous| previous.tablestore.clone())
-        .filter(|previous| previous.table_prefix == table_prefix);
-    let mode = reported.replicated.map(|backup| backup.mode);
-    let Some(upload) = reported.upload() else {
-        let previous = previous.unwrap_or_else(|| empty(table_prefix));
-        return TablestoreStatus {
-            mode: mode.or(previous.mode),
-            existing_backup: previous.existing_backup.filter(|_| reported.leader.is_none()),
-            phase: None,
-            lag_entries: None,
-            lag_seconds: None,
-            backfill: None,
-            ..previous
-        };
-    };
+) -> BackupStatus {
+    let mut status = last_values(declared, previous);
+    status.mode = reported.replicated.map(|backup| backup.mode).or(status.mode);
+    if reported.leader.is_some() {
+        let window = reported.leader_backup().and_then(|backup| backup.window);
+        // The status has whole seconds, so both ends are rounded into the window.
+        status.earliest_restorable_time = window
+            .and_then(|window| time(window.earliest_ms.saturating_add(999).min(window.latest_ms)));
+        status.latest_restorable_time = window.and_then(|window| time(window.latest_ms));
+        status.restored = reported.recovery().and_then(restored);
+        status.existing_backup = None;
+    }
+    if let Some(verification) = reported.verification() {
+        status.last_verified_time = verification.last_success_ms.and_then(time);
+        status.verification_percent = verification.running_percent.map(Into::into);
+    }
+    let Some(upload) = reported.upload() else { return status };
     let admin::UploadStatus {
         phase,
         synced: _,
@@ -48,38 +53,74 @@ pub fn tablestore(
         backfill,
     } = upload;
     let has_checkpoint = *checkpoint_time_ms > 0;
-    TablestoreStatus {
-        mode,
+    BackupStatus {
         phase: Some(*phase),
         owner: owner.as_ref().map(convert::backup_owner),
         existing_backup: existing_backup.as_ref().map(convert::backup_summary),
-        table_prefix,
         checkpoint_index: has_checkpoint.then(|| int(*checkpoint_index)),
         checkpoint_time: has_checkpoint.then(|| time(*checkpoint_time_ms)).flatten(),
         lag_entries: Some(int(*lag_entries)),
         lag_seconds: Some(int(lag_ms / 1000)),
         backfill: backfill.as_ref().map(convert::backfill),
+        ..status
     }
 }
 
-fn empty(table_prefix: String) -> TablestoreStatus {
-    TablestoreStatus {
-        mode: None,
+/// Returns the values that stay while no leader reports them, unless the backup is another one.
+fn last_values(
+    declared: &ValidatedBackup,
+    previous: Option<&MetadataClusterStatus>,
+) -> BackupStatus {
+    let prefix = declared.settings.prefix.clone();
+    let location = format!("{}/{prefix}", declared.location);
+    let last = previous.and_then(|previous| match &previous.backup {
+        Some(last) => (last.location == location).then(|| last.clone()),
+        None => {
+            let TablestoreStatus {
+                mode,
+                owner,
+                existing_backup,
+                checkpoint_index,
+                checkpoint_time,
+                ..
+            } = previous.tablestore.clone().filter(|last| last.table_prefix == prefix)?;
+            Some(BackupStatus {
+                mode,
+                owner,
+                existing_backup,
+                checkpoint_index,
+                checkpoint_time,
+                ..BackupStatus::default()
+            })
+        }
+    });
+    BackupStatus {
+        prefix,
+        location,
         phase: None,
-        owner: None,
-        existing_backup: None,
-        table_prefix,
-        checkpoint_index: None,
-        checkpoint_time: None,
         lag_entries: None,
         lag_seconds: None,
         backfill: None,
+        verification_percent: None,
+        ..last.unwrap_or_default()
     }
+}
+
+fn restored(recovery: &admin::RecoveryStatus) -> Option<RestoredStatus> {
+    let blocks = recovery.blocks;
+    let restored = RestoredStatus {
+        target_time: recovery.target_time_ms.and_then(time),
+        files_with_lost_blocks: blocks.map(|blocks| int(blocks.files_with_lost_blocks)),
+        files_to_cut_back: blocks.map(|blocks| int(blocks.files_to_cut_back)),
+        orphaned_blocks: blocks.map(|blocks| int(blocks.orphaned_blocks)),
+        reported_data_nodes: blocks.map(|blocks| int(blocks.reported_datanodes)),
+    };
+    (restored != RestoredStatus::default()).then_some(restored)
 }
 
 /// Returns `status.recovery`. `recovered` is the condition Recovered.
 pub fn recovery(
-    tablestore: &ValidatedTablestore,
+    declared: &ValidatedBackup,
     reported: &ReportedBackup<'_>,
     recovered: &ConditionValue,
     previous: Option<&MetadataClusterStatus>,
@@ -89,7 +130,7 @@ pub fn recovery(
     let reason = (!is_recovered).then(|| recovered.reason.clone());
     let message = (!is_recovered).then(|| recovered.message.chars().take(4000).collect());
     let Some(recovery) = reported.recovery() else {
-        let is_declared = tablestore.settings.mode == settings::TablestoreMode::Recovery;
+        let is_declared = declared.settings.mode == settings::TablestoreMode::Recovery;
         return match (previous, is_declared) {
             (Some(previous), true) => Some(RecoveryStatus { reason, message, ..previous }),
             (Some(previous), false) if reported.replicated.is_none() => Some(previous),
@@ -107,6 +148,8 @@ pub fn recovery(
         not_uploaded_entries,
         started_ms,
         finished_ms,
+        target_time_ms: _,
+        blocks: _,
     } = recovery;
     let state = convert::recovery_state(*state);
     let BackfillStatus { percent, rows, rows_total, rows_per_second, eta_seconds } =
@@ -172,17 +215,21 @@ fn waiting(reason: Option<String>, message: Option<String>) -> RecoveryStatus {
 /// are rounded.
 pub fn remove_volatile_numbers(status: &mut MetadataClusterStatus) {
     let coarse = |percent: i32| i32::from(coarse_percent(u8::try_from(percent).unwrap_or(0)));
-    if let Some(tablestore) = &mut status.tablestore {
-        tablestore.checkpoint_index = None;
-        tablestore.checkpoint_time = None;
-        tablestore.lag_entries = None;
-        tablestore.lag_seconds = None;
+    status.tablestore = None;
+    if let Some(backup) = &mut status.backup {
+        backup.checkpoint_index = None;
+        backup.checkpoint_time = None;
+        backup.lag_entries = None;
+        backup.lag_seconds = None;
+        backup.verification_percent = None;
+        backup.earliest_restorable_time = None;
+        backup.latest_restorable_time = None;
         // The backup of a living cluster changes all the time.
-        if let Some(backup) = &mut tablestore.existing_backup {
-            (backup.directories, backup.files, backup.bytes) = (0, 0, 0);
-            backup.last_write_time = None;
+        if let Some(existing) = &mut backup.existing_backup {
+            (existing.directories, existing.files, existing.bytes) = (0, 0, 0);
+            existing.last_write_time = None;
         }
-        if let Some(backfill) = &mut tablestore.backfill {
+        if let Some(backfill) = &mut backup.backfill {
             *backfill = BackfillStatus {
                 percent: coarse(backfill.percent),
                 rows: 0,

@@ -1,7 +1,8 @@
-//! What the user sees of the backup in Tablestore, and of a restore from it.
+//! What the user sees of the backup, and of a restore from it.
 
 pub mod conditions;
 pub mod events;
 pub mod fields;
 #[cfg(test)]
 pub(crate) mod tests;
+mod verification;

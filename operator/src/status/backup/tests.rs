@@ -2,14 +2,16 @@
 
 use k8s_openapi::jiff::Timestamp;
 use metafs_admin_api::{
-    Backup, BackupOwner, BackupStatus, Problem, ProblemReport, Progress, RecoveryState,
-    RecoveryStatus, UploadPhase, UploadStatus,
+    Backup, BackupDamage, BackupOwner, BackupStatus, BackupVerification, Format, Problem,
+    ProblemReport, Progress, RecoveryState, RecoveryStatus, RestoreWindow, RestoredBlocks,
+    UploadPhase, UploadStatus,
 };
 use metafs_crds::{
     CredentialsSecret, ExistingBackup, MetadataClusterSpec, MetadataClusterStatus, OnRecovered,
     Tablestore, TablestoreMode,
 };
 use metafs_namespace::settings;
+use serde_json::json;
 
 use crate::decide::decide;
 use crate::decide::simulator::Simulator;
@@ -50,6 +52,9 @@ fn uploading(phase: UploadPhase) -> BackupStatus {
         mode: settings::TablestoreMode::AsyncUpload,
         read_only: false,
         closed: false,
+        location: String::new(),
+        window: None,
+        verification: None,
         upload: Some(UploadStatus {
             phase,
             synced: false,
@@ -71,6 +76,9 @@ fn recovering(state: RecoveryState) -> BackupStatus {
         mode: settings::TablestoreMode::Recovery,
         read_only: true,
         closed: false,
+        location: String::new(),
+        window: None,
+        verification: None,
         upload: None,
         recovery: Some(RecoveryStatus {
             state,
@@ -88,6 +96,8 @@ fn recovering(state: RecoveryState) -> BackupStatus {
             not_uploaded_entries: Some(3),
             started_ms: Some(1),
             finished_ms: None,
+            target_time_ms: None,
+            blocks: None,
         }),
     }
 }
@@ -203,6 +213,9 @@ fn every_problem_has_its_reason() {
         Problem::Damaged,
         Problem::Mismatch,
         Problem::NewerFormat,
+        Problem::BucketMissing,
+        Problem::UnsafeStore,
+        Problem::TargetTimeRefused,
         Problem::Other,
     ];
     assert_eq!(kinds.map(problem_reason), PROBLEMS);
@@ -520,4 +533,92 @@ fn changed_numbers_are_written_later_and_other_changes_at_once() {
     assert_eq!(trigger_state(synced.clone()), lagging);
     synced.upload.iter_mut().for_each(|upload| upload.synced = true);
     assert_ne!(trigger_state(synced), lagging);
+}
+
+fn s3_spec(mode: TablestoreMode) -> MetadataClusterSpec {
+    let backup = json!({ "mode": mode, "s3": { "bucket": "b" }, "prefix": "p", "podIdentity": {} });
+    serde_json::from_value(json!({ "backup": backup, "dataNodes": { "replicas": 3 } })).unwrap()
+}
+
+/// Returns the status of a cluster at format version 4 with a backup in S3.
+fn with_s3(
+    backup: BackupStatus,
+    previous: Option<&MetadataClusterStatus>,
+) -> MetadataClusterStatus {
+    let cluster = valid(s3_spec(backup.mode));
+    let mut view = reporting(backup).view();
+    crate::decide::tests::upgrade::servers(&mut view)
+        .for_each(|server| server.format_version = Format::V4);
+    status(&cluster, &view, &decide(&view), &Blockers::default(), previous, now())
+}
+
+#[test]
+fn the_status_of_an_object_store_never_speaks_of_tablestore() {
+    let mut failing = uploading(UploadPhase::Tailing);
+    let healthy = with_s3(failing.clone(), None);
+    failing.upload.as_mut().unwrap().problem = Some(report(Problem::Other, 60));
+    assert_eq!(event_reasons(&healthy, &with_s3(failing.clone(), None)), ["BackupProblem"]);
+    let others = [UploadPhase::Fenced, UploadPhase::WaitingForOwner].map(uploading);
+    for backup in [failing, finding_backup(true), finding_backup(false)].into_iter().chain(others) {
+        let text = json!(with_s3(backup, None)).to_string().to_lowercase();
+        assert!(text.contains("s3://b/p"), "{text}");
+        assert!(!text.contains("tablestore") && !text.contains("tableprefix"), "{text}");
+    }
+}
+
+#[test]
+fn an_object_store_waits_for_the_raise_of_the_format() {
+    let status = status_of(&ready_cluster(), s3_spec(TablestoreMode::AsyncUpload), None, 100);
+    assert_eq!(state_of(&status, "Synced"), ("False", "FormatTooLow"));
+    assert_eq!(state_of(&status, "Ready"), ("True", "Ready"));
+}
+
+#[test]
+fn damage_outlasts_an_election_and_a_failed_request_is_no_damage() {
+    let found = |verification| {
+        let window = Some(RestoreWindow { earliest_ms: 1001, latest_ms: 9999 });
+        let verification = Some(BackupVerification { last_success_ms: Some(5000), ..verification });
+        with_s3(BackupStatus { verification, window, ..uploading(UploadPhase::Tailing) }, None)
+    };
+    let intact = found(BackupVerification::default());
+    assert_eq!(state_of(&intact, "BackupVerified"), ("True", "Verified"));
+    let shown = intact.backup.clone().unwrap();
+    let times =
+        [shown.earliest_restorable_time, shown.last_verified_time, shown.latest_restorable_time];
+    assert_eq!(times.map(|time| time.unwrap().0.as_second()), [2, 5, 9]);
+
+    let problem = Some(report(Problem::Unreachable, 60));
+    let failing = found(BackupVerification { problem, ..Default::default() });
+    assert_eq!(state_of(&failing, "BackupVerified"), ("Unknown", "VerificationFailed"));
+
+    let damage = Some(BackupDamage { found_ms: 6000, message: "a row is missing".into() });
+    let damaged = found(BackupVerification { damage, ..Default::default() });
+    assert_eq!(event_reasons(&intact, &damaged), ["BackupDamaged"]);
+    assert_eq!(event_reasons(&damaged, &intact), ["BackupVerified"]);
+    let verification = Some(BackupVerification::default());
+    let starting = BackupStatus { verification, ..uploading(UploadPhase::Starting) };
+    let elected = with_s3(starting, Some(&damaged));
+    assert_eq!(state_of(&elected, "BackupVerified"), ("False", "Damaged"));
+    assert!(elected.backup.unwrap().last_verified_time.is_some());
+}
+
+#[test]
+fn a_refused_target_stalls_and_a_reached_one_shows_what_opening_costs() {
+    let mut refused = recovering(RecoveryState::Waiting);
+    refused.recovery.as_mut().unwrap().problem = Some(report(Problem::TargetTimeRefused, 0));
+    assert_eq!(state_of(&with_s3(refused, None), "Stalled"), ("True", "TargetTimeRefused"));
+
+    let mut reached = recovering(RecoveryState::Finished);
+    reached.recovery.as_mut().unwrap().blocks = Some(RestoredBlocks {
+        files_with_lost_blocks: 5,
+        files_to_cut_back: 6,
+        orphaned_blocks: 7,
+        reported_datanodes: 2,
+    });
+    let status = with_s3(reached, None);
+    assert!(condition_of(&status, "ReadOnly").message.contains("7. 2 of 3 DataNodes"));
+    let expected = json!({
+        "filesWithLostBlocks": 5, "filesToCutBack": 6, "orphanedBlocks": 7, "reportedDataNodes": 2,
+    });
+    assert_eq!(json!(status.backup.unwrap().restored), expected);
 }

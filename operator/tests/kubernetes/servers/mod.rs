@@ -437,6 +437,7 @@ impl Shared {
                 backup
             }),
             trash: None,
+            undelete: None,
             namespace: NamespaceStats {
                 directories: 1,
                 files: cluster.files,

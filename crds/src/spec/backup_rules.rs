@@ -1,0 +1,135 @@
+//! Rules of the schema that `spec.backup` and `spec.tablestore` share, or that compare many fields.
+//!
+//! `section` is `backup` or `tablestore`. A backup in Tablestore can move from one to the other in
+//! a single change, while it runs.
+
+use kube::core::Rule;
+
+/// An expression for the first of these texts that exists below `root`, or else for an empty text.
+fn text(root: &str, paths: &[&str]) -> String {
+    paths.iter().rfold("''".to_owned(), |otherwise, path| {
+        let parents = path.match_indices('.').map(|(end, _)| &path[..end]);
+        let exists: Vec<_> = parents.chain([*path]).map(|to| format!("has({root}.{to})")).collect();
+        format!("({} ? {root}.{path} : {otherwise})", exists.join(" && "))
+    })
+}
+
+/// An expression that is true if a change leaves this [`text`] as it is.
+fn unchanged(paths: &[&str]) -> String {
+    format!("{} == {}", text("self", paths), text("oldSelf", paths))
+}
+
+/// An expression that is true if the resource names the same backup in Tablestore as before.
+fn same_table() -> String {
+    let fields = [
+        ["spec.tablestore.instance", "spec.backup.tablestore.instance"],
+        ["spec.tablestore.endpoint", "spec.backup.tablestore.endpoint"],
+        ["spec.tablestore.tablePrefix", "spec.backup.prefix"],
+    ];
+    fields.map(|paths| unchanged(&paths)).join(" && ")
+}
+
+/// An expression that is true if the cluster has never taken a write. One whose target time is
+/// refused has not been opened.
+fn is_unopened() -> String {
+    format!(
+        "({} == 'Recovery' || (has(self.status) && has(self.status.conditions) && \
+         self.status.conditions.exists(c, c.reason == 'TargetTimeRefused')))",
+        text("oldSelf", &["spec.tablestore.mode", "spec.backup.mode"])
+    )
+}
+
+/// A rule of `spec.backup`.
+pub fn place_changes_while_disabled() -> Rule {
+    let place = [
+        "prefix",
+        "s3.bucket",
+        "s3.endpoint",
+        "gcs.bucket",
+        "gcs.endpoint",
+        "azure.account",
+        "azure.container",
+        "azure.endpoint",
+        "tablestore.instance",
+        "tablestore.endpoint",
+    ];
+    let same = place.map(|path| unchanged(&[path])).join(" && ");
+    Rule::new(format!("oldSelf.mode == 'Disabled' || ({same})")).message(
+        "the store and the prefix can change only while spec.backup.mode is Disabled: set the mode \
+         to Disabled, change them, and set the mode again; this starts a new backup",
+    )
+}
+
+/// A rule of the section.
+pub fn target_time_stays_read_only(section: &str) -> Rule {
+    let message = format!(
+        "spec.{section}.onRecovered must be StayReadOnly with a targetTime: check the restored \
+         files, and then set the mode to AsyncUpload"
+    );
+    Rule::new(
+        "!has(self.targetTime) || self.mode != 'Recovery' || self.onRecovered == 'StayReadOnly'",
+    )
+    .message(message.as_str())
+    .field_path(".onRecovered")
+}
+
+pub fn recovery_starts_at_creation(section: &str) -> Rule {
+    let field = format!("spec.{section}.mode");
+    let message = format!(
+        "{field} can be Recovery only from the creation of a MetadataCluster on, because only an \
+         empty namespace can be restored into: create another MetadataCluster with this mode"
+    );
+    Rule::new(format!("{} != 'Recovery' || {}", text("self", &[&field]), is_unopened()))
+        .message(message.as_str())
+        .field_path(format!(".{field}"))
+}
+
+pub fn target_time_changes_before_the_restore() -> Rule {
+    let paths = ["spec.tablestore.targetTime", "spec.backup.targetTime"];
+    let (time, state) = (text("self", &paths), text("self", &["status.recovery.state"]));
+    let waits = format!("{} && {state} in ['', 'Waiting']", is_unopened());
+    Rule::new(format!("{time} == '' || {} || ({waits})", unchanged(&paths))).message(
+        "targetTime of spec.backup or spec.tablestore applies only to a restore that has not \
+         begun: create another MetadataCluster with the mode Recovery and this time",
+    )
+}
+
+pub fn tablestore_is_removed_while_disabled() -> Rule {
+    Rule::new(format!(
+        "has(self.spec.tablestore) || !has(oldSelf.spec.tablestore) || \
+         oldSelf.spec.tablestore.mode == 'Disabled' || ({})",
+        same_table()
+    ))
+    .message(
+        "spec.tablestore can be removed only while its mode is Disabled: set spec.tablestore.mode \
+         to Disabled first, or give spec.backup the same instance, endpoint and prefix",
+    )
+    .field_path(".spec.tablestore")
+}
+
+/// The operator keeps a `spec.backup` that disappears, unless it has seen the mode Disabled.
+pub fn backup_is_removed_while_disabled() -> Rule {
+    Rule::new(format!(
+        "has(self.spec.backup) || !has(oldSelf.spec.backup) || \
+         (oldSelf.spec.backup.mode == 'Disabled' && {} in ['', 'Disabled']) || \
+         (has(self.spec.tablestore) && {})",
+        text("self", &["status.backup.mode"]),
+        same_table()
+    ))
+    .message(
+        "spec.backup can be removed only while its mode is Disabled: set spec.backup.mode to \
+         Disabled, and wait until status.backup.mode shows it",
+    )
+    .field_path(".spec.backup")
+}
+
+/// `secret` is the path of a field that names a Secret.
+pub fn secret_is_not_the_copy(secret: &str) -> Rule {
+    let message = format!(
+        "{secret} must not be the name of the resource followed by -tablestore: the operator makes \
+         a Secret of that name; choose another one"
+    );
+    Rule::new(format!("{} != self.metadata.name + '-tablestore'", text("self", &[secret])))
+        .message(message.as_str())
+        .field_path(format!(".{secret}"))
+}

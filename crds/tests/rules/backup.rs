@@ -1,0 +1,124 @@
+//! Rules of `spec.backup`, and of the move from `spec.tablestore` to it.
+
+use kube::api::{Patch, PatchParams, PostParams};
+use serde_json::{Value, json};
+
+use crate::{api, client, create, install, object, tablestore};
+
+/// Returns a spec that uploads to S3, with these changes. `null` removes a field.
+fn s3(change: Value) -> Value {
+    let mut backup = json!({
+        "mode": "AsyncUpload", "s3": { "bucket": "b" }, "prefix": "p",
+        "credentialsSecret": { "name": "keys" },
+    });
+    backup.as_object_mut().unwrap().extend(change.as_object().unwrap().clone());
+    json!({ "backup": backup })
+}
+
+/// An empty `expected` means that the request is accepted.
+fn assert_error(error: Option<String>, expected: &str, request: &Value) {
+    match error {
+        None => assert_eq!(expected, "", "{request} was accepted"),
+        Some(error) => {
+            assert!(!expected.is_empty() && error.contains(expected), "{request}: {error}")
+        }
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs an API server"]
+async fn an_invalid_backup_is_rejected() {
+    let client = client().await;
+    install(&client).await;
+    let azure = |identity: Value| {
+        let azure = json!({ "account": "a", "container": "c" });
+        json!({ "s3": null, "azure": azure, "credentialsSecret": null, "podIdentity": identity })
+    };
+    let role = json!({ "roleArn": "arn:aws:iam::1:role/r" });
+    let endpoint = |url: &str| json!({ "s3": { "bucket": "b", "endpoint": url } });
+    let opens = json!({ "mode": "Recovery", "targetTime": "2h ago", "onRecovered": "AsyncUpload" });
+    for (change, expected) in [
+        (json!({ "retentionHours": 0.01, "verifyIntervalHours": 0, "prefix": "a/b-1" }), ""),
+        (json!({ "retentionHours": -1 }), "retentionHours"),
+        (json!({ "s3": null }), "exactly one of"),
+        (json!({ "gcs": { "bucket": "b" } }), "exactly one of"),
+        (endpoint("http://[::1]:9000/"), ""),
+        (endpoint("https://user:secret@example.com"), "s3.endpoint"),
+        (json!({ "prefix": "a/../b" }), "backup.prefix"),
+        (json!({ "prefix": null, "mode": "Recovery" }), "must name the backup"),
+        (json!({ "prefix": null, "existingBackup": "Restore" }), "must name the backup"),
+        (json!({ "credentialsSecret": null }), "either credentialsSecret or"),
+        (json!({ "podIdentity": {} }), "either credentialsSecret or"),
+        (json!({ "credentialsSecret": null, "podIdentity": role }), ""),
+        (azure(json!({ "clientId": "c", "tenantId": "t" })), ""),
+        (azure(json!({ "clientId": "c" })), "must suit the store"),
+        (json!({ "caSecret": { "name": "demo-tablestore" } }), "the operator makes a Secret"),
+        (opens, "must be StayReadOnly"),
+    ] {
+        let body = json!({ "spec": s3(change) });
+        assert_error(create(&client, "demo", &body).await.err(), expected, &body);
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs an API server"]
+async fn a_running_backup_changes_its_form_but_not_its_place_or_time() {
+    let client = client().await;
+    install(&client).await;
+    let set = |fields: Value| json!({ "backup": fields });
+    let [uploads, disabled, restores] =
+        ["AsyncUpload", "Disabled", "Recovery"].map(|mode| s3(json!({ "mode": mode })));
+    let aims = s3(json!({ "mode": "Recovery", "targetTime": "2h ago" }));
+    let older = tablestore(json!({ "mode": "Recovery", "tablePrefix": "p" }));
+    let moved = |prefix: &str| {
+        let place = json!({ "instance": "inst-1", "endpoint": older["tablestore"]["endpoint"] });
+        let fields =
+            json!({ "mode": "Recovery", "s3": null, "tablestore": place, "prefix": prefix });
+        json!({ "tablestore": null, "backup": s3(fields)["backup"] })
+    };
+    let state = |state: &str| {
+        let recovery = json!({ "state": state, "percent": 0, "rows": 0, "rowsTotal": 0 });
+        json!({ "recovery": recovery })
+    };
+    let shows = |mode: &str| set(json!({ "mode": mode, "prefix": "p", "location": "s3://b/p" }));
+    let (none, time) = (|| json!({}), || set(json!({ "targetTime": "1h ago" })));
+    let refused = json!({ "conditions": [{
+        "type": "Ready", "status": "False", "reason": "TargetTimeRefused", "message": "",
+        "lastTransitionTime": "2026-01-01T00:00:00Z",
+    }]});
+    let api = api(&client);
+    // Spec, status, change, and a part of the expected error.
+    for (spec, status, change, expected) in [
+        (&uploads, none(), set(json!({ "s3": { "region": "r" }, "retentionHours": 1 })), ""),
+        (&uploads, none(), set(json!({ "s3": { "bucket": "c" } })), "can change only while"),
+        (&uploads, none(), set(json!({ "s3": null, "gcs": { "bucket": "b" } })), "can change only"),
+        (&uploads, none(), set(json!({ "prefix": null })), "can change only while"),
+        (&disabled, none(), set(json!({ "s3": { "bucket": "c" }, "mode": "AsyncUpload" })), ""),
+        (&disabled, none(), restores.clone(), "only from the creation"),
+        (&uploads, none(), set(Value::Null), "can be removed only"),
+        (&disabled, shows("AsyncUpload"), set(Value::Null), "can be removed only"),
+        (&disabled, shows("Disabled"), set(Value::Null), ""),
+        (&uploads, none(), time(), "a restore that has not begun"),
+        (&uploads, refused, aims.clone(), ""),
+        (&aims, state("Waiting"), time(), ""),
+        (&aims, state("FINISH"), time(), "a restore that has not begun"),
+        (&aims, state("FINISH"), uploads.clone(), ""),
+        (&older, state("FINISH"), json!({ "tablestore": time()["backup"] }), "has not begun"),
+        (&older, none(), uploads.clone(), "cannot both be set"),
+        (&older, none(), moved("p"), ""),
+        (&older, none(), moved("q"), "the same instance, endpoint and prefix"),
+        (&moved("p"), none(), json!({ "backup": null, "tablestore": older["tablestore"] }), ""),
+    ] {
+        let _ = api.delete("moving", &Default::default()).await;
+        api.create(&PostParams::default(), &object("moving", &json!({ "spec": spec })))
+            .await
+            .unwrap();
+        let params = PatchParams::default();
+        api.patch_status("moving", &params, &Patch::Merge(json!({ "status": status })))
+            .await
+            .unwrap();
+        let result = api.patch("moving", &params, &Patch::Merge(json!({ "spec": change }))).await;
+        assert_error(result.err().map(|error| error.to_string()), expected, &json!([spec, change]));
+    }
+    api.delete("moving", &Default::default()).await.unwrap();
+}

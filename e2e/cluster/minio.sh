@@ -1,0 +1,49 @@
+# MinIO in the cluster, and MetadataClusters that use it. Sourced after metafs.sh.
+# shellcheck shell=bash
+
+MINIO_IMAGE=${METAFS_MINIO_IMAGE:-localhost/minio:dev}
+MINIO_HOST=minio.$NAMESPACE.svc
+
+import_minio_image() {
+  local archive=$IMAGES/minio.tar container
+  ensure_minio
+  if [[ ! $archive -nt $MINIO ]]; then
+    container=$(run_buildah from "$(policy)" scratch)
+    run_buildah add -q --chmod 755 "$container" "$MINIO" /bin/minio
+    run_buildah config --env PATH=/bin "$container"
+    run_buildah commit -q "$(policy)" --rm "$container" "$MINIO_IMAGE"
+    save_image "$MINIO_IMAGE" "$archive"
+  fi
+  import_everywhere "$MINIO_IMAGE" "$archive"
+}
+
+# Its certificate comes from a private authority.
+make_minio_certificate() {
+  local PKI
+  PKI=$(mktemp -d)
+  make_ca ca minio-ca
+  make_cert tls ca /CN=minio "DNS:$MINIO_HOST"
+  in_namespace delete secret minio-tls --ignore-not-found
+  in_namespace create secret generic minio-tls --from-file="$PKI/ca.crt" \
+    --from-file="public.crt=$PKI/tls.crt" --from-file="private.key=$PKI/tls.key"
+  rm -r "$PKI"
+}
+
+minio_manifest() { sed "s|image: MINIO_IMAGE|image: $MINIO_IMAGE|" "$E2E/manifests/minio.yaml"; }
+start_minio() {
+  if [[ -z ${METAFS_MINIO_IMAGE:-} ]]; then import_minio_image; fi
+  make_minio_certificate
+  minio_manifest | in_namespace apply --server-side --force-conflicts -f -
+  in_namespace wait --for=condition=Ready pod/minio --timeout=120s
+}
+delete_minio() {
+  minio_manifest | in_namespace delete --ignore-not-found --wait=true -f -
+  in_namespace delete secret minio-tls --ignore-not-found
+}
+
+# s3_spec PREFIX FIELDS: prints the line of a spec that names MinIO.
+s3_spec() {
+  printf 'backup: {s3: {bucket: backups, endpoint: "%s"}, prefix: %s, %s, %s}\n' \
+    "https://$MINIO_HOST:9000" "$1" \
+    'credentialsSecret: {name: minio}, caSecret: {name: minio-tls}' "$2"
+}
