@@ -1,13 +1,13 @@
 //! Decides whether a new cluster that uploads may serve clients.
 //!
-//! Tablestore may contain a backup for the cluster, and a namespace that took a write can no longer
+//! The store may contain a backup for the cluster, and a namespace that took a write can no longer
 //! be restored. So the cluster stays closed until its leader has looked for a backup. The leader's
 //! decision is replicated.
 
 use serde::{Deserialize, Serialize};
 
 use crate::error::{ErrorKind, FsError};
-use crate::settings::{Settings, TablestoreMode};
+use crate::settings::{BackupMode, Settings};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Admission {
@@ -28,8 +28,7 @@ impl Admission {
     /// `first`: these settings form the cluster. `restore_started`: rows of a backup may have been
     /// written.
     pub(crate) fn with(self, settings: &Settings, first: bool, restore_started: bool) -> Self {
-        let uploads =
-            settings.tablestore.as_ref().is_some_and(|t| t.mode == TablestoreMode::AsyncUpload);
+        let uploads = settings.backup_mode() == Some(BackupMode::AsyncUpload);
         match self {
             Self::Undecided if first && uploads => Self::Closed,
             Self::Closed if !uploads => Self::Undecided,
@@ -47,7 +46,7 @@ impl Admission {
         match (self, next) {
             (same, next) if same == next => Ok(same),
             (Self::Open | Self::Restoring, _) => {
-                invalid("The decision about the backup in Tablestore was made before")
+                invalid("The decision about the existing backup was made before")
             }
             (_, Self::Undecided) => invalid("Undecided is not a decision"),
             (Self::Undecided, Self::Closed | Self::Restoring) if !untouched => {
@@ -65,7 +64,7 @@ impl Admission {
         if self != Self::Closed {
             return Ok(());
         }
-        let message = "This cluster is new and not open yet: Tablestore may contain a backup of \
+        let message = "This cluster is new and not open yet: its store may contain a backup of \
                        its namespace. See condition Ready of the MetadataCluster; retry";
         Err(FsError::new(ErrorKind::Retriable, message))
     }

@@ -1,4 +1,4 @@
-//! The replicated state of the backup in Tablestore: the progress of a restore and of the upload.
+//! The replicated state of the backup: the progress of a restore and of the upload.
 //!
 //! Only commands change it. The frontends, the upload and the status read it.
 
@@ -9,7 +9,7 @@ use crate::admission::Admission;
 use crate::error::{ErrorKind, FsError, RowsError};
 use crate::keys::{self, table};
 use crate::rows::{Rows, read_row};
-use crate::settings::{OnRecovered, Settings, Tablestore, TablestoreMode};
+use crate::settings::{BackupMode, OnRecovered, Settings};
 
 /// Start of the reason of a failed restore whose result differs from the backup.
 pub const MISMATCH: &str = "the restored namespace does not match the totals of the backup";
@@ -74,7 +74,7 @@ pub struct UploadProgress {
 /// Tags of the tables that are backed up, sorted.
 ///
 /// Leases are not among them. A restore creates new ones for the open files.
-pub const BACKED_UP_TABLES: [u8; 8] = [
+pub const BACKED_UP_TABLES: [u8; 9] = [
     table::DENTRY,
     table::INODE,
     table::XATTR,
@@ -83,6 +83,7 @@ pub const BACKED_UP_TABLES: [u8; 8] = [
     table::ACL,
     table::BLOCK,
     table::BLOCK_OWNER,
+    table::KEPT,
 ];
 
 /// Whether the backup contains the row: those of [`BACKED_UP_TABLES`], and
@@ -104,18 +105,16 @@ pub fn mode(
     settings: &Settings,
     admission: Admission,
     restore: Option<&RestoreState>,
-) -> TablestoreMode {
-    let Some(tablestore) = &settings.tablestore else {
-        return TablestoreMode::Disabled;
+) -> BackupMode {
+    let configured = match (&settings.backup, &settings.tablestore) {
+        (Some(backup), _) => (backup.mode, backup.on_recovered),
+        (None, Some(tablestore)) => (tablestore.mode, tablestore.on_recovered),
+        (None, None) => return BackupMode::Disabled,
     };
     let finished = restore.is_some_and(|restore| restore.phase == RestorePhase::Finished);
-    match (tablestore.mode, tablestore.on_recovered) {
-        (TablestoreMode::Recovery, OnRecovered::AsyncUpload) if finished => {
-            TablestoreMode::AsyncUpload
-        }
-        (TablestoreMode::AsyncUpload, _) if admission == Admission::Restoring => {
-            TablestoreMode::Recovery
-        }
+    match configured {
+        (BackupMode::Recovery, OnRecovered::AsyncUpload) if finished => BackupMode::AsyncUpload,
+        (BackupMode::AsyncUpload, _) if admission == Admission::Restoring => BackupMode::Recovery,
         (mode, _) => mode,
     }
 }
@@ -140,8 +139,7 @@ pub fn read_upload_progress<R: Rows + ?Sized>(rows: &R) -> Result<UploadProgress
 ///
 /// Each call of a client needs that state. This saves the read where no restore is configured.
 pub(crate) fn may_restore(settings: &Settings, admission: Admission) -> bool {
-    let restores = |tablestore: &Tablestore| tablestore.mode == TablestoreMode::Recovery;
-    admission == Admission::Restoring || settings.tablestore.as_ref().is_some_and(restores)
+    admission == Admission::Restoring || settings.backup_mode() == Some(BackupMode::Recovery)
 }
 
 /// Checks whether clients may write.
@@ -155,8 +153,8 @@ pub(crate) fn check_writable(
 ) -> Result<(), FsError> {
     admission.check()?;
     match mode(settings, admission, restore) {
-        TablestoreMode::Recovery => Err(FsError::new(ErrorKind::Io, READ_ONLY)),
-        TablestoreMode::Disabled | TablestoreMode::AsyncUpload => Ok(()),
+        BackupMode::Recovery => Err(FsError::new(ErrorKind::Io, READ_ONLY)),
+        BackupMode::Disabled | BackupMode::AsyncUpload => Ok(()),
     }
 }
 
@@ -170,7 +168,7 @@ pub(crate) fn check_readable(
     restore: Option<&RestoreState>,
 ) -> Result<(), FsError> {
     admission.check()?;
-    if mode(settings, admission, restore) != TablestoreMode::Recovery {
+    if mode(settings, admission, restore) != BackupMode::Recovery {
         return Ok(());
     }
     let (kind, message) = match restore.map(|restore| &restore.phase) {

@@ -23,7 +23,7 @@ use crate::reply::Reply;
 use crate::resolve::{Tree, not_formed};
 use crate::row_changes::RowChange;
 use crate::rows::{Changes, Rows};
-use crate::settings::{Settings, TablestoreMode};
+use crate::settings::{BackupMode, Settings};
 use crate::state::State;
 use crate::subtree::MAX_ENTRIES_IN_APPLY;
 
@@ -190,6 +190,8 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             Op::Survey(step) => self.housekeeping(|batch| batch.survey(step)),
             Op::RecordAccess { inode } => self.housekeeping(|batch| batch.record_access(*inode)),
             Op::Tokens(op) => self.change_tokens(op),
+            Op::ExpireKept => self.housekeeping(Self::expire_kept),
+            Op::CloseKept { files } => self.housekeeping(|batch| batch.close_kept(files)),
         };
         match result {
             Ok(reply) => Ok(Ok(reply)),
@@ -204,10 +206,10 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
     /// If a value cannot be encoded.
     pub fn finish(mut self) -> Result<Changes, RowsError> {
         let log_for_backup = match self.settings.clone() {
-            Some(settings) if settings.tablestore.is_some() => {
+            Some(settings) if settings.backup_mode().is_some() => {
                 let restore = self.relevant_restore_state(&settings)?;
                 let mode = backup::mode(&settings, self.state.admission, restore.as_ref());
-                mode != TablestoreMode::Recovery
+                mode != BackupMode::Recovery
             }
             _ => false,
         };

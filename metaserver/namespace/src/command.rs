@@ -22,6 +22,7 @@ use crate::principal::check_name;
 use crate::settings::{DatanodeSettings, DeclaredRole, MAX_XATTR_SIZE, Settings};
 use crate::storage_type::StorageType;
 use crate::tokens::TokenOp;
+use crate::undelete::{Release, Undelete};
 use crate::xattr::{self, XAttrName};
 
 /// An operation with the leader's time.
@@ -100,6 +101,13 @@ pub enum Op {
         inode: u64,
     },
     Tokens(TokenOp),
+    /// Releases the oldest kept trees whose retention has ended. Proposed by the leader.
+    ExpireKept,
+    /// Takes open files in kept trees from their writers. Proposed by the leader.
+    CloseKept {
+        /// Inode ids. Those that are not kept are skipped.
+        files: Vec<u64>,
+    },
 }
 
 /// An operation with which the leader, a DataNode or an administrator manages blocks.
@@ -423,6 +431,10 @@ pub enum Mutation {
     SetRollingUpgrade {
         in_progress: bool,
     },
+    /// Only for superusers. Its paths need not be normal.
+    Undelete(Undelete),
+    /// Only for superusers. Returns [`crate::Reply::Progress`].
+    Release(Release),
 }
 
 /// Gives an inline file the blocks of a temporary file with the same bytes, and removes that one.
@@ -468,7 +480,7 @@ impl Mutation {
     /// before they replicate a mutation, and [`crate::Batch`] before it applies one.
     ///
     /// # Errors
-    /// HadoopIllegalArgument; Acl.
+    /// HadoopIllegalArgument; Acl; InvalidPath.
     pub fn check(&self) -> Result<(), FsError> {
         match self {
             Self::SetOwner { path: _, owner, group } => {
@@ -497,6 +509,7 @@ impl Mutation {
                 xattr::check_size(name, value.len(), MAX_XATTR_SIZE)
             }
             Self::RemoveXAttr { path: _, name } => xattr::check_size(name, 0, MAX_XATTR_SIZE),
+            Self::Undelete(request) => request.normal_paths().map(drop),
             _ => Ok(()),
         }
     }

@@ -59,3 +59,13 @@ pub const ROLLING_UPGRADE: Feature =
 
 /// Delegation tokens, and the keys of all tokens; see [`crate::tokens`].
 pub const TOKENS: Feature = Feature { format: Format::V4, name: "Authentication with tokens" };
+
+/// [`crate::Caller::has_unknown_groups`].
+pub const UNKNOWN_GROUPS: Feature =
+    Feature { format: Format::V4, name: "A change while LDAP does not answer" };
+
+/// [`crate::settings::BackupSettings`].
+pub const BACKUP_SETTINGS: Feature = Feature { format: Format::V4, name: "backup" };
+
+/// [`crate::Settings::undelete`], and the rows and commands of [`crate::undelete`].
+pub const UNDELETE: Feature = Feature { format: Format::V4, name: "undelete" };

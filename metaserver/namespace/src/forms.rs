@@ -11,17 +11,19 @@ use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::differences::Differences;
 use crate::features::{
-    ACCESS_TIMES, BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH, MIN_BLOCK_SIZE, PROXY_USERS,
-    RESERVED_SPACE, ROLLING_UPGRADE, STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA,
+    ACCESS_TIMES, BACKUP_SETTINGS, BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH, MIN_BLOCK_SIZE,
+    PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE, STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS,
+    TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
 use crate::reply::{FileStatus, Reply};
-use crate::settings::{DatanodeSettings, ProxyUser, Settings};
+use crate::settings::{BackupSettings, DatanodeSettings, ProxyUser, Settings, UndeleteSettings};
 use crate::state::{Lease, State};
 use crate::storage_type::StoredTypeQuotas;
 use crate::token_keys::Keys;
 use crate::tokens::StoredToken;
+use crate::undelete::{Deletion, KeptTotals};
 
 form!(Settings {
     1 => min_block_size since MIN_BLOCK_SIZE,
@@ -29,6 +31,8 @@ form!(Settings {
     3 => empty_trash since EMPTY_TRASH,
     4 => trash_checkpoint_interval_minutes since TRASH_CHECKPOINTS,
     5 => proxy_users since PROXY_USERS,
+    6 => backup since BACKUP_SETTINGS,
+    7 => undelete since UNDELETE,
 } from_format_1 heads::settings);
 form!(State {
     1 => format since Feature::FORMAT_VERSION,
@@ -44,19 +48,23 @@ form!(Inode {
 form!(FileStatus { 1 => storage_policy since STORAGE_POLICY });
 form!(Command { 1 => op });
 form!(AclEntry);
+form!(BackupSettings);
 form!(BlockOwner);
 form!(BlockPool);
 form!(DatanodeSettings);
+form!(Deletion);
 form!(Dentry);
 form!(Differences);
 form!(FileBlock);
 form!(Jump);
+form!(KeptTotals);
 form!(Keys);
 form!(Lease);
 form!(ProxyUser);
 form!(RestoreState);
 form!(StoredToken);
 form!(StoredTypeQuotas);
+form!(UndeleteSettings);
 form!(UploadProgress);
 
 /// Evaluates `$then` with the form that an operation carries, or else `$otherwise`.
@@ -85,6 +93,8 @@ macro_rules! with_content {
             | Op::Survey(_)
             | Op::RecordAccess { .. }
             | Op::Tokens(_)
+            | Op::ExpireKept
+            | Op::CloseKept { .. }
             | Op::Blocks(
                 BlockOp::StartRecovery(_)
                 | BlockOp::CommitRecovery(_)
@@ -113,10 +123,18 @@ impl Form for Op {
     #[inline]
     fn needs(&self) -> Option<Feature> {
         match self {
+            Op::Client(caller, _)
+            | Op::AtMostOnce(_, caller, _)
+            | Op::RemoveSubtree { caller, .. }
+                if caller.has_unknown_groups() =>
+            {
+                Some(UNKNOWN_GROUPS)
+            }
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
             Op::Survey(_) => Some(DIFFERENCES),
             Op::RecordAccess { .. } => Some(ACCESS_TIMES),
             Op::Tokens(_) => Some(TOKENS),
+            Op::ExpireKept | Op::CloseKept { .. } => Some(UNDELETE),
             _ => with_content!(self, content => content.needs(), None),
         }
     }
@@ -129,6 +147,7 @@ impl Form for Mutation {
             Self::SetStoragePolicy { .. } => Some(STORAGE_POLICY),
             Self::SetTypeQuota { .. } => Some(TYPE_QUOTA),
             Self::SetRollingUpgrade { .. } => Some(ROLLING_UPGRADE),
+            Self::Undelete(_) | Self::Release(_) => Some(UNDELETE),
             Self::Mkdirs { .. }
             | Self::PutFile { .. }
             | Self::Create { .. }

@@ -10,6 +10,7 @@
 //! - [`keys`] defines the keys of rows, `forms` the encoding of values and commands, and
 //!   [`features`] what needs which format version.
 //! - [`tokens`] has the delegation tokens, and [`token_keys`] the keys that sign tokens.
+//! - [`undelete`] has the records of deleted trees that can be brought back.
 //! - [`format_1`] reads what the first release stored.
 
 pub mod access;
@@ -29,6 +30,7 @@ pub mod features;
 pub mod format_1;
 mod forms;
 pub mod inode;
+mod kept_trees;
 pub mod keys;
 pub mod memory;
 mod ops;
@@ -52,6 +54,7 @@ pub mod survey;
 mod test_inodes;
 pub mod token_keys;
 pub mod tokens;
+pub mod undelete;
 mod usage;
 mod view;
 pub mod xattr;

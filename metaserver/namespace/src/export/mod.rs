@@ -13,6 +13,7 @@
 
 #[cfg(test)]
 mod tests;
+mod writer;
 
 use std::ops::{Bound, ControlFlow};
 
@@ -27,6 +28,8 @@ use crate::keys::{self, row_hash, table};
 use crate::rows::Rows;
 use crate::settings::Settings;
 use crate::view::View;
+
+pub use writer::Writer;
 
 const MAGIC: &[u8; 8] = b"METAFSEX";
 /// Limit of a frame's length, far above the largest row. A larger length means a damaged file.

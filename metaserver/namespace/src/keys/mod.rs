@@ -49,8 +49,10 @@ pub mod table {
     pub const BLOCK: u8 = 0x0A;
     /// block id -> the block's file, and its index there.
     pub const BLOCK_OWNER: u8 = 0x0B;
+    /// id of a deletion -> its record; see [`crate::undelete`].
+    pub const KEPT: u8 = 0x0C;
     /// The last tag of the namespace.
-    pub const LAST: u8 = BLOCK_OWNER;
+    pub const LAST: u8 = KEPT;
     /// The first tag for the crate that stores the rows.
     pub const STORAGE: u8 = 0xF0;
 }
@@ -96,6 +98,8 @@ pub(crate) const TOKEN_EXPIRY_PREFIX: &[u8] = b"\x00tokenexpiry";
 const TOKEN_COUNT_PREFIX: &[u8] = b"\x00tokencount";
 /// Prefix of the keys of the retry cache.
 pub const RETRY_PREFIX: &[u8] = b"\x00retry";
+/// Key of [`crate::undelete::KeptTotals`]: that of a [`deletion`] with the id 0.
+pub const KEPT_TOTALS_KEY: &[u8] = &[table::KEPT, 0, 0, 0, 0, 0, 0, 0, 0];
 /// Value of rows whose key contains all information.
 pub(crate) const PRESENT: Bytes = Bytes::from_static(&[FORMAT_VERSION]);
 
@@ -188,6 +192,11 @@ pub fn block_owner(block: u64) -> Vec<u8> {
 /// Key of an entry of the reap queue.
 pub fn reap(id: u64) -> Vec<u8> {
     tagged(table::REAP, id, &[])
+}
+
+/// Key of a [`crate::undelete::Deletion`].
+pub fn deletion(id: u64) -> Vec<u8> {
+    tagged(table::KEPT, id, &[])
 }
 
 /// Prefix of the keys of an inode's xattrs.
@@ -392,6 +401,7 @@ pub(crate) fn corrupt(key: &[u8], reason: String) -> RowsError {
             Some(table::ACL) => "acl",
             Some(table::BLOCK) => "block",
             Some(table::BLOCK_OWNER) => "block owner",
+            Some(table::KEPT) => "kept",
             _ => "unknown",
         },
         key: key.iter().map(|b| format!("{b:02x}")).collect(),

@@ -17,6 +17,7 @@ use crate::permission::Checks;
 use crate::reply::{FileStatus, Reply};
 use crate::resolve::{check_access, resolve_path};
 use crate::rows::Rows;
+use crate::undelete::DeletionCause;
 use crate::usage::{Delta, signed, verify_quota};
 
 /// `dfs.replication.max`.
@@ -102,7 +103,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 let delta = added.plus(Delta::of(inode).negated());
                 verify_quota(resolved.ancestors(), 0, delta)?;
                 self.unlink(&ids(resolved.ancestors()), inode)?;
-                self.discard(inode)?;
+                self.keep_or_discard(actor, inode, path, DeletionCause::Overwritten)?;
             }
             None => {
                 let leaf = Leaf::File(file.clone());

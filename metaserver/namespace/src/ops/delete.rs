@@ -11,6 +11,7 @@ use crate::permission::Checks;
 use crate::reply::Reply;
 use crate::resolve::{check_access, resolve_path};
 use crate::rows::Rows;
+use crate::undelete::DeletionCause;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn delete(
@@ -41,7 +42,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return Ok(Reply::Bool(false));
         }
         self.unlink(&resolved.into_ancestor_ids(), &inode)?;
-        self.discard(&inode)?;
+        self.keep_or_discard(actor, &inode, path, DeletionCause::Deleted)?;
         Ok(Reply::Bool(true))
     }
 }

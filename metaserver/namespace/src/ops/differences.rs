@@ -8,7 +8,7 @@ use crate::inode::{Inode, ROOT};
 use crate::reply::Reply;
 use crate::resolve::{ResolvedPath, Tree};
 use crate::rows::Rows;
-use crate::{keys, survey};
+use crate::{kept_trees, keys, survey};
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Adds `differences` to the mark of a directory, and to the marks above it.
@@ -56,7 +56,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if !self.state.format.has(DIFFERENCES) {
             return Ok(());
         }
-        let is_needed = self.overlay.inode(ROOT)?.is_some_and(|root| root.has_subdirectories());
+        let is_needed = self.overlay.inode(ROOT)?.is_some_and(|root| root.has_subdirectories())
+            || kept_trees::totals(self)?.usage.directories > 0;
         // The survey after a raise starts at 0, so a late step of it does not match.
         self.set_survey_position(is_needed.then_some(ROOT))
     }

@@ -24,6 +24,7 @@ use crate::reply::Reply;
 use crate::resolve::not_formed;
 use crate::rows::Rows;
 use crate::state::{ImportProgress, Lease};
+use crate::undelete;
 
 /// A row of an export. Inodes and directory entries are decoded for the overlay.
 enum Row {
@@ -250,6 +251,7 @@ fn decode_row(format: Format, key: &Bytes, value: &Bytes) -> Result<Row, RowsErr
             let owner: BlockOwner = keys::decode_in(format, key, value)?;
             exact(keys::encode(&owner)?)?;
         }
+        Some(table::KEPT) => undelete::check_row(format, key, Some(value))?,
         _ if **key == *keys::ROLLING_UPGRADE_KEY && format.has(ROLLING_UPGRADE) => {
             exact(keys::encode(&keys::decode::<u64>(key, value)?)?)?;
         }

@@ -163,7 +163,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Takes a file from its writer. Returns false if it stays open for the recovery of a block.
-    fn release_file(&mut self, holder: &str, id: u64) -> Result<bool, RowsError> {
+    pub(super) fn release_file(&mut self, holder: &str, id: u64) -> Result<bool, RowsError> {
         let is_recovering = self.recover_last_block(holder, id)?;
         if !is_recovering {
             self.close_file(holder, id)?;

@@ -16,6 +16,7 @@ mod create;
 mod delete;
 mod differences;
 mod import;
+mod keep;
 mod leases;
 mod mkdirs;
 mod quota;
@@ -29,6 +30,7 @@ mod safe_mode;
 mod subtree_checks;
 mod tokens;
 mod truncate;
+mod undelete;
 mod xattrs;
 
 use std::sync::Arc;
@@ -155,6 +157,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             Mutation::SetRollingUpgrade { in_progress } => {
                 self.set_rolling_upgrade(actor, *in_progress)
             }
+            Mutation::Undelete(request) => self.undelete(actor, request),
+            Mutation::Release(which) => self.release(actor, *which),
             Mutation::ModifyAcl { path, change } => self.modify_acl(actor, path, change),
             Mutation::SetXAttr { path, name, value, create, replace } => {
                 self.set_xattr(actor, path, name, value, *create, *replace)
@@ -235,6 +239,16 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.overlay.set_dentry(inode.parent, inode.name.as_bytes(), Some(entry))
     }
 
+    /// Gives an unlinked inode another place, and returns it. The caller updates the counts.
+    fn link_at(&mut self, id: u64, parent: u64, name: &str) -> Result<Inode, RowsError> {
+        let moved = self.overlay.edit(id)?;
+        moved.parent = parent;
+        moved.name = name.into();
+        let moved = moved.clone();
+        self.link(&moved)?;
+        Ok(moved)
+    }
+
     /// Removes an inode from its directory, and updates counts and times. Its rows stay.
     fn unlink(&mut self, ancestors: &[u64], inode: &Inode) -> Result<(), RowsError> {
         let now = self.now();
@@ -244,15 +258,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Removes the rows of an unlinked inode. Directories with entries and files with many blocks
-    /// go to the reap queue.
-    fn discard(&mut self, inode: &Inode) -> Result<(), RowsError> {
+    /// go to the reap queue. Returns the bytes of [`Batch::purge`].
+    fn discard(&mut self, inode: &Inode) -> Result<u64, RowsError> {
         let has_entries = inode.directory().is_some_and(|d| d.children > 0);
         if has_entries || inode.block_count() > MAX_PURGED_BLOCKS {
-            self.queue_reap(inode.id)?;
+            self.queue_reap(inode.id).map(|()| 0)
         } else {
-            self.purge(inode)?;
+            self.purge(inode)
         }
-        Ok(())
     }
 
     /// Removes all rows of an unlinked file or empty directory. Returns the bytes of its content

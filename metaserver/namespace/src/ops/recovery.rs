@@ -11,10 +11,10 @@ use crate::batch::Batch;
 use crate::blocks::{Block, BlockOwner, FileBlock, RECOVERY_HOLDER, Recovery};
 use crate::error::{ErrorKind, Failure, RowsError};
 use crate::features::{CUT_BACK, LENGTH_AFTER_CUT};
-use crate::keys;
 use crate::reply::Reply;
 use crate::rows::Rows;
 use crate::usage::Delta;
+use crate::{kept_trees, keys};
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Takes an open file from its writer if its last block is being written. Returns false if it
@@ -82,8 +82,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             );
             return fail(ErrorKind::Io, message);
         };
-        // Without ancestors the file is deleted, and waits in the reap queue.
-        let Some(ancestors) = self.find_ancestors(id)? else {
+        let (ancestors, is_kept) = if let Some(ancestors) = self.find_ancestors(id)? {
+            (ancestors, false)
+        } else if let Some(part) = kept_trees::find_by_id(self, id)? {
+            (part.above, true)
+        } else {
+            // The file waits in the reap queue.
             return fail(ErrorKind::FileNotFound, format!("The file of {block} was deleted"));
         };
         let file = self.read_written(ancestors, id)?;
@@ -109,6 +113,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         if let Some(open) = file.body.lease.filter(|_| stored.is_being_written()) {
             self.close_file(&open.holder, id)?;
+        }
+        if is_kept {
+            self.kept_file_changed(&file.inode)?;
         }
         Ok(Reply::Done)
     }

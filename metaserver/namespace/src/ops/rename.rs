@@ -14,6 +14,7 @@ use crate::permission::Checks;
 use crate::reply::Reply;
 use crate::resolve::{ResolvedPath, check_access, lookup_path, not_found, resolve_path};
 use crate::rows::Rows;
+use crate::undelete::DeletionCause;
 use crate::usage::{Delta, verify_quota};
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
@@ -148,7 +149,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let now = self.now();
         if let Some(replaced) = &replaced {
             self.unlink(&ids(above_to), replaced)?;
-            self.discard(replaced)?;
+            self.keep_or_discard(actor, replaced, to.path, DeletionCause::Overwritten)?;
         }
         self.overlay.set_dentry(source.parent, source.name.as_bytes(), None)?;
         let left = self.add_usage(&ids(&above_from[common..]), added.negated())?;
@@ -159,11 +160,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         self.touch_directory(source.parent, -1, now)?;
         self.touch_directory(parent.id, 1, now.max(source.mtime))?;
-        let moved = self.overlay.edit(source.id)?;
-        moved.parent = parent.id;
-        moved.name = to.name().into();
-        let moved = moved.clone();
-        self.link(&moved)?;
+        let moved = self.link_at(source.id, parent.id, to.name())?;
         if !same_directory {
             self.mark_moved(parent, &moved)?;
         }

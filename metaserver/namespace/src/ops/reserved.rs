@@ -34,6 +34,8 @@ macro_rules! paths {
             | Mutation::RemoveXAttr { path, .. } => [Some(path), None],
             // Concat rejects such paths, and the leader adopts blocks at real ones.
             Mutation::Concat { .. } | Mutation::AdoptBlocks(_) => [None, None],
+            // Nothing is kept at such paths, or can get one.
+            Mutation::Undelete(_) | Mutation::Release(_) => [None, None],
             // These resolve no path.
             Mutation::Complete { .. }
             | Mutation::Abandon { .. }

@@ -65,5 +65,7 @@ fn rejected_action(mutation: &Mutation) -> Option<(&'static str, &str)> {
         NewGenerationStamp { .. } | UpdatePipeline { .. } => ("update the pipeline", ""),
         SetRollingUpgrade { in_progress: true } => ("start rolling upgrade", ""),
         SetRollingUpgrade { in_progress: false } => ("finalize rolling upgrade", ""),
+        Undelete(_) => ("undelete", ""),
+        Release(_) => ("release deleted files", ""),
     })
 }

@@ -68,7 +68,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         Ok(done)
     }
 
-    fn scan_while(
+    pub(super) fn scan_while(
         &self,
         prefix: &[u8],
         start: &[u8],

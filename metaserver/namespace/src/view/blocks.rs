@@ -14,6 +14,7 @@ use crate::keys;
 use crate::reply::FileEnd;
 use crate::rows::{Rows, read_block, read_row};
 use crate::settings::DatanodeSettings;
+use crate::undelete::KEPT_PARENT;
 
 impl<R: Rows + ?Sized> View<'_, R> {
     /// What identifies the cluster for DataNodes; `None`: the leader has not created it yet.
@@ -170,11 +171,15 @@ impl<R: Rows + ?Sized> View<'_, R> {
 
     /// Reads the end of a file, without a permission check. `None`: there is no such file.
     ///
+    /// It still finds the files of a deleted directory; see [`View::is_kept`].
+    ///
     /// # Errors
     /// If rows cannot be read.
     pub fn file_end(&self, inode: u64) -> Result<Option<FileEnd>, RowsError> {
         let Some(inode) = self.rows.inode(inode)? else { return Ok(None) };
-        let Some(file) = inode.file() else { return Ok(None) };
+        let Some(file) = inode.file().filter(|_| inode.parent != KEPT_PARENT) else {
+            return Ok(None);
+        };
         let from_end = |distance| {
             let index = inode.block_count().checked_sub(distance);
             index.map(|index| read_block(self.rows, inode.id, index)).transpose()

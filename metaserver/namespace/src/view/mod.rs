@@ -5,6 +5,7 @@
 mod block_scan;
 mod blocks;
 mod inodes;
+mod kept;
 mod listable;
 mod listing;
 

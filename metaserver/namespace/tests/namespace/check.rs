@@ -6,6 +6,7 @@ use metafs_namespace::blocks::{BlockOwner, FileBlock};
 use metafs_namespace::inode::{Dentry, Inode, Kind, ROOT, Usage};
 use metafs_namespace::keys::{self, table};
 use metafs_namespace::state::Lease;
+use metafs_namespace::undelete::{Deletion, KEPT_PARENT};
 use metafs_namespace::{Batch, Changes, Command, Format, MemoryRows, Op, Reply, View, read_state};
 
 /// Applies commands as one batch.
@@ -54,7 +55,7 @@ pub fn check_changes(before: &MemoryRows, changes: &Changes) {
     }
 }
 
-/// Checks the invariants of a namespace without deleted trees.
+/// Checks the invariants of a namespace whose reap queue is empty.
 pub fn check_rows(rows: &MemoryRows) {
     let state = read_state(rows).expect("a state");
     let mut scratch = Vec::new();
@@ -77,6 +78,7 @@ pub fn check_rows(rows: &MemoryRows) {
         }
     }
     let total = recount(rows, &inodes, ROOT, &mut seen);
+    check_kept(rows, &inodes, &mut seen);
     assert_eq!(seen.len(), inodes.len(), "inodes without a path");
     let totals = View::new(rows).expect("a view").totals().expect("totals");
     assert_eq!(
@@ -107,6 +109,28 @@ pub fn check_rows(rows: &MemoryRows) {
             _ => {}
         }
     }
+}
+
+/// Recounts the kept trees, and compares their totals.
+fn check_kept(rows: &MemoryRows, inodes: &BTreeMap<u64, Inode>, seen: &mut BTreeSet<u64>) {
+    let totals = View::new(rows).expect("a view").kept_totals().expect("totals");
+    let (mut count, mut sum) = (0, Usage::default());
+    for (key, value) in rows.rows.range(keys::deletion(1)..=keys::deletion(u64::MAX)) {
+        let id = keys::trailing_id(key).expect("an id");
+        assert!(totals.released_id < id && id <= totals.last_id, "{id} in {totals:?}");
+        let deletion: Deletion = keys::decode(key, value).expect("decodes");
+        assert_eq!(inodes[&deletion.inode].parent, KEPT_PARENT);
+        add(&mut sum, recount(rows, inodes, deletion.inode, seen));
+        count += 1;
+    }
+    assert_eq!((totals.deletions, totals.usage), (count, sum));
+}
+
+fn add(sum: &mut Usage, more: Usage) {
+    sum.directories += more.directories;
+    sum.files += more.files;
+    sum.length += more.length;
+    sum.space += more.space;
 }
 
 fn check_leases(rows: &MemoryRows, open: &BTreeMap<String, Vec<u64>>) {
@@ -197,10 +221,7 @@ fn recount(
         assert_eq!((child.parent, child.name.as_bytes()), (id, &key[9..]));
         assert_eq!(entry.kind == Kind::Directory, child.is_directory());
         let sum = recount(rows, inodes, entry.child, seen);
-        below.directories += sum.directories;
-        below.files += sum.files;
-        below.length += sum.length;
-        below.space += sum.space;
+        add(&mut below, sum);
         disk += if child.storage_policy == 0 { child.disk_below } else { sum.space };
         children += 1;
     }

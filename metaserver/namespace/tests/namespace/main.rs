@@ -21,3 +21,4 @@ mod steps;
 mod subtree;
 mod tokens;
 mod tree;
+mod undelete;

@@ -116,7 +116,8 @@ fn is_in_use(inode: &Inode) -> bool {
 ///
 /// Every written file creates and deletes a lease, so a lookup in RocksDB would have to skip many
 /// tombstones. Every write reads the row of safe mode, and every located block that of the pool.
+/// Every kept deletion changes the kept totals.
 pub(super) fn is_hot(key: &[u8]) -> bool {
     key.first() == Some(&keys::table::LEASE)
-        || [keys::SAFE_MODE_KEY, keys::BLOCK_POOL_KEY].contains(&key)
+        || [keys::SAFE_MODE_KEY, keys::BLOCK_POOL_KEY, keys::KEPT_TOTALS_KEY].contains(&key)
 }

@@ -5,7 +5,8 @@ use std::fmt::Debug;
 use metafs_namespace::Format;
 use metafs_namespace::command::{RestoreAction, RestoreStep};
 use metafs_namespace::inode::{Dentry, Kind};
-use metafs_namespace::settings::TablestoreMode;
+use metafs_namespace::settings::{Hours, TablestoreMode, UndeleteSettings};
+use metafs_namespace::undelete::{Release, Undelete};
 
 use super::*;
 
@@ -29,6 +30,7 @@ pub(super) fn compare(store: &Store) {
     for holder in HOLDERS {
         assert_same(store, &plain, |rows| rows.get(&keys::lease(holder)));
     }
+    assert_same(store, &plain, |rows| rows.get(keys::KEPT_TOTALS_KEY));
     assert_same(store, &plain, |rows| Ok(rows.settings()?.into_owned()));
     assert_same(store, &plain, |rows| Ok(rows.state()?.into_owned()));
     for path in ["/", "/0", "/1/2"] {
@@ -132,7 +134,20 @@ fn ops(count: std::ops::Range<usize>) -> impl Strategy<Value = Vec<Op>> {
         };
         [open, close, last].map(client).to_vec()
     });
+    let kept = (path(), path(), 1..4_u64, 0..3).prop_map(move |(path, target, id, then)| {
+        let undelete = Some(UndeleteSettings { retention_hours: Hours::whole(1) });
+        let settings = Settings { generation: 2, undelete, ..Settings::default() };
+        let request = Undelete { id, create_parents: true, ..Undelete::default() };
+        let delete = Mutation::Delete { path: path[..2].into(), recursive: true };
+        let last = match then {
+            0 => Mutation::Undelete(Undelete { path: Some(path), ..request }),
+            1 => Mutation::Undelete(Undelete { target: Some(target), ..request }),
+            _ => Mutation::Release(Release::One(id)),
+        };
+        vec![Op::SetSettings(Box::new(settings)), client(delete), client(last)]
+    });
     let some = prop_oneof![
+        1 => kept,
         8 => op().prop_map(|op| vec![op]),
         2 => on_file,
         1 => (1..4_u32).prop_map(|max_inodes| vec![Op::Reap { max_inodes }]),
