@@ -143,12 +143,14 @@ async fn run(
             reply => return Ok(reply),
         };
         let verdict = check_on_thread(node.clone(), check, path.clone(), cancelled.clone()).await;
-        if !matches!(verdict, Ok(SubtreeVerdict::Allowed | SubtreeVerdict::Outdated)) {
+        if !matches!(verdict, Ok(SubtreeVerdict::Allowed)) {
             // If this fails, the check ends when it is too old.
             let _ = server.propose(Op::EndSubtreeCheck { check }).await;
         }
         match verdict {
-            Ok(SubtreeVerdict::Allowed | SubtreeVerdict::Outdated) => checked = Some(check),
+            Ok(SubtreeVerdict::Allowed) => checked = Some(check),
+            // Nothing was walked, and a rename or an undelete may bring the tree back to its path.
+            Ok(SubtreeVerdict::Outdated) => checked = None,
             Ok(SubtreeVerdict::Cancelled) => return Err(interrupted().into()),
             Err(Failure::Fs(error)) => return Err(error.into()),
             Err(Failure::Rows(error)) => {
