@@ -115,6 +115,19 @@ spec:
             summary: A server has set its former files aside
             description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the server started again with a fresh copy. Check its disk, and delete the former files when you no longer need them." | quote }}
             runbook_url: {{ printf "%s/store-damaged.md" $runbooks | quote }}
+        - alert: MetafsKeptSpaceNeeded
+          expr: >-
+            metafs_undelete_kept_space_bytes and metafs_undelete_kept_deletions > 0 and (
+            metafs_volume_free_bytes < 0.2 * metafs_volume_size_bytes
+            or metafs_datanodes_remaining_bytes < 0.2 * metafs_datanodes_capacity_bytes and metafs_raft_is_leader == 1)
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: Disks fill up while deleted files are kept
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: less than 20% of the volume or of the DataNodes is free, and undelete keeps {{ $value | humanize1024 }}B. Only you release that early." | quote }}
+            runbook_url: {{ printf "%s/kept-space.md" $runbooks | quote }}
+    # This group is about the backup in any store.
     - name: metafs-tablestore
       rules:
         - alert: MetafsNotSynced
@@ -123,16 +136,39 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The backup in Tablestore is not up to date
+            summary: The backup is not up to date
             description: {{ printf "{{ $labels.pod }} in {{ $labels.namespace }}: the backup has been behind for %s. A restore would lose the newest changes." .Values.prometheusRules.notSyncedFor | quote }}
             runbook_url: {{ printf "%s/not-synced.md" $runbooks | quote }}
+        # Only the leader has these metrics. The range bridges a failover, which would restart the hour.
+        - alert: MetafsBackupNotVerified
+          expr: >-
+            count by (namespace, metafs_cluster) (count_over_time((
+            (time() - metafs_backup_verified_timestamp_seconds > 2 * metafs_backup_verify_interval_seconds
+            or metafs_backup_verified_timestamp_seconds == 0) and metafs_backup_verify_interval_seconds > 0
+            )[3m:1m]))
+          for: 1h
+          labels:
+            severity: warning
+          annotations:
+            summary: The backup is not verified
+            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: no verification has succeeded within two intervals, or none at all. Nothing proves that the backup can be restored." | quote }}
+            runbook_url: {{ printf "%s/not-verified.md" $runbooks | quote }}
+        - alert: MetafsBackupDamaged
+          expr: metafs_backup_damaged == 1
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: The backup is damaged
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: a part of the backup is missing or changed. A restore may fail until a new base backup is complete." | quote }}
+            runbook_url: {{ printf "%s/backup-damaged.md" $runbooks | quote }}
         - alert: MetafsRecoveryFailed
           expr: metafs_recovery_state{state="Failed"} == 1
           for: 1m
           labels:
             severity: critical
           annotations:
-            summary: A restore from Tablestore failed
+            summary: A restore failed
             description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the backup could not be read, or the restored namespace differs from it. The cluster serves no clients." | quote }}
             runbook_url: {{ printf "%s/recovery-failed.md" $runbooks | quote }}
         - alert: MetafsRemoteFenced
@@ -141,7 +177,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: Another cluster has taken over the backup in Tablestore
+            summary: Another cluster has taken over the backup
             description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the backup has stopped, because another cluster owns it." | quote }}
             runbook_url: {{ printf "%s/fenced.md" $runbooks | quote }}
         - alert: MetafsBackupExists
@@ -150,7 +186,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Tablestore holds a backup that is not replaced
+            summary: The store holds a backup that is not replaced
             description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the backup does not start, because another cluster has one with this prefix. A new cluster serves no client meanwhile." | quote }}
             runbook_url: {{ printf "%s/backup-exists.md" $runbooks | quote }}
     # Only the leader has metafs_blocks_*. So "and metafs_blocks_missing" selects the leader.

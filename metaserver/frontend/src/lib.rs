@@ -39,6 +39,7 @@ pub mod snapshots;
 pub mod storage_policy;
 mod superuser;
 pub mod transfer_timeout;
+pub mod undelete;
 mod visitor;
 pub mod walk;
 

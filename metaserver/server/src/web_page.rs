@@ -8,7 +8,7 @@ use metafs_config::TlsMode;
 use metafs_datanodes::Datanodes;
 use metafs_frontend::groups::GroupSource;
 use metafs_frontend::{Backend, Freshness, Security};
-use metafs_namespace::{FsError, Rows, Settings, View};
+use metafs_namespace::{Caller, FsError, Mutation, Reply, Rows, Settings, View};
 use metafs_tls::Tls;
 use metafs_web_page::{Credentials, Host, Leader, Scan};
 
@@ -81,6 +81,14 @@ impl Host for PageHost {
 
     fn catch_up(&self) -> BoxFuture<'_, Result<(), FsError>> {
         Box::pin(self.0.query(Freshness::Relayed, |_| Ok(())))
+    }
+
+    fn mutate<'a>(
+        &'a self,
+        caller: &'a Caller,
+        mutation: Mutation,
+    ) -> BoxFuture<'a, Result<Reply, FsError>> {
+        Box::pin(self.0.mutate_or_relay(caller, mutation))
     }
 
     fn scan(&self, scan: Scan<'_>) -> Result<(), FsError> {

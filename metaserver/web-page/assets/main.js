@@ -9,6 +9,7 @@ import { icon } from "./lib/icons.js";
 import { preferences, remember } from "./lib/preferences.js";
 import { button, failure, iconButton } from "./lib/widgets.js";
 import { datanodes } from "./views/datanodes.js";
+import { deleted } from "./views/deleted.js";
 import { files } from "./views/files.js";
 import { overview } from "./views/overview.js";
 import { runbook } from "./views/runbook.js";
@@ -19,6 +20,7 @@ const VIEWS = [
   { name: "", title: "Overview", show: overview },
   { name: "files", title: "Files", show: files },
   { name: "space", title: "Space", show: space },
+  { name: "deleted", title: "Deleted", show: deleted },
   { name: "datanodes", title: "DataNodes", show: datanodes },
   { name: "runbooks", title: "Runbook", show: runbook },
 ];

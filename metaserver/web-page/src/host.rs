@@ -1,4 +1,4 @@
-//! What the page needs from its server. None of it changes anything.
+//! What the page needs from its server. It has no way to the admin API's changes.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use futures::future::BoxFuture;
 use metafs_datanodes::Datanodes;
 use metafs_frontend::groups::GroupSource;
 use metafs_frontend::{CommittedView, Role, Security};
-use metafs_namespace::{Failure, FsError, Settings};
+use metafs_namespace::{Caller, Failure, FsError, Mutation, Reply, Settings};
 use metafs_tls::Tls;
 use metafs_types::Status;
 use serde::{Deserialize, Serialize};
@@ -64,6 +64,13 @@ pub trait Host: Send + Sync + 'static {
 
     /// Waits until this server has applied every write that was acknowledged before.
     fn catch_up(&self) -> BoxFuture<'_, Result<(), FsError>>;
+
+    /// Replicates a mutation with the rights of `caller`, through the leader.
+    fn mutate<'a>(
+        &'a self,
+        caller: &'a Caller,
+        mutation: Mutation,
+    ) -> BoxFuture<'a, Result<Reply, FsError>>;
 
     /// Runs `scan` on a snapshot. It blocks the thread, but not the state machine.
     ///

@@ -6,12 +6,14 @@
 //! - `routes`: from a request to its answer. `assets` has the files, `error` the failures.
 //! - `files`: reads the namespace from snapshots, in steps of bounded size.
 //! - `cluster`: the members, their calls, the DataNodes, and the problems.
+//! - `deleted`: undelete, for superusers.
 //! - `relay`: passes changes and contents on to the leader and to DataNodes, over WebHDFS.
 //!
 //! The server crate implements [`Host`], and gives [`router`] to the WebHDFS frontend.
 
 mod assets;
 mod cluster;
+mod deleted;
 mod error;
 mod files;
 mod host;

@@ -20,7 +20,7 @@ use crate::files::reader::{Read, Reader};
 use crate::files::{blocks, entry, findings, listing};
 use crate::host::Host;
 use crate::relay::Relay;
-use crate::{assets, relay};
+use crate::{assets, deleted, relay};
 
 struct Page {
     host: Arc<dyn Host>,
@@ -102,6 +102,7 @@ async fn api(page: &Page, name: &str, request: Request) -> Result<Response, FsEr
     let path = &path::normalize(path.as_deref().unwrap_or("/"))?;
     let read = |audit_name| Read { visitor, path, audit_name };
     let target = relay::Target { visitor, path };
+    let change = |audit_name| deleted::Change { host: &**host, reader, visitor, audit_name };
     match (head.method.as_str(), name) {
         ("GET", "overview") => overview.get(&**host, relay, activity, visitor).await,
         ("GET", "activity") => Ok(Json(activity.samples()).into_response()),
@@ -124,6 +125,12 @@ async fn api(page: &Page, name: &str, request: Request) -> Result<Response, FsEr
         ("GET", "findings") => {
             reader.run(read("contentSummary"), |at| findings::search(at, findings::BUDGET)).await
         }
+        ("GET", "deleted") => {
+            let query = parse(&head.uri)?;
+            reader.run(read("listDeleted"), move |at| deleted::list(at, query)).await
+        }
+        ("POST", "undelete") => change("undelete").undelete(parse(&head.uri)?).await,
+        ("POST", "release") => change("releaseDeleted").release(parse(&head.uri)?).await,
         ("GET", "content") => relay.download(target, parse(&head.uri)?).await,
         ("POST", "content") => relay.upload(target, body).await,
         ("GET" | "POST", "operation") => {

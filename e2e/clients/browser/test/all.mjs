@@ -3,7 +3,9 @@
 import { finish } from "./browser.mjs";
 
 try {
-  for (const name of ["files", "safety", "space", "failures"]) await import(`./${name}.mjs`);
+  for (const name of ["files", "safety", "space", "deleted", "failures"]) {
+    await import(`./${name}.mjs`);
+  }
 } finally {
   await finish();
 }

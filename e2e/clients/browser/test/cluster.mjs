@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { writeFile } from "node:fs/promises";
 import http from "node:http";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -16,6 +17,11 @@ export const program = (name) => `${process.env.PROGRAM_DIR}/${name}`;
 export const metactl = (...words) =>
   eventually(() => promisify(execFile)(program("metactl"), words));
 export const starter = (...words) => promisify(execFile)(program("metafs-cluster"), words);
+
+export async function configure(settings) {
+  await writeFile(`${WORK}/changes.yaml`, JSON.stringify(settings));
+  await metactl("settings", "--set", `${WORK}/changes.yaml`);
+}
 
 /** Repeats a step until it throws no error. */
 export async function eventually(step) {

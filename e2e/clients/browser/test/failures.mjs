@@ -1,8 +1,7 @@
 // The overview and the DataNodes, while parts of the cluster fail. The page is never reloaded.
 
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { readFile, writeFile } from "node:fs/promises";
+import { mkdir, readFile } from "node:fs/promises";
 import http from "node:http";
 
 import {
@@ -20,42 +19,29 @@ import {
 import {
   HOSTS,
   WORK,
+  configure,
   eventually,
   get,
   leader,
   metactl,
-  program,
   starter,
   status,
   webhdfs,
 } from "./cluster.mjs";
 import { inspect } from "./looks.mjs";
 
-const EMULATOR = `${HOSTS[0]}:8087`;
-const settings = (mode) =>
-  `${process.env.SETTINGS}\ntablestore: ${JSON.stringify({
-    mode,
-    endpoint: `http://${EMULATOR}`,
-    instance: "local",
-    tablePrefix: "page",
-    onRecovered: "StayReadOnly",
-    takeover: mode === "Recovery",
-  })}`;
-
-await writeFile(`${WORK}/tablestore.yaml`, `dataDir: tablestore\nlisten: ${EMULATOR}`);
-const emulator = spawn(program("tablestore-emulator"), ["--config", "tablestore.yaml"], {
-  cwd: WORK,
-  stdio: "ignore",
-});
-emulator.unref();
-process.on("exit", () => emulator.kill("SIGKILL"));
+const backup = { prefix: "page", directory: { path: `${WORK}/backups` }, retentionHours: 24 };
+await mkdir(backup.directory.path);
+let targetTime;
 
 await test("the overview has the members, the figures, charts and the backup", async () => {
   await open("");
   await sees("Off", card("Backup"));
-  await writeFile(`${WORK}/backup.yaml`, `nameservice: analytics\n${settings("AsyncUpload")}`);
-  await metactl("settings", "--set", `${WORK}/backup.yaml`);
-  await sees("Up to date", card("Backup"));
+  await configure({ backup: { ...backup, mode: "AsyncUpload" } });
+  for (const text of ["Up to date", "/backups/page", "Restorable from", /\d · every 24 h/]) {
+    await sees(text, card("Backup"));
+  }
+  targetTime = new Date().toISOString();
   const { fileCount } = await get("GETCONTENTSUMMARY", "/");
   await sees(new RegExp(`^${fileCount}$`), page.locator(".figure").first());
   await eventually(async () => {
@@ -140,7 +126,7 @@ await test("a change waits through a failover, and the overview works without a 
   await page.getByText("Trying again").waitFor({ state: "detached" });
 });
 
-await test("the open page outlasts its server, and shows a restore", async () => {
+await test("the open page outlasts its server, and shows a restore to a time", async () => {
   await open("");
   for (const host of HOSTS) await starter("start", host);
   await starter("destroy");
@@ -148,9 +134,14 @@ await test("the open page outlasts its server, and shows a restore", async () =>
   await starter("start", ingress.host);
   await sees("This server waits to become a member");
   await starter("kill", ingress.host);
-  await starter("form", settings("Recovery"));
+  const tooEarly = { ...backup, mode: "Recovery", targetTime: "3 days ago" };
+  await starter("form", `${process.env.SETTINGS}\nbackup: ${JSON.stringify(tooEarly)}`);
+  await sees("is outside the window", card("Restore"));
+  await configure({ backup: { ...tooEarly, targetTime } });
+  await sees("Target time", card("Restore"));
   await sees("Finished", card("Restore"));
   assert.equal(await card("Restore").getByRole("progressbar").getAttribute("value"), "100");
   await sees("The restored files are read-only");
   await inspect("restore");
+  assert.equal(await status("/logs/open"), undefined);
 });

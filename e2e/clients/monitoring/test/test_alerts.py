@@ -22,6 +22,11 @@ HEALTHY = {
     "volume_free_bytes": 21e9,
     "tls_expiry_timestamp_seconds": 8 * 86400,
     "upload_synced": 1,
+    # The clock of promtool starts at 0.
+    "backup_verified_timestamp_seconds": "-172800+60",
+    "backup_verify_interval_seconds": 86400,
+    "undelete_kept_deletions": 0,
+    "undelete_kept_space_bytes": 0,
     "datanodes_capacity_bytes": 100,
     "datanodes_remaining_bytes": 16,
 }
@@ -33,6 +38,7 @@ COUNTS = {
     'recovery_state{state="Failed"}': ("RecoveryFailed", 1),
     "upload_fenced": ("RemoteFenced", 1),
     "upload_backup_exists": ("BackupExists", 1),
+    "backup_damaged": ("BackupDamaged", 1),
     "blocks_missing": ("BlocksMissing", 5),
     "blocks_corrupt": ("BlocksCorrupt", 30),
     "blocks_under_replicated": ("BlocksUnderReplicated", 60),
@@ -45,6 +51,8 @@ COUNTS = {
 }
 HEALTHY |= dict.fromkeys(COUNTS, 0)
 GONE = dict.fromkeys(HEALTHY)
+KEEPS = {"undelete_kept_deletions": 1, "datanodes_remaining_bytes": 20}
+NEVER_VERIFIED = {"backup_verified_timestamp_seconds": 0}
 LAGS = {'raft_follower_lag{member="demo-1"}': 10001}
 
 # What differs from a healthy leader, and the minutes after which each alert fires.
@@ -66,6 +74,14 @@ CASES = [
     ({"tls_expiry_timestamp_seconds": 6 * 86400}, {"CertificateExpiring": 10}),
     ({"upload_synced": 0}, {"NotSynced": 10}),
     ({"datanodes_remaining_bytes": 14}, {"DataNodesFull": 10}),
+    ({"backup_verified_timestamp_seconds": "-172801+60"}, {"BackupNotVerified": 60}),
+    (NEVER_VERIFIED, {"BackupNotVerified": 60}),
+    # A failover.
+    ({"backup_verified_timestamp_seconds": "0+0x29 stale 0+0"}, {"BackupNotVerified": 60}),
+    (NEVER_VERIFIED | {"backup_verify_interval_seconds": 0}, {}),
+    (KEEPS, {}),
+    (KEEPS | {"datanodes_remaining_bytes": 19}, {"KeptSpaceNeeded": 5}),
+    (KEEPS | {"volume_free_bytes": 19e9}, {"KeptSpaceNeeded": 5, "DiskFillingUp": 10}),
     # Only a server that has checked the blocks reports DataNodes.
     ({'datanodes{state="dead"}': 1, "blocks_missing": None}, {}),
 ]
@@ -94,7 +110,7 @@ def test_each_problem_fires_its_alerts_in_time_and_no_others(tmp_path):
     inputs, expected = [], []
     for number, (changes, alerts) in enumerate(CASES):
         namespace, metrics = f"case-{number}", (HEALTHY | changes).items()
-        end = max([20, *alerts.values()]) if changes else 360
+        end = max([20 if alerts else 60, *alerts.values()]) if changes else 360
         inputs += [series(m, v, namespace, end) for m, v in metrics if v is not None]
         inputs.append(series("raft_is_leader", 1, namespace, end, cluster="neighbour"))
         minutes = {end, *alerts.values(), *(after - 1 for after in alerts.values())}

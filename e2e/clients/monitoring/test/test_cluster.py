@@ -56,15 +56,15 @@ def programs():
         "rule_files": [write("rules.json", RULES)],
         "scrape_configs": [scrape_config(monitor, pods()) for monitor in CHART["PodMonitor"]],
     }
-    backup = {"mode": "AsyncUpload", "endpoint": f"http://{EMULATOR}", "instance": "local"}
-    backup |= {"tablePrefix": "watched", "onRecovered": "StayReadOnly", "takeover": False}
+    backup = {"mode": "AsyncUpload", "prefix": "watched", "retentionHours": 1}
+    backup["tablestore"] = {"endpoint": f"http://{EMULATOR}", "instance": "local"}
     with ExitStack() as stack:
         start("tablestore-emulator", "--listen", EMULATOR)
         options = ("--image=none", f"--listen={OPERATOR}")
         start("metafs-operator", *options, KUBECONFIG=write("kubeconfig", kubeconfig))
         options = (f"--web.listen-address={PROMETHEUS}", f"--storage.tsdb.path={WORK}/prometheus")
         start("prometheus", *options, "--config.file", write("prometheus.json", prometheus))
-        settings = write("backup.json", {"tablestore": backup})
+        settings = write("backup.json", {"backup": backup, "undelete": {"retentionHours": 1}})
         eventually(lambda: run("metactl", "settings", "--set", settings))
         yield
 
@@ -116,8 +116,19 @@ def test_no_answer_has_the_key_or_the_place_of_the_backup():
 def test_prometheus_scrapes_all_pods_and_no_alert_is_pending():
     await_values("up", ["1"] * 5)
     await_values("metafs_upload_synced", ["1"])
-    # The disk is that of this machine.
-    await_values('ALERTS{alertname!~".*(Disk|Full).*"}', [])
+    await_values("metafs_backup_verified_timestamp_seconds > bool 0", ["1"])
+    # The disk is that of this machine. The time before the first verification counts for minutes.
+    await_values('ALERTS{alertname!~".*(Disk|Full|Space|NotVerified).*"}', [])
+
+
+def test_a_deleted_file_counts_as_kept_until_it_is_back():
+    url = f"{active(SERVERS)}/webhdfs/v1/a"
+    before = json.loads(run("metactl", "undelete", "status", "--json"))["spaceBytes"]
+    get_json(url, method="DELETE", op="DELETE", recursive="true", **{"user.name": "hdfs"})
+    await_values("metafs_undelete_kept_space_bytes", [str(before + 1000)] * 3)
+    run("metactl", "undelete", "restore", "/a")
+    await_values("metafs_undelete_kept_space_bytes", [str(before)] * 3)
+    assert http(f"{url}/file", op="OPEN") == (200, "x" * 1000)
 
 
 def test_each_query_of_the_dashboard_returns_data():

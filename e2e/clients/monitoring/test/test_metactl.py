@@ -20,6 +20,8 @@ from support import eventually, run
         ("settings", "superuser"),
         ("log-level", "filter"),
         ("version", "supportedFormats"),
+        ("undelete", "entries"),
+        ("undelete status", "spaceBytes"),
         ("datanodes list", "hostName"),
         ("datanodes orphans", "count"),
         ("datanodes recommission mistyped", "hostName"),

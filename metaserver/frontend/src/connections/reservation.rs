@@ -45,6 +45,11 @@ impl MemoryReservation {
         &self.client.0.connections
     }
 
+    /// Bytes that all connections share.
+    pub fn total(&self) -> usize {
+        self.connections().capacity.memory
+    }
+
     /// Returns the number of permits that `bytes` need.
     fn permits_for(&self, bytes: usize) -> u32 {
         if bytes <= UNRESERVED_MEMORY {

@@ -13,6 +13,7 @@ use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::command::{Adoption, CreateOptions, IfExists, content_digest};
 use metafs_namespace::reply::FileStatus;
+use metafs_namespace::undelete::TEMPORARY_PREFIX;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, Mutation, Reply, path};
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
@@ -125,7 +126,7 @@ async fn move_file<B: Backend>(backend: &Arc<B>, file: File) -> Result<(), FsErr
     let task = Move {
         backend: Arc::clone(backend),
         superuser: settings.caller(&settings.superuser),
-        temporary_path: format!("/.metafs-move-{}", file.status.inode),
+        temporary_path: format!("{TEMPORARY_PREFIX}{}", file.status.inode),
         holder: format!("metafs-move-{:016x}", rand::random::<u64>()),
         file,
     };

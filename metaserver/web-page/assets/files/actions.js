@@ -92,15 +92,19 @@ async function moveToTrash(path, trash) {
 }
 
 /** @param {string} path @param {Entry} entry @param {Details} details */
-export async function remove(path, { directory, usage }, { trash, trashMinutes }) {
+export async function remove(path, { directory, usage }, { trash, trashMinutes, undeleteSeconds }) {
   const [name, verb, effect] = [visible(nameOf(path)), span(""), h("p")];
   const isInTrash = `${path}/`.startsWith(`${trash}/`);
   const skip = h("input", { type: "checkbox", checked: isInTrash, disabled: isInTrash });
   const kept =
     trashMinutes > 0 ? `for ${duration(trashMinutes * 60)}` : "until you delete it there";
+  const [outright, wayBack] =
+    undeleteSeconds > 0
+      ? ["Delete", `Only a superuser can bring it back, for ${duration(undeleteSeconds)}.`]
+      : ["Delete permanently", "This cannot be undone."];
   function explain() {
-    fill(verb, skip.checked ? "Delete permanently" : "Move to trash");
-    fill(effect, skip.checked ? "This cannot be undone." : `It stays in ${trash} ${kept}.`);
+    fill(verb, skip.checked ? outright : "Move to trash");
+    fill(effect, skip.checked ? wayBack : `It stays in ${trash} ${kept}.`);
   }
   skip.onchange = explain;
   explain();

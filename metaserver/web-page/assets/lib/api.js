@@ -96,15 +96,27 @@ export async function read(name, parameters, signal) {
   return JSON.parse(new TextDecoder().decode(await readBytes(name, parameters, signal)));
 }
 
-/** Runs an operation of WebHDFS. It is repeated only if it has certainly changed nothing.
- * @param {string} op @param {string} path @param {Parameters} parameters */
-export async function change(op, path, parameters = {}) {
-  const target = url("operation", { op, path, ...parameters });
+/** Sends a change. It is repeated only if it has certainly changed nothing.
+ * @param {string} target */
+function sendChange(target) {
   const options = { method: "POST", headers: { [CSRF_HEADER]: "1" } };
-  await retry(() => send(target, options), ["Standby"]).catch((error) => {
+  return retry(() => send(target, options), ["Standby"]).catch((error) => {
     if (is(error, "Retriable")) error.message += "\nCheck whether the change was made.";
     throw error;
   });
+}
+
+/** Runs an operation of WebHDFS.
+ * @param {string} op @param {string} path @param {Parameters} parameters */
+export async function change(op, path, parameters = {}) {
+  await sendChange(url("operation", { op, path, ...parameters }));
+}
+
+/** @template {"undelete" | "release"} N
+ * @param {N} name @param {Parameters} parameters
+ * @returns {Promise<import("./types.js").Answers[N]>} */
+export async function post(name, parameters) {
+  return JSON.parse(new TextDecoder().decode(await sendChange(url(name, parameters))));
 }
 
 /** Reads, starts or ends the session. Returns its user.

@@ -1,7 +1,7 @@
 // Dialogs with a form, and short messages.
 
 import { byId, div, fill, h, span } from "./dom.js";
-import { reason } from "./format.js";
+import { exactTime, reason } from "./format.js";
 import { iconButton } from "./widgets.js";
 
 /** @import { Child } from "./dom.js" */
@@ -12,6 +12,10 @@ const MAX_TOASTS = 3;
 /** @param {string} value @param {Record<string, string | boolean>} attributes */
 export const input = (value, attributes = {}) =>
   h("input", { value, spellcheck: "false", autocapitalize: "off", ...attributes });
+
+/** `Date.parse` reads its value, which is in the visitor's zone. @param {number} [ms] */
+export const timeInput = (ms) =>
+  input(ms ? exactTime(ms) : "", { type: "datetime-local", step: "1", max: "9999-01-01T00:00" });
 
 /** @param {string} label @param {HTMLElement} control */
 export const field = (label, control, hint = "") =>

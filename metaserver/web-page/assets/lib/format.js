@@ -51,10 +51,13 @@ export const latency = (seconds) =>
   seconds < 1 ? `${rounded(seconds * 1000)} ms` : `${rounded(seconds)} s`;
 
 /** Writes the local time. @param {number} ms */
-export function time(ms) {
+export function exactTime(ms) {
   const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60000);
-  return local.toJSON()?.replace(/T(..:..).*/, " $1") ?? String(ms);
+  return local.toJSON()?.replace(/T(..:..:..).*/, " $1") ?? String(ms);
 }
+
+/** The same without seconds. @param {number} ms */
+export const time = (ms) => exactTime(ms).replace(/:..$/, "");
 
 /** Writes a mode as `ls -l` does. @param {number} bits */
 export function mode(bits) {

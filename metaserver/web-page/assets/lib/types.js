@@ -7,7 +7,8 @@
  *   acl: boolean, modified: number, open: boolean, usage: Usage | null}} Entry */
 
 /** @typedef {{entry: Entry, children: number, blocks: number, replication: number,
- *   blockSize: number, trash: string, trashMinutes: number}} Details */
+ *   blockSize: number, trash: string, trashMinutes: number, undeleteSeconds: number,
+ *   superuser: boolean}} Details */
 
 /** @typedef {{fileId: number, type: string, length: number, modificationTime: number,
  *   owner: string, group: string, permission: string, aclBit?: boolean}} FileStatus */
@@ -30,7 +31,26 @@
  *   checkpointTimeMs: number, backfill?: Progress, problem?: {message: string}}} UploadStatus */
 
 /** @typedef {{state: string, progress: Progress, source?: {name: string},
+ *   targetTimeMs?: number, blocks?: RestoredBlocks,
  *   recoveredTimeMs?: number, problem?: {message: string}}} RecoveryStatus */
+
+/** @typedef {{filesWithLostBlocks: number, filesToCutBack: number, orphanedBlocks: number,
+ *   reportedDatanodes: number}} RestoredBlocks */
+
+/** @typedef {{intervalMs?: number, lastSuccessMs?: number, runningPercent?: number,
+ *   damage?: {foundMs: number, message: string},
+ *   problem?: {message: string}}} BackupVerification */
+
+/** @typedef {{mode: string, readOnly: boolean, location: string, upload?: UploadStatus,
+ *   recovery?: RecoveryStatus, verification?: BackupVerification,
+ *   window?: {earliestMs: number, latestMs: number}}} BackupStatus */
+
+/** @typedef {{retentionMs: number, deletions: number, files: number, directories: number,
+ *   bytes: number, spaceBytes: number, oldestMs: number | null}} UndeleteStatus */
+
+/** @typedef {{id: number, path: string, partOf: string | null, target: string, cause: string,
+ *   user: string, deletedMs: number, expiresMs: number, files: number, directories: number,
+ *   bytes: number}} DeletedTree */
 
 /** @typedef {{live: number, dead: number, failedDisks: number, capacity: number, used: number,
  *   remaining: number, reported: number,
@@ -44,7 +64,7 @@
 /** @typedef {{name: string | null, server: string, format: number, health: Health,
  *   members: Member[], files: number, directories: number, bytes: number, openFiles: number,
  *   storage: Totals, activity: Point[],
- *   backup: {mode: string, upload?: UploadStatus, recovery?: RecoveryStatus} | null}} Overview */
+ *   backup: BackupStatus | null, undelete: UndeleteStatus | null}} Overview */
 
 /** @typedef {{id: string, kind: string, failed: boolean, capacity: number, used: number,
  *   remaining: number}} Disk */
@@ -61,6 +81,9 @@
  * @property {Paths} missing
  * @property {Paths} open
  * @property {Details} entry
+ * @property {{kept: UndeleteStatus | null, entries: DeletedTree[], next: number | null}} deleted
+ * @property {DeletedTree} undelete
+ * @property {{deletions: number, more: boolean}} release
  * @property {{rows: Row[], read: number, next: string | null}} list
  * @property {{blocks: Block[], next: number | null}} blocks
  * @property {{nearQuota: Found[], smallFiles: Found[], partial: boolean}} findings

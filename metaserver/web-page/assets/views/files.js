@@ -45,6 +45,9 @@ function toolbar(path, details) {
     "actions",
     h("button", { onclick: () => goTo(path) }, "Go to…"),
     path === "/" && h("a", { class: "button", href: address("files", details.trash) }, "Trash"),
+    details.superuser &&
+      details.undeleteSeconds > 0 &&
+      h("a", { class: "button", href: address("deleted", path) }, "Deleted here"),
     trashedFrom(path) && button("restore", "Restore", () => restore(path)),
     path !== "/" && [
       button("edit", "Rename", () => rename(path)),

@@ -4,21 +4,13 @@ import { address } from "../lib/address.js";
 import { poll, read } from "../lib/api.js";
 import { chart } from "../lib/chart.js";
 import { byId, div, fill, h, span, update } from "../lib/dom.js";
-import { bytes, count, counted, duration, latency, rounded, time } from "../lib/format.js";
+import { bytes, count, counted, duration, latency, rounded } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
-import { badge, card, facts, figure, note, progress, table } from "../lib/widgets.js";
+import { badge, card, figure, table } from "../lib/widgets.js";
+import { backupCard, restoreCard, undeleteCard } from "./backup.js";
 import { blocksFigure, capacityFigure } from "./figures.js";
 
-/** @import { Member, Overview, Progress, RecoveryStatus, UploadStatus } from "../lib/types.js" */
-
-/** @type {Record<string, string>} */
-const PHASES = {
-  WaitingForOwner: "Waiting for its owner",
-  TakingOver: "Taking over",
-  Backfill: "Writing the base backup",
-  Tailing: "Behind",
-  BackupExists: "Another backup exists",
-};
+/** @import { Member, Overview } from "../lib/types.js" */
 
 /** @param {Overview} cluster */
 function healthCard({ health: { level, sentence, problems }, server, format }) {
@@ -63,56 +55,9 @@ function memberRow(member) {
   ];
 }
 
-/** @param {string} label @param {Progress} state */
-function rows(label, { percent, rowsDone, rowsTotal, etaSeconds }) {
-  return note(
-    progress(label, percent, 100),
-    `${count(rowsDone)} of ${counted(rowsTotal, "row")}`,
-    etaSeconds !== undefined && percent < 100 && `, ${duration(etaSeconds)} left`,
-  );
-}
-
-/** @param {UploadStatus} upload */
-function uploadCard({ phase, synced, lagMs, lagEntries, checkpointTimeMs, backfill, problem }) {
-  const state = synced ? badge("good", "Up to date") : badge("warning", PHASES[phase] ?? phase);
-  return card(
-    "Backup",
-    state,
-    facts(
-      ["Target", "Tablestore"],
-      ["Lag", `${counted(lagEntries, "entry", "entries")}, ${duration(lagMs / 1000)}`],
-      checkpointTimeMs > 0 && ["Last change", time(checkpointTimeMs)],
-    ),
-    backfill && rows("Base backup", backfill),
-    problem && note(problem.message),
-  );
-}
-
-/** @param {RecoveryStatus} restore */
-function restoreCard({ state, progress: done, source, recoveredTimeMs, problem }) {
-  const level = state === "Failed" ? "critical" : state === "Finished" ? "good" : "notice";
-  return card(
-    "Restore",
-    badge(level, state),
-    source &&
-      facts(["Source", source.name], !!recoveredTimeMs && ["State of", time(recoveredTimeMs)]),
-    rows("Restore", done),
-    problem && note(problem.message),
-  );
-}
-
-/** @param {Overview["backup"]} backup */
-function backupCard(backup) {
-  if (backup?.upload) return uploadCard(backup.upload);
-  if (backup?.mode === "AsyncUpload") {
-    return card("Backup", badge("plain", "Unknown"), note("The leader has not reported on it."));
-  }
-  return card("Backup", badge("plain", "Off"), note("Changes are not uploaded to Tablestore."));
-}
-
 /** @param {import("../lib/address.js").Place} place */
 export async function overview({ root, signal }) {
-  const [health, figures, bottom] = [div(""), div("figures"), div("split even")];
+  const [health, figures, bottom] = [div(""), div("figures"), div("stack")];
   const charts = [
     chart(
       "Calls per second",
@@ -164,7 +109,12 @@ export async function overview({ root, signal }) {
     update(
       bottom,
       card("Servers", null, members),
-      div("stack", backup?.recovery && restoreCard(backup.recovery), backupCard(backup)),
+      div(
+        "columns",
+        backup?.recovery && restoreCard(backup.recovery, backup.readOnly),
+        backupCard(backup),
+        undeleteCard(cluster.undelete),
+      ),
     );
     if (health.isConnected) return;
     fill(

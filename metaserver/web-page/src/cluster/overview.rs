@@ -1,6 +1,6 @@
 //! Asks all members for their state. This needs no leader.
 
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use axum::body::Bytes;
 use axum::http::header::CONTENT_TYPE;
@@ -85,6 +85,8 @@ async fn gather(
         members: &members,
         storage,
         backup: best.backup.as_ref(),
+        keeps_deletions: best.undelete.is_some_and(|kept| kept.deletions > 0),
+        now_ms: UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as i64,
     };
     let samples = Vec::from_iter(samples.into_iter().flatten().chain([activity.samples()]));
     Ok(json!({
@@ -99,6 +101,7 @@ async fn gather(
         "openFiles": best.namespace.open_files,
         "storage": storage,
         "backup": best.backup,
+        "undelete": best.undelete,
         "activity": activity::points(&samples),
     }))
 }

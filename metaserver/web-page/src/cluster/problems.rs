@@ -1,6 +1,6 @@
 //! Decides what is wrong with the cluster, and says it in sentences.
 
-use metafs_types::{BackupStatus, RecoveryState, Role, UploadPhase};
+use metafs_types::{BackupStatus, BackupVerification, RecoveryState, Role, UploadPhase};
 use serde::Serialize;
 
 use super::member::Member;
@@ -22,6 +22,8 @@ pub(super) struct Facts<'a> {
     pub members: &'a [Member],
     pub storage: Totals,
     pub backup: Option<&'a BackupStatus>,
+    pub keeps_deletions: bool,
+    pub now_ms: i64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -63,7 +65,15 @@ pub(super) fn assess(facts: &Facts<'_>) -> Health {
     }
     facts.members.iter().for_each(|member| found.of_member(member, leader.is_some()));
     facts.backup.iter().for_each(|backup| found.of_backup(backup));
+    if let Some(verification) = facts.backup.and_then(|backup| backup.verification.as_ref()) {
+        found.of_verification(verification, facts.now_ms);
+    }
     found.of_storage(&facts.storage);
+    let lacks_space = is_nearly_full(facts.storage.remaining, facts.storage.capacity)
+        || facts.members.iter().any(has_full_volume);
+    if lacks_space && facts.keeps_deletions {
+        found.add(Warning, "kept-space", "Deleted files are kept, and take some of the space.");
+    }
     let Totals { live, dead, blocks, .. } = facts.storage;
     if leader.is_some() && blocks.is_none() && (live > 0 || dead > 0) {
         found.add(Notice, "blocks", "The blocks are not checked yet, so missing ones do not show.");
@@ -82,6 +92,10 @@ pub(super) fn assess(facts: &Facts<'_>) -> Health {
 
 fn is_nearly_full(free: u64, size: u64) -> bool {
     free < size / 100 * MIN_FREE_PERCENT
+}
+
+fn has_full_volume(member: &Member) -> bool {
+    is_nearly_full(member.disk_free, member.disk_used.saturating_add(member.disk_free))
 }
 
 #[derive(Default)]
@@ -103,7 +117,7 @@ impl Problems {
         } else if let Some(lag) = member.lag.filter(|lag| *lag > MAX_LAG) {
             self.add(Warning, "member-behind", format!("{name} is {lag} log entries behind."));
         }
-        if is_nearly_full(member.disk_free, member.disk_used.saturating_add(member.disk_free)) {
+        if has_full_volume(member) {
             self.add(Warning, "disk-full", format!("The volume of {name} is nearly full."));
         }
         if member.has_files_set_aside {
@@ -141,6 +155,24 @@ impl Problems {
             None | Some((RecoveryState::Finished, _)) => {}
             Some((_, true)) => self.add(Warning, "recovery-failed", "The restore is held up."),
             Some((_, false)) => self.add(Notice, "", "A restore runs. Clients wait for its end."),
+        }
+        let blocks = backup.recovery.as_ref().and_then(|restore| restore.blocks);
+        if blocks.is_some_and(|blocks| blocks.files_with_lost_blocks > 0) {
+            self.add(Warning, "blocks", "Some of the restored files have lost blocks.");
+        }
+    }
+
+    fn of_verification(&mut self, verification: &BackupVerification, now_ms: i64) {
+        let age_ms = verification.last_success_ms.map(|last_ms| now_ms.abs_diff(last_ms));
+        match (verification.interval_ms, age_ms) {
+            _ if verification.damage.is_some() => {
+                self.add(Critical, "backup-damaged", "The backup is damaged.");
+            }
+            (Some(interval_ms), Some(age_ms)) if age_ms / 2 > interval_ms => {
+                self.add(Warning, "not-verified", "The verification of the backup is overdue.");
+            }
+            (Some(_), None) => self.add(Notice, "not-verified", "The backup is not verified yet."),
+            _ => {}
         }
     }
 
@@ -222,6 +254,34 @@ mod tests {
         let runbooks = Vec::from_iter(health.problems.iter().map(|problem| problem.runbook));
         assert_eq!(runbooks, ["certificate-expires", "security-problem"]);
         assert_eq!(texts(&health)[1], "a reports: the keytab is empty.");
+    }
+
+    #[test]
+    fn a_verification_is_overdue_after_two_intervals_and_only_with_a_schedule() {
+        for (interval_ms, last_success_ms, is_damaged, level) in [
+            (Some(100), Some(800), false, None),
+            (Some(100), Some(790), false, Some(Warning)),
+            (Some(100), None, false, Some(Notice)),
+            (None, None, false, None),
+            (None, Some(999), true, Some(Critical)),
+        ] {
+            let (damage, mut found) = (is_damaged.then(Default::default), Problems::default());
+            let verification =
+                BackupVerification { interval_ms, last_success_ms, damage, ..Default::default() };
+            found.of_verification(&verification, 1000);
+            assert_eq!(found.0.first().map(|problem| problem.level), level, "{verification:?}");
+        }
+    }
+
+    #[test]
+    fn kept_deletions_are_a_problem_only_when_space_is_short() {
+        for (remaining, keeps_deletions, is_named) in
+            [(100, true, true), (100, false, false), (500, true, false)]
+        {
+            let storage = Totals { capacity: 1000, remaining, ..Totals::default() };
+            let health = assess(&Facts { storage, keeps_deletions, ..Facts::default() });
+            assert_eq!(health.problems.iter().any(|each| each.runbook == "kept-space"), is_named);
+        }
     }
 
     #[test]

@@ -114,6 +114,7 @@ impl Usage {
 pub(crate) fn details(at: Scope<'_, '_>) -> Result<Value, Failure> {
     let inode = at.view.find(at.caller, at.path)?.ok_or_else(|| missing(at.path))?;
     let minutes = at.view.settings().map_or(0, |settings| settings.trash_interval_minutes);
+    let retention = at.view.settings().and_then(|settings| settings.undelete_retention());
     Ok(json!({
         "entry": Entry::new(&inode, Usage::of(at)?),
         "children": inode.directory().map_or(0, |directory| directory.children),
@@ -121,6 +122,8 @@ pub(crate) fn details(at: Scope<'_, '_>) -> Result<Value, Failure> {
         "replication": inode.file().map_or(0, |file| file.replication),
         "blockSize": inode.file().map_or(0, |file| file.block_size),
         "trash": at.view.trash_root(at.caller, at.path),
+        "undeleteSeconds": retention.unwrap_or_default().as_secs_f64(),
+        "superuser": at.caller.superuser,
         "trashMinutes": if at.view.empties_trash()? { minutes } else { 0 },
     }))
 }

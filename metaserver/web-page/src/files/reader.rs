@@ -67,7 +67,8 @@ impl Reader {
         json::answer(&result?, &visitor.client)
     }
 
-    async fn scan<T: Send + 'static>(
+    /// Like [`Self::run`], for a caller that audits and answers by itself.
+    pub async fn scan<T: Send + 'static>(
         &self,
         caller: Caller,
         path: String,

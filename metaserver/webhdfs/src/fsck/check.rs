@@ -233,6 +233,9 @@ impl<B: Backend> Fsck<B> {
         let Some(id) = id else { return Ok(format!("Incorrect blockId format: {name}\n")) };
         let find = |view: &CommittedView<'_>| {
             let Some(stored) = view.block_by_id(id)? else { return Ok(None) };
+            if view.is_kept(stored.file)? {
+                return Ok(Some(("a deleted file that is kept for undelete".to_owned(), stored)));
+            }
             Ok(view.path_of(stored.file)?.map(|path| (path, stored)))
         };
         Ok(match self.backend.query(Freshness::Linearizable, find).await? {

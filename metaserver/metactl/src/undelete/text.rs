@@ -1,0 +1,64 @@
+//! Describes deletions for people.
+
+use std::time::Duration;
+
+use indicatif::HumanBytes;
+use jiff::SignedDuration;
+use metafs_admin_api::{DeletedTree, UndeleteStatus};
+use metafs_types::moment;
+
+use crate::render::table;
+
+/// Escapes the characters with which a name could control the terminal, or pass for another.
+pub(super) fn visible(name: &str) -> String {
+    name.escape_debug().to_string().replace("\\'", "'").replace("\\\"", "\"")
+}
+
+pub(super) fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+pub(super) fn list(trees: &[DeletedTree]) -> String {
+    let row = |tree: &DeletedTree| {
+        let slash = if tree.directories > 0 { "/" } else { "" };
+        let whole = tree.part_of.as_ref().map(|whole| format!(" (part of {whole})"));
+        vec![
+            tree.id.to_string(),
+            moment::show(tree.deleted_ms),
+            visible(&tree.user),
+            format!("{:?}", tree.cause).to_lowercase(),
+            tree.files.to_string(),
+            HumanBytes(tree.bytes).to_string(),
+            moment::show(tree.expires_ms / 1000 * 1000),
+            visible(&format!("{}{slash}{}", tree.path, whole.unwrap_or_default())),
+        ]
+    };
+    let header = ["ID", "TIME", "USER", "CAUSE", "FILES", "SIZE", "KEPT UNTIL", "PATH"];
+    table(&header, &Vec::from_iter(trees.iter().map(row)))
+}
+
+pub(super) fn restored(tree: &DeletedTree) -> String {
+    format!(
+        "{} is back as it was at {}: {}, {}.\n",
+        visible(&tree.target),
+        moment::show(tree.deleted_ms),
+        counted(tree.files, "file"),
+        HumanBytes(tree.bytes)
+    )
+}
+
+pub(super) fn status(kept: &UndeleteStatus) -> String {
+    let rule = match SignedDuration::try_from(Duration::from_millis(kept.retention_ms)) {
+        Ok(period) if !period.is_zero() => format!("Deletions are kept for {period:#}."),
+        _ => "Undelete is off. The setting undelete.retentionHours switches it on.".to_owned(),
+    };
+    let Some(oldest_ms) = kept.oldest_ms else { return format!("{rule} Nothing is kept.\n") };
+    format!(
+        "{rule}\nKept since {}: {} with {}, {} ({} with replicas).\n",
+        moment::show(oldest_ms),
+        counted(kept.deletions, "deletion"),
+        counted(kept.files, "file"),
+        HumanBytes(kept.bytes),
+        HumanBytes(kept.space_bytes)
+    )
+}

@@ -1,0 +1,92 @@
+//! Lists deleted trees, brings them back, and releases them. The caller acts as the superuser.
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::State;
+use metafs_admin_api::{DeletedTree, Deletions, ErrorCode, Released};
+use metafs_frontend::{CommittedView, audit, undelete};
+use metafs_namespace::{ErrorKind, Failure, FsError, Mutation, Op, Reply};
+
+use super::{AdminError, AdminState, parse};
+
+/// `POST /v1/deletions/search`. A path can be too long for a URL.
+pub async fn search(
+    State(admin): State<AdminState>,
+    body: Bytes,
+) -> Result<Json<Deletions>, AdminError> {
+    let request = parse(&body)?;
+    read(&admin, |view| undelete::search(view, request)).await.map(Json)
+}
+
+/// `POST /v1/deletions/undelete`.
+pub async fn restore(
+    State(admin): State<AdminState>,
+    body: Bytes,
+) -> Result<Json<DeletedTree>, AdminError> {
+    let request = parse(&body)?;
+    let (tree, mutation) = read(&admin, |view| undelete::plan_undelete(view, request)).await?;
+    change(&admin, mutation, "undelete", &tree.path, Some(&tree.target)).await?;
+    Ok(Json(tree))
+}
+
+/// `POST /v1/deletions/release`.
+pub async fn release(
+    State(admin): State<AdminState>,
+    body: Bytes,
+) -> Result<Json<Released>, AdminError> {
+    let request = parse(&body)?;
+    let (path, mutation) = read(&admin, |view| undelete::plan_release(view, request)).await?;
+    let reply = change(&admin, mutation, "releaseDeleted", &path, None).await?;
+    Ok(Json(undelete::released(&reply)))
+}
+
+async fn read<T>(
+    admin: &AdminState,
+    query: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
+) -> Result<T, AdminError> {
+    let node = admin.node()?;
+    node.read().await?;
+    match node.view(|view| query(view)) {
+        Ok(Ok(found)) => Ok(found),
+        Ok(Err(Failure::Fs(error))) => Err(refused(error)),
+        Ok(Err(Failure::Rows(error))) | Err(error) => {
+            Err(AdminError::new(ErrorCode::Internal, error.to_string()))
+        }
+    }
+}
+
+/// Adds the paths to the audit log, before a caller that disconnects can end this function. The
+/// line of the route follows, with the caller's address and the result.
+async fn change(
+    admin: &AdminState,
+    mutation: Mutation,
+    cmd: &str,
+    src: &str,
+    dst: Option<&str>,
+) -> Result<Reply, AdminError> {
+    audit::log(&audit::Entry {
+        allowed: true,
+        user: "admin",
+        real_user: None,
+        auth: "KEY",
+        ip: None,
+        cmd,
+        options: None,
+        src,
+        dst,
+        status: None,
+        proto: "admin",
+    });
+    let settings = admin.node()?.settings().unwrap_or_default();
+    let op = Op::Client(settings.caller(&settings.superuser), mutation);
+    admin.server.propose(op).await?.reply.map_err(refused)
+}
+
+fn refused(error: FsError) -> AdminError {
+    let code = match error.kind {
+        ErrorKind::InvalidPath => ErrorCode::BadRequest,
+        ErrorKind::Retriable | ErrorKind::SafeMode => ErrorCode::Unavailable,
+        _ => ErrorCode::Conflict,
+    };
+    AdminError::new(code, error.message)
+}
