@@ -15,6 +15,9 @@ use http_body_util::BodyExt as _;
 use metafs_cluster_key::{ClusterKey, Purpose, Secret};
 use metafs_namespace::settings::DatanodeSettings;
 use metafs_tls::Tls;
+use metafs_types::{
+    DeletedTree, DeletionSearch, Deletions, ReleaseRequest, Released, UndeleteRequest,
+};
 use parking_lot::Mutex;
 use reqwest::{Method, header, redirect};
 use serde::Serialize;
@@ -240,9 +243,14 @@ impl Client {
         self.call(Method::POST, "/v1/halt", Some(request)).await
     }
 
-    /// Lets the server look for the complete backup in Tablestore. It needs no leader.
+    /// Lets the server look for the complete backup in its store. It needs no leader.
     pub async fn stored_backup(&self) -> Result<Option<StoredBackup>, ClientError> {
         self.get_truncated("/v1/backup").await
+    }
+
+    /// Lets the leader verify the backup now. The status has the progress, and then the result.
+    pub async fn verify_backup(&self) -> Result<Done, ClientError> {
+        self.call(Method::POST, "/v1/backup/verify", None::<&()>).await
     }
 
     /// Replaces the replicated settings.
@@ -301,6 +309,21 @@ impl Client {
         self.call(Method::DELETE, "/v1/orphans", None::<&()>).await
     }
 
+    /// Gets a page of the deletions that are kept.
+    pub async fn search_deletions(&self, which: &DeletionSearch) -> Result<Deletions, ClientError> {
+        self.call(Method::POST, "/v1/deletions/search", Some(which)).await
+    }
+
+    /// Brings a deleted tree back.
+    pub async fn undelete(&self, request: &UndeleteRequest) -> Result<DeletedTree, ClientError> {
+        self.call(Method::POST, "/v1/deletions/undelete", Some(request)).await
+    }
+
+    /// Removes kept trees for good.
+    pub async fn release_deletions(&self, which: ReleaseRequest) -> Result<Released, ClientError> {
+        self.call(Method::POST, "/v1/deletions/release", Some(&which)).await
+    }
+
     /// Lets the leader finish the request of another server's client.
     pub async fn relay(&self, request: &RelayRequest) -> Result<Relayed, ClientError> {
         self.call(Method::POST, "/v1/relay", Some(request)).await
@@ -355,7 +378,7 @@ impl Client {
         let body = body.map(serde_json::to_vec).transpose().map_err(|error| self.invalid(error))?;
         let response = self.send(Call { method: &method, path }, body, deadline).await?;
         let limit = match path {
-            "/v1/settings" | "/v1/datanodes" | "/v1/orphans" => MAX_LIST,
+            "/v1/settings" | "/v1/datanodes" | "/v1/orphans" | "/v1/deletions/search" => MAX_LIST,
             _ => MAX_RESPONSE,
         };
         self.read(response, limit).await

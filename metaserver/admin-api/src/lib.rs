@@ -22,6 +22,7 @@
 //! | POST /v1/continue | [`ContinueRequest`] -> [`Done`] | the survivor |
 //! | POST /v1/halt | [`HaltRequest`] -> [`Done`] | a former member |
 //! | GET /v1/backup | -> [`StoredBackup`] or `null` | every member |
+//! | POST /v1/backup/verify | -> [`Done`] | the leader |
 //! | POST /v1/notice | -> [`Done`] | the next leader |
 //! | POST /v1/transfer-leader | [`TransferRequest`] -> [`Done`] | the leader |
 //! | GET /v1/settings | -> [`metafs_namespace::Settings`] | every member |
@@ -34,6 +35,9 @@
 //! | PUT /v1/safe-mode | [`SafeMode`] -> [`Done`] | the leader |
 //! | GET /v1/orphans | -> [`Orphans`] | the leader |
 //! | DELETE /v1/orphans | -> [`Done`] | the leader |
+//! | POST /v1/deletions/search | [`DeletionSearch`] -> [`Deletions`] | the leader |
+//! | POST /v1/deletions/undelete | [`UndeleteRequest`] -> [`DeletedTree`] | the leader |
+//! | POST /v1/deletions/release | [`ReleaseRequest`] -> [`Released`] | the leader |
 //! | GET /v1/log-level, PUT /v1/log-level | [`LogLevel`] | every server |
 //! | POST /v1/relay | [`RelayRequest`] -> [`Relayed`] | the leader |
 //! | GET /v1/export | -> the export as a byte stream | the leader |

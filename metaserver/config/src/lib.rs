@@ -36,6 +36,7 @@ struct ConfigFile {
     raft: RaftTimings,
     #[serde(default)]
     log: LogConfig,
+    #[serde(rename = "backupCredentials", alias = "tablestoreCredentials")]
     tablestore_credentials: Option<PathBuf>,
     #[serde(default)]
     webhdfs: WebHdfsConfig,
@@ -216,8 +217,8 @@ pub struct Config {
     pub datanodes: Option<SocketAddr>,
     pub timings: RaftTimings,
     pub log: LogConfig,
-    /// Directory with the credentials for Tablestore: the files `accessKeyId`, `accessKeySecret`
-    /// and, for temporary credentials, `securityToken`. Changes take effect without a restart.
+    /// Directory with the credentials for the backup's store, of any kind, and its CA. Changes take
+    /// effect without a restart.
     pub tablestore_credentials: Option<PathBuf>,
     pub webhdfs: WebHdfsConfig,
     /// Whether the admin API accepts the cluster key in place of a signature.
@@ -397,6 +398,8 @@ mod tests {
         assert_eq!(config.data_dir, PathBuf::from("/etc/metafs/data/n-1"));
         assert_eq!(config.key_file, PathBuf::from("/etc/metafs/key"));
         assert_eq!(config.tablestore_credentials, Some(PathBuf::from("/etc/metafs/../c")));
+        let renamed = parse(&text.replace("tablestore", "backup"), None);
+        assert_eq!(renamed.tablestore_credentials, config.tablestore_credentials);
         assert_eq!(parse(GOOD, None).data_dir, PathBuf::from("/data/n-1"));
         // An option of the command line starts at the working directory.
         assert_eq!(parse(text, Some("data")).data_dir, PathBuf::from("data"));

@@ -19,7 +19,7 @@ use metafs_consensus::KeyFile;
 use metafs_metactl::cluster_client::ClusterClient;
 use metafs_metactl::formation;
 use metafs_namespace::Settings;
-use metafs_namespace::settings::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
+use metafs_namespace::settings::{BackupMode, BackupSettings, Location, TablestoreLocation};
 use metafs_tablestore_emulator::Service;
 use metafs_tablestore_emulator::server::serve as serve_emulator;
 use metafs_tablestore_emulator::service::{AccessKey, Settings as EmulatorSettings};
@@ -199,29 +199,34 @@ async fn run_cluster(
 
 /// The first settings of the cluster.
 fn settings(ports: &Ports) -> Settings {
-    let tablestore = Tablestore {
-        mode: TablestoreMode::AsyncUpload,
+    let emulator = Location::Tablestore(TablestoreLocation {
         endpoint: format!("http://{HOST}:{}", ports.tablestore),
         instance: INSTANCE.to_owned(),
         region: None,
-        table_prefix: "dev".to_owned(),
-        on_recovered: OnRecovered::StayReadOnly,
-        takeover: false,
-        existing_backup: ExistingBackup::Refuse,
-        replace_backup_of: None,
-        replaced_backup_retention_hours: 24,
-        stands_in_for: None,
-    };
-    Settings {
+    });
+    let mut settings = Settings {
         generation: 1,
         // Errors over hdfs:// name URIs with it. Clients have no configuration for a logical name.
         nameservice: format!("{HOST}:{}", ports.webhdfs),
         // So that every user can write.
         permissions_enabled: false,
         audit_log: false,
-        tablestore: Some(tablestore),
         ..Settings::default()
+    };
+    settings.set_backup(Some(BackupSettings::new(BackupMode::AsyncUpload, emulator, "dev".into())));
+    settings
+}
+
+/// Gives the settings of an earlier start the ports of `first`. The user's changes stay.
+fn with_ports(mut current: Settings, first: &Settings) -> Settings {
+    let mut backup = current.backup().or_else(|| first.backup());
+    if let Some(backup) = &mut backup
+        && backup.tablestore.as_ref().is_some_and(|tablestore| tablestore.instance == INSTANCE)
+    {
+        backup.tablestore = first.backup().and_then(|first| first.tablestore);
     }
+    current.set_backup(backup);
+    Settings { nameservice: first.nameservice.clone(), ..current }
 }
 
 /// Forms the cluster if the data directory is new, and waits until it serves clients.
@@ -241,11 +246,9 @@ async fn start_cluster(
     // The ports may differ from those of the last start.
     client.add_learner(&LearnerRequest { node_id: status.node_id, member: status.own }).await?;
     let current = client.settings().await?;
-    let Settings { nameservice, tablestore, .. } = settings;
-    if current.nameservice != nameservice || current.tablestore != tablestore {
-        let generation = current.generation + 1;
-        let settings = Settings { generation, nameservice, tablestore, ..current };
-        client.put_settings(&settings).await?;
+    let wanted = with_ports(current.clone(), &settings);
+    if wanted != current {
+        client.put_settings(&Settings { generation: current.generation + 1, ..wanted }).await?;
     }
     // A new cluster is closed until it has looked for an existing backup.
     wait_for(&client, |status| status.backup.as_ref().is_some_and(|backup| !backup.closed)).await;
@@ -312,6 +315,20 @@ mod tests {
         let options = options(other.local_addr().unwrap().port());
         let error = Ports::choose(&options).unwrap_err();
         assert!(error.to_string().contains("--webhdfs-port"), "{error:#}");
+    }
+
+    #[test]
+    fn a_later_start_changes_only_the_ports_in_the_settings() {
+        let ports = [(); 2].map(|()| Ports::choose(&options(0)).unwrap());
+        let with_retention = |ports| {
+            let mut settings = settings(ports);
+            let retention_hours = 2.0.try_into().ok();
+            let backup = BackupSettings { retention_hours, ..settings.backup().unwrap() };
+            settings.set_backup(Some(backup));
+            settings
+        };
+        let moved = with_ports(with_retention(&ports[0]), &settings(&ports[1]));
+        assert_eq!(moved, with_retention(&ports[1]));
     }
 
     #[test]

@@ -16,6 +16,10 @@ pub struct LiveStatus {
     pub(crate) upload: watch::Sender<UploadStatus>,
     pub(crate) restore: watch::Sender<RestoreStatus>,
     pub(crate) publisher: watch::Sender<Publisher>,
+    /// True from the request for a verification until the upload shows it as running.
+    pub(crate) verify_requested: watch::Sender<bool>,
+    /// Why the target time keeps a new cluster with mode AsyncUpload closed.
+    pub(crate) unapplied_target: watch::Sender<Option<String>>,
 }
 
 impl Default for LiveStatus {
@@ -24,6 +28,8 @@ impl Default for LiveStatus {
             upload: watch::Sender::new(UploadStatus::default()),
             restore: watch::Sender::new(RestoreStatus::default()),
             publisher: watch::Sender::new(Publisher::None),
+            verify_requested: watch::Sender::new(false),
+            unapplied_target: watch::Sender::new(None),
         }
     }
 }

@@ -247,7 +247,7 @@ async fn serve(
         rpc_metrics.register(&mut registry);
         observer_metrics.register(&mut registry);
         server.clock().register(&mut registry);
-        let backup_metrics = BackupMetrics::new(node.clone(), server.backup().clone());
+        let backup_metrics = BackupMetrics::new(node.clone(), server.clone());
         registry.register_collector(Box::new(backup_metrics));
         registry.register_collector(Box::new(DatanodeMetrics(server.datanodes().clone())));
     }

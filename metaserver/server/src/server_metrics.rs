@@ -47,6 +47,16 @@ impl Collector for ServerMetrics {
             gauge("metafs_namespace_bytes", "Length of all files", totals.length)?;
             gauge("metafs_namespace_open_files", "Files open for writing", totals.open_files)?;
         }
+        if is_ready && let Ok(Ok(kept)) = node.view(|view| view.kept_totals()) {
+            gauge(
+                "metafs_undelete_kept_deletions",
+                "Deletions that can be undone",
+                kept.deletions,
+            )?;
+            gauge("metafs_undelete_kept_files", "Files that can be undeleted", kept.usage.files)?;
+            gauge("metafs_undelete_kept_bytes", "Length of kept files", kept.usage.length)?;
+            gauge("metafs_undelete_kept_space_bytes", "Kept bytes of replicas", kept.usage.space)?;
+        }
         encode_followers(&mut encoder, &status)
     }
 }

@@ -1,7 +1,9 @@
-//! What a server reports about the backup in Tablestore; part of `GET /v1/status`.
+//! What a server reports about the backup; part of `GET /v1/status`.
 
 use metafs_namespace::settings::TablestoreMode;
 use serde::{Deserialize, Serialize};
+
+use crate::restored_blocks::RestoredBlocks;
 
 /// Status of the backup, and of a restore from one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +24,56 @@ pub struct BackupStatus {
     /// The restore, if there was or will be one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<RecoveryStatus>,
+    /// The store and the prefix for people, such as `s3://bucket/demo`. Empty from version 0.1.0.
+    #[serde(default)]
+    pub location: String,
+    /// The times that can be restored, on the leader.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub window: Option<RestoreWindow>,
+    /// The verifications, on a leader that uploads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verification: Option<BackupVerification>,
+}
+
+/// The times that a backup can be restored to, in ms since the epoch.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RestoreWindow {
+    /// The earliest one.
+    pub earliest_ms: i64,
+    /// The latest one.
+    pub latest_ms: i64,
+}
+
+/// What the verifications of the backup found. Times are ms since the epoch.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BackupVerification {
+    /// Time between two verifications in ms; `None`: there is no schedule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interval_ms: Option<u64>,
+    /// When the backup was last found intact.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_success_ms: Option<i64>,
+    /// The damage that was found. It stays until a verification succeeds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub damage: Option<BackupDamage>,
+    /// Progress of the verification that runs, or that was requested, 0 to 100.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub running_percent: Option<u8>,
+    /// Why the verification cannot read the backup. This is not damage.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<ProblemReport>,
+}
+
+/// Damage in a backup.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BackupDamage {
+    /// When it was found, in ms since the epoch.
+    pub found_ms: i64,
+    /// What is missing or changed.
+    pub message: String,
 }
 
 /// Kind of a problem that stops an upload or a restore.
@@ -29,7 +81,7 @@ pub struct BackupStatus {
 pub enum Problem {
     /// The server has no credentials, or they are incomplete.
     CredentialsMissing,
-    /// Tablestore does not know the access key, or the secret is wrong.
+    /// The store does not know the access key, or the secret is wrong.
     CredentialsRefused,
     /// The access key lacks a permission.
     PermissionDenied,
@@ -37,9 +89,9 @@ pub enum Problem {
     InstanceMissing,
     /// A quota of the instance is exhausted.
     QuotaExceeded,
-    /// Tablestore does not answer.
+    /// The store does not answer.
     Unreachable,
-    /// Tablestore is overloaded.
+    /// The store is overloaded.
     Throttled,
     /// The table with this name does not hold a backup.
     ForeignTables,
@@ -51,6 +103,12 @@ pub enum Problem {
     Mismatch,
     /// A newer version wrote the backup.
     NewerFormat,
+    /// The bucket, the container or the directory does not exist.
+    BucketMissing,
+    /// The store does not honour "create if absent", so it cannot fence a former owner.
+    UnsafeStore,
+    /// The target time cannot be restored, or not in this mode. Other settings can correct it.
+    TargetTimeRefused,
     /// Another problem; see the message.
     Other,
 }
@@ -67,7 +125,7 @@ pub struct ProblemReport {
     pub seconds: u64,
 }
 
-/// What the upload is doing. Starting: it examines what is in Tablestore. WaitingForOwner:
+/// What the upload is doing. Starting: it examines what is in the store. WaitingForOwner:
 /// another cluster owns the backup and is alive. TakingOver: it takes the backup over from its
 /// previous owner. Backfill: it writes the base backup. Tailing: it writes the journal of
 /// changes. Fenced: another cluster has taken the backup over. BackupExists: there is a backup
@@ -122,7 +180,7 @@ pub struct Backup {
     pub last_write_ms: i64,
 }
 
-/// The complete backup that Tablestore has now (`GET /v1/backup`).
+/// The complete backup that the store has now (`GET /v1/backup`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StoredBackup {
@@ -226,4 +284,10 @@ pub struct RecoveryStatus {
     /// End time, in ms since the epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub finished_ms: Option<i64>,
+    /// The target time as the leader understood it, in ms since the epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target_time_ms: Option<i64>,
+    /// What going back in time costs. The leader reports it until the cluster is opened.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocks: Option<RestoredBlocks>,
 }

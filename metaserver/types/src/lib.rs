@@ -11,16 +11,20 @@ mod backup;
 mod continuation;
 mod datanodes;
 mod integrity;
+pub mod moment;
 mod node_id;
+mod restored_blocks;
 mod security;
 mod status;
 pub mod token;
 mod trash;
+mod undelete;
 pub mod writable;
 
 pub use backup::{
-    Backup, BackupOwner, BackupStatus, Problem, ProblemReport, Progress, RecoveryState,
-    RecoveryStatus, StoredBackup, UploadPhase, UploadStatus,
+    Backup, BackupDamage, BackupOwner, BackupStatus, BackupVerification, Problem, ProblemReport,
+    Progress, RecoveryState, RecoveryStatus, RestoreWindow, StoredBackup, UploadPhase,
+    UploadStatus,
 };
 pub use continuation::Continuation;
 pub use datanodes::{
@@ -29,9 +33,14 @@ pub use datanodes::{
 pub use integrity::{Integrity, Verification};
 pub use metafs_format::{Feature, Format, FormatRange};
 pub use node_id::NodeId;
+pub use restored_blocks::RestoredBlocks;
 pub use security::{SecurityProblem, SecurityReason};
 pub use status::{
     Build, Health, Leader, Member, MemberFields, MemberProgress, NamespaceStats, Phase, Role,
     Status,
 };
 pub use trash::TrashStatus;
+pub use undelete::{
+    DeletedTree, DeletionSearch, Deletions, ReleaseRequest, Released, UndeleteRequest,
+    UndeleteStatus,
+};

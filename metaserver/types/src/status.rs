@@ -11,6 +11,7 @@ use crate::backup::BackupStatus;
 use crate::integrity::Integrity;
 use crate::node_id::NodeId;
 use crate::trash::TrashStatus;
+use crate::undelete::UndeleteStatus;
 
 /// Name and addresses (`host:port`) of a member, as other members and clients reach it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -222,6 +223,9 @@ pub struct Status {
     /// The trash, if the settings have one (leader only).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trash: Option<TrashStatus>,
+    /// What can be undeleted; `None`: nothing, and undelete is off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undelete: Option<UndeleteStatus>,
     /// Whether the stored rows are intact. Version 0.1.0 does not report it.
     #[serde(default)]
     pub integrity: Integrity,

@@ -3,11 +3,17 @@
 //! The operator or `metactl` writes them as one value through the admin API. A server serves no
 //! clients before it has applied the first one.
 
+mod backup;
 mod datanodes;
+mod hours;
+mod location;
 mod proxy_user;
 mod tablestore;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use metafs_format::tail::in_text_only;
 use metafs_format::{Feature, Form as _, Format};
@@ -17,7 +23,13 @@ use crate::caller::Caller;
 use crate::error::{ErrorKind, FsError};
 use crate::principal::check_name;
 
+pub use backup::{BackupMode, BackupSettings};
 pub use datanodes::{DatanodeSettings, HostSettings, Service};
+pub use hours::Hours;
+pub use location::{
+    AzureLocation, DirectoryLocation, GcsLocation, Identity, Location, S3Location,
+    TablestoreLocation,
+};
 pub use proxy_user::ProxyUser;
 pub use tablestore::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
 
@@ -35,6 +47,14 @@ pub enum DeclaredRole {
     Standby,
     /// Answers reads. Becomes the leader only if no standby can.
     Observer,
+}
+
+/// How deleted and overwritten files are kept.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct UndeleteSettings {
+    /// How long they can be brought back; 0: not at all.
+    pub retention_hours: Hours,
 }
 
 /// The replicated settings. Their JSON form is part of the admin API.
@@ -90,7 +110,7 @@ pub struct Settings {
     pub roles_managed_by: Option<String>,
     /// Forced roles by member. Settings of a newer generation replace them.
     pub forced_roles: BTreeMap<String, DeclaredRole>,
-    /// The backup in Tablestore; `None`: there is none, and no change log for one.
+    /// The older form of a backup in Tablestore. [`Self::backup()`] reads both forms.
     pub tablestore: Option<Tablestore>,
     /// Smallest block size of a new file, bytes (dfs.namenode.fs-limits.min-block-size).
     #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
@@ -109,6 +129,12 @@ pub struct Settings {
     /// The users that may act for others, by name (hadoop.proxyuser).
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "in_text_only")]
     pub proxy_users: BTreeMap<String, ProxyUser>,
+    /// The backup in any store. [`Self::backup()`] reads both forms.
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
+    pub backup: Option<BackupSettings>,
+    /// `None`: what is deleted is not kept.
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
+    pub undelete: Option<UndeleteSettings>,
 }
 
 impl Default for Settings {
@@ -140,6 +166,8 @@ impl Default for Settings {
             empty_trash: None,
             trash_checkpoint_interval_minutes: None,
             proxy_users: BTreeMap::new(),
+            backup: None,
+            undelete: None,
         }
     }
 }
@@ -179,13 +207,54 @@ impl Settings {
                 .check(name)
                 .or_else(|error| invalid(format!("proxyUsers is invalid: {error}")))?;
         }
-        self.tablestore.as_ref().map_or(Ok(()), Tablestore::check)
+        match (&self.tablestore, &self.backup) {
+            (None, None) => Ok(()),
+            (Some(tablestore), None) => tablestore.check().or_else(invalid),
+            (None, Some(backup)) => backup.check().or_else(invalid),
+            (Some(_), Some(_)) => invalid("backup and tablestore are both set: remove one".into()),
+        }
+    }
+
+    /// The backup, from either form; `None`: there is none, and no change log for one.
+    pub fn backup(&self) -> Option<BackupSettings> {
+        self.backup.clone().or_else(|| self.tablestore.clone().map(Into::into))
+    }
+
+    /// The mode of [`Self::backup()`], without a copy.
+    pub fn backup_mode(&self) -> Option<BackupMode> {
+        let older = self.tablestore.as_ref().map(|tablestore| tablestore.mode);
+        self.backup.as_ref().map(|backup| backup.mode).or(older)
+    }
+
+    /// Sets the backup, in the older form if that loses nothing.
+    pub fn set_backup(&mut self, backup: Option<BackupSettings>) {
+        let older = backup.as_ref().and_then(BackupSettings::to_tablestore);
+        self.tablestore = older.filter(|older| Some(BackupSettings::from(older.clone())) == backup);
+        self.backup = backup.filter(|_| self.tablestore.is_none());
+    }
+
+    /// See [`BackupSettings::restores_to_a_time`].
+    pub fn restores_to_a_time(&self) -> bool {
+        self.backup.as_ref().is_some_and(BackupSettings::restores_to_a_time)
+    }
+
+    /// How long what is deleted is kept; `None`: not at all.
+    pub fn undelete_retention(&self) -> Option<Duration> {
+        self.undelete?.retention_hours.period()
     }
 
     /// Resets the settings that need a higher format version, and returns them.
+    ///
+    /// A backup in Tablestore continues in the older form. A restore to a time does not, as it
+    /// would become one that fences the owner.
     pub fn limit_to(&mut self, format: Format) -> Vec<Feature> {
         let mut reset = Vec::new();
+        let backup = self.backup.as_ref().filter(|backup| !backup.restores_to_a_time());
+        let older = backup.and_then(BackupSettings::to_tablestore);
         self.reset_above(format, &mut reset);
+        if self.backup_mode().is_none() {
+            self.tablestore = older;
+        }
         reset
     }
 

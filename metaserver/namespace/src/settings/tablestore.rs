@@ -1,12 +1,12 @@
-//! The replicated settings of the backup in Tablestore.
+//! The replicated settings of a backup in Tablestore, in the form that all format versions have.
 //!
 //! They do not contain the credentials. Each server reads these from a mounted file.
 
 use serde::{Deserialize, Serialize};
 
-use crate::error::{ErrorKind, FsError};
+use super::location::{Location, TablestoreLocation};
 
-/// What the cluster does with the backup in Tablestore. After a restore with onRecovered
+/// What the cluster does with its backup. After a restore with onRecovered
 /// AsyncUpload, the mode in force is AsyncUpload, although the spec says Recovery.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
@@ -75,41 +75,20 @@ pub struct Tablestore {
     pub stands_in_for: Option<String>,
 }
 
-const fn day() -> u32 {
+pub(super) const fn day() -> u32 {
     24
 }
 
-/// Limit of the prefix: table names have up to 255 bytes, and the backup adds less than 32.
-const MAX_PREFIX: usize = 200;
-
 impl Tablestore {
-    /// Checks whether the settings can be applied.
-    ///
-    /// # Errors
-    /// IllegalArgument; the message names the field.
-    pub(super) fn check(&self) -> Result<(), FsError> {
-        let invalid = |message: String| Err(FsError::new(ErrorKind::IllegalArgument, message));
-        let Self { endpoint, instance, table_prefix, .. } = self;
-        if !(endpoint.starts_with("http://") || endpoint.starts_with("https://")) {
-            return invalid(format!(
-                "tablestore.endpoint is {endpoint:?}: it must be a URL, such as \
-                 https://INSTANCE.REGION.ots.aliyuncs.com"
-            ));
-        }
-        if instance.is_empty() {
-            return invalid("tablestore.instance must not be empty".into());
-        }
-        let valid = |c: char| c.is_ascii_alphanumeric() || c == '_';
-        if table_prefix.is_empty()
-            || table_prefix.len() > MAX_PREFIX
-            || table_prefix.starts_with(|c: char| c.is_ascii_digit())
-            || !table_prefix.chars().all(valid)
-        {
-            return invalid(format!(
-                "tablestore.tablePrefix is {table_prefix:?}: it must be 1 to {MAX_PREFIX} letters, \
-                 digits or underscores, no digit first"
-            ));
-        }
-        Ok(())
+    pub(super) fn location(&self) -> Location {
+        let Self { endpoint, instance, region, .. } = self.clone();
+        Location::Tablestore(TablestoreLocation { endpoint, instance, region })
+    }
+
+    /// Checks whether the settings can be applied. The error names the field.
+    pub(super) fn check(&self) -> Result<(), String> {
+        let location = self.location();
+        location.check()?;
+        location.check_prefix("tablestore.tablePrefix", &self.table_prefix)
     }
 }

@@ -3,6 +3,7 @@
 //! `metafs-admin-api` has the messages. Most handlers only call [`Replica`].
 
 mod audit;
+mod backup;
 mod datanodes;
 mod export;
 mod format;
@@ -12,6 +13,7 @@ mod relay;
 mod roles;
 mod settings;
 mod status;
+mod undelete;
 mod volume;
 
 use std::sync::Arc;
@@ -144,6 +146,7 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/continue", post(volume::continue_from))
         .route("/v1/halt", post(volume::halt))
         .route("/v1/backup", get(volume::stored_backup))
+        .route("/v1/backup/verify", post(backup::verify))
         .route("/v1/settings", get(settings::get).put(settings::put))
         .route("/v1/format", put(format::put))
         .route("/v1/roles/{name}", put(roles::force))
@@ -152,6 +155,9 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/datanodes/settings", put(datanodes::put_settings))
         .route("/v1/safe-mode", put(datanodes::set_safe_mode))
         .route("/v1/orphans", get(datanodes::orphans).delete(datanodes::delete_orphans))
+        .route("/v1/deletions/search", post(undelete::search))
+        .route("/v1/deletions/undelete", post(undelete::restore))
+        .route("/v1/deletions/release", post(undelete::release))
         .route("/v1/log-level", get(log_level).put(set_log_level))
         .route("/v1/relay", post(relay::post))
         .route("/v1/export", get(export::export))

@@ -116,9 +116,9 @@ pub async fn stored_backup(
 ) -> Result<Json<Option<StoredBackup>>, AdminError> {
     let settings = remains(&admin)?.store.settings();
     let settings = settings.ok_or_else(|| conflict("this server does not have the settings"))?;
-    let Some(tablestore) = &settings.tablestore else { return Ok(Json(None)) };
+    let Some(backup) = settings.backup() else { return Ok(Json(None)) };
     let credentials = admin.server.config().tablestore_credentials.clone();
-    let found = crate::backup::find_stored(tablestore, credentials).await;
+    let found = crate::backup::find_stored(&backup, credentials).await;
     found.map(Json).map_err(|error| unavailable(error.to_string()))
 }
 

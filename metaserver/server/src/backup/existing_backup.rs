@@ -6,14 +6,15 @@
 use std::time::Duration;
 
 use metafs_admin_api::{Backup, UploadPhase};
-use metafs_backup::status::UploadStatus;
-use metafs_backup::{Outage, Random, Retrier, Store, StoreErrorKind, foreign_table, inspect};
+use metafs_backup::{Outage, Random, Retrier, StoreErrorKind, foreign_table, inspect};
+use metafs_backup_stores::AnyStore;
 use metafs_namespace::Op;
 use metafs_namespace::admission::Admission;
-use metafs_namespace::settings::{ExistingBackup, Tablestore};
-use tokio::sync::watch;
+use metafs_namespace::settings::{BackupSettings, ExistingBackup};
 
 use super::replica::LeaderReplica;
+use super::target_time;
+use crate::live_backup::LiveStatus;
 use crate::state::now_ms;
 
 /// Interval between two searches, while the user has to decide.
@@ -21,11 +22,11 @@ const SEARCH_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Decides whether a new, empty cluster serves clients, or restores the backup that it found.
 /// [`Admission::Closed`] means that the user has to decide.
-fn decide(found: Option<&Backup>, tablestore: &Tablestore) -> Admission {
+fn decide(found: Option<&Backup>, settings: &BackupSettings) -> Admission {
     let may_replace =
-        |backup: &Backup| tablestore.replace_backup_of.as_ref() == Some(&backup.cluster_id);
-    match (found, tablestore.existing_backup) {
-        (None, _) if tablestore.stands_in_for.is_some() => Admission::Closed,
+        |backup: &Backup| settings.replace_backup_of.as_ref() == Some(&backup.cluster_id);
+    match (found, settings.existing_backup) {
+        (None, _) if settings.stands_in_for.is_some() => Admission::Closed,
         (None, _) => Admission::Open,
         (Some(backup), _) if may_replace(backup) => Admission::Open,
         (Some(_), ExistingBackup::Restore) => Admission::Restoring,
@@ -34,12 +35,13 @@ fn decide(found: Option<&Backup>, tablestore: &Tablestore) -> Admission {
 }
 
 /// Searches until the caller cancels it, which happens when the decision is replicated.
-pub(super) async fn run<S: Store>(
+pub(super) async fn run(
     replica: &LeaderReplica,
-    store: &S,
-    tablestore: &Tablestore,
-    status: &watch::Sender<UploadStatus>,
+    store: &AnyStore,
+    settings: &BackupSettings,
+    live: &LiveStatus,
 ) {
+    let status = &live.upload;
     let publish = status.clone();
     let retrier = Retrier::new(Random::default(), move |outage| {
         publish.send_modify(|status| status.outage = outage);
@@ -51,10 +53,18 @@ pub(super) async fn run<S: Store>(
         };
         let (phase, backup, error) = match found {
             Ok(contents) => {
+                let applied = contents.as_ref().and_then(|found| found.applied_target.as_deref());
+                let unapplied = target_time::unapplied(settings, applied);
+                let is_unapplied = unapplied.is_some();
+                live.unapplied_target.send_replace(unapplied);
                 let backup = contents.and_then(|contents| contents.backup).map(|b| b.summary);
-                let decision = decide(backup.as_ref(), tablestore);
+                let decision = match is_unapplied {
+                    true => Admission::Closed,
+                    false => decide(backup.as_ref(), settings),
+                };
                 replicate(replica, decision, backup.as_ref()).await;
-                match (backup, &tablestore.stands_in_for, decision) {
+                match (backup, &settings.stands_in_for, decision) {
+                    _ if is_unapplied => (UploadPhase::Starting, None, None),
                     (Some(backup), _, Admission::Closed) => {
                         (UploadPhase::BackupExists, Some(backup), None)
                     }
@@ -90,7 +100,7 @@ pub(super) async fn run<S: Store>(
 fn no_backup_of(lost: &str) -> String {
     format!(
         "cluster {lost} lost all its volumes, and there is no complete backup of it with this \
-         instance and table prefix"
+         location and prefix"
     )
 }
 
@@ -113,24 +123,18 @@ async fn replicate(replica: &LeaderReplica, decision: Admission, backup: Option<
 
 #[cfg(test)]
 mod tests {
-    use metafs_namespace::settings::{OnRecovered, TablestoreMode};
+    use metafs_namespace::settings::{BackupMode, Location};
 
     use super::*;
 
-    fn tablestore(existing_backup: ExistingBackup, replace: Option<&str>) -> Tablestore {
-        Tablestore {
-            mode: TablestoreMode::AsyncUpload,
-            endpoint: "http://127.0.0.1:1".into(),
-            instance: "i".into(),
-            region: None,
-            table_prefix: "p".into(),
-            on_recovered: OnRecovered::StayReadOnly,
+    fn settings(existing_backup: ExistingBackup, replace: Option<&str>) -> BackupSettings {
+        let location = Location::S3(Default::default());
+        BackupSettings {
             // It has no effect on the decision.
             takeover: true,
             existing_backup,
             replace_backup_of: replace.map(Into::into),
-            replaced_backup_retention_hours: 24,
-            stands_in_for: None,
+            ..BackupSettings::new(BackupMode::AsyncUpload, location, "p".into())
         }
     }
 
@@ -152,10 +156,10 @@ mod tests {
             (ExistingBackup::Restore, Some("b"), Admission::Restoring),
             (ExistingBackup::Restore, Some("a"), Admission::Open),
         ] {
-            let tablestore = tablestore(existing, replace);
-            assert_eq!(decide(Some(&backup), &tablestore), expected, "{existing:?} {replace:?}");
-            assert_eq!(decide(None, &tablestore), Admission::Open);
-            let lost = Tablestore { stands_in_for: Some("a".into()), ..tablestore };
+            let settings = settings(existing, replace);
+            assert_eq!(decide(Some(&backup), &settings), expected, "{existing:?} {replace:?}");
+            assert_eq!(decide(None, &settings), Admission::Open);
+            let lost = BackupSettings { stands_in_for: Some("a".into()), ..settings };
             assert_eq!(decide(None, &lost), Admission::Closed, "all its volumes are lost");
             assert_eq!(decide(Some(&backup), &lost), expected);
         }

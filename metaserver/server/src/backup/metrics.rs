@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use metafs_admin_api::{RecoveryState, UploadPhase};
+use metafs_admin_api::{BackupStatus, RecoveryState, UploadPhase};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
@@ -10,12 +10,12 @@ use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 
 use super::status::backup_status;
-use crate::live_backup::LiveStatus;
 use crate::replica::Replica;
+use crate::state::ServerState;
 
 pub struct BackupMetrics {
     node: Arc<Replica>,
-    live: Arc<LiveStatus>,
+    server: Arc<ServerState>,
 }
 
 impl std::fmt::Debug for BackupMetrics {
@@ -25,8 +25,8 @@ impl std::fmt::Debug for BackupMetrics {
 }
 
 impl BackupMetrics {
-    pub fn new(node: Arc<Replica>, live: Arc<LiveStatus>) -> Self {
-        Self { node, live }
+    pub fn new(node: Arc<Replica>, server: Arc<ServerState>) -> Self {
+        Self { node, server }
     }
 }
 
@@ -39,9 +39,61 @@ fn encode_metric(
     metric.encode(encoder.encode_descriptor(name, help, None, metric.metric_type())?)
 }
 
+/// Encodes the verification, the window, and what going back in time costs.
+fn encode_history(
+    encoder: &mut DescriptorEncoder<'_>,
+    status: &BackupStatus,
+) -> Result<(), std::fmt::Error> {
+    let mut gauge =
+        |name, help, value: f64| encode_metric(encoder, name, help, &ConstGauge::new(value));
+    if let Some(verification) = &status.verification {
+        gauge(
+            "metafs_backup_verified_timestamp_seconds",
+            "When the backup was last found intact; 0: never",
+            verification.last_success_ms.unwrap_or(0) as f64 / 1000.0,
+        )?;
+        gauge(
+            "metafs_backup_verify_interval_seconds",
+            "Time between two verifications of the backup; 0: there is no schedule",
+            verification.interval_ms.unwrap_or(0) as f64 / 1000.0,
+        )?;
+        gauge(
+            "metafs_backup_damaged",
+            "1 if the last verification found damage in the backup",
+            f64::from(verification.damage.is_some()),
+        )?;
+    }
+    if let Some(window) = status.window {
+        gauge(
+            "metafs_backup_window_earliest_timestamp_seconds",
+            "The earliest time that can be restored",
+            window.earliest_ms as f64 / 1000.0,
+        )?;
+        gauge(
+            "metafs_backup_window_latest_timestamp_seconds",
+            "The latest time that can be restored",
+            window.latest_ms as f64 / 1000.0,
+        )?;
+    }
+    if let Some(blocks) = status.recovery.as_ref().and_then(|recovery| recovery.blocks) {
+        gauge(
+            "metafs_recovery_files_with_lost_blocks",
+            "Restored files with a block that no DataNode has any more",
+            blocks.files_with_lost_blocks as f64,
+        )?;
+        gauge(
+            "metafs_recovery_orphan_blocks",
+            "Blocks that were written after the restored time",
+            blocks.orphaned_blocks as f64,
+        )?;
+    }
+    Ok(())
+}
+
 impl Collector for BackupMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
-        let Some(status) = backup_status(&self.node, &self.live) else { return Ok(()) };
+        let Some(status) = backup_status(&self.server, &self.node) else { return Ok(()) };
+        encode_history(&mut encoder, &status)?;
         if let Some(upload) = &status.upload {
             let gauge = |value: u64| ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));
             let fenced = upload.phase == UploadPhase::Fenced;
@@ -76,16 +128,16 @@ impl Collector for BackupMetrics {
                 &ConstGauge::new(upload.lag_ms as f64 / 1000.0),
             )?;
         }
-        if let Some(upload) = self.live.upload() {
+        if let Some(upload) = self.server.backup().upload() {
             let counters = upload.counters;
             for (name, help, value) in [
                 (
                     "metafs_upload_rows_written",
-                    "Rows written to Tablestore, including heartbeats and checkpoints",
+                    "Rows written to the store, including heartbeats and checkpoints",
                     counters.rows,
                 ),
-                ("metafs_upload_bytes_written", "Bytes written to Tablestore", counters.bytes),
-                ("metafs_upload_rows_deleted", "Rows deleted from Tablestore", counters.deleted),
+                ("metafs_upload_bytes_written", "Bytes written to the store", counters.bytes),
+                ("metafs_upload_rows_deleted", "Rows deleted from the store", counters.deleted),
                 ("metafs_upload_batches", "Committed batches of the journal", counters.batches),
                 ("metafs_upload_entries", "Log entries in committed batches", counters.entries),
                 (

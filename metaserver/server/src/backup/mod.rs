@@ -1,4 +1,4 @@
-//! Backs the namespace up to Tablestore, and restores it from there.
+//! Backs the namespace up to the store that the settings name, and restores it from there.
 //!
 //! The crate `metafs-backup` does the work. This module decides what this server has to do
 //! ([`task`]), starts and stops it, connects it with Raft and the state machine, and reports its
@@ -9,6 +9,7 @@ mod metrics;
 mod replica;
 mod restore;
 mod status;
+mod target_time;
 mod task;
 mod totals;
 
@@ -20,26 +21,27 @@ use std::time::Duration;
 use metafs_admin_api::StoredBackup;
 use metafs_backup::status::{RestoreStatus, UploadStatus};
 use metafs_backup::{
-    Cluster, Random, RestoreConfig, Retrier, TablestoreStore, UploadConfig, UploadOutcome, inspect,
-    release, run_restore, run_upload, tablestore_client,
+    Cluster, Outage, Random, RestoreConfig, Retrier, StoreError, StoreErrorKind, UploadConfig,
+    UploadOutcome, inspect, release, run_restore, run_upload,
 };
+use metafs_backup_stores::{AnyStore, Stores};
 use metafs_consensus::RaftRole;
 use metafs_namespace::backup;
-use metafs_namespace::settings::Tablestore;
-use metafs_tablestore::ConfigError;
+use metafs_namespace::settings::BackupSettings;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::live_backup::{LiveStatus, Publisher};
 use crate::replica::Replica;
-use crate::state::ServerState;
+use crate::state::{ServerState, now_ms};
 use replica::LeaderReplica;
 use restore::ReplicaSink;
 use task::{Situation, Task, next_task};
 
 pub use metrics::BackupMetrics;
 pub use status::backup_status;
+pub use target_time::check_target_time;
 
 /// Interval at which the task is decided again, besides after each change of the role.
 const DECISION_INTERVAL: Duration = Duration::from_millis(250);
@@ -102,6 +104,7 @@ pub async fn run(
             running.stop().await;
         }
         live.publisher.send_replace(Publisher::None);
+        live.unapplied_target.send_replace(None);
         if task == Task::None {
             continue;
         }
@@ -155,37 +158,45 @@ fn own_cluster(node: &Replica) -> Cluster {
 
 /// Creates the store for the backup that the settings name.
 fn store(
-    tablestore: &Tablestore,
+    backup: &BackupSettings,
     credentials: Option<PathBuf>,
-) -> Result<Arc<TablestoreStore>, ConfigError> {
-    let Tablestore {
-        mode: _,
-        endpoint,
-        instance,
-        region,
-        table_prefix,
-        on_recovered: _,
-        takeover: _,
-        existing_backup: _,
-        replace_backup_of: _,
-        replaced_backup_retention_hours: _,
-        stands_in_for: _,
-    } = tablestore;
-    let client = tablestore_client(endpoint, instance, region.as_deref(), credentials)?;
-    Ok(Arc::new(TablestoreStore::new(client, table_prefix)))
+) -> Result<Arc<AnyStore>, StoreError> {
+    let invalid = |message| StoreError { kind: StoreErrorKind::Rejected, message };
+    let stores = Stores::connect(&backup.location().map_err(invalid)?, credentials)?;
+    Ok(Arc::new(stores.open(&backup.prefix)))
+}
+
+/// Publishes the first status of a task.
+fn announce(task: &Task, live: &LiveStatus, error: Option<&StoreError>) {
+    let outage = error.map(|error| Outage {
+        kind: error.kind,
+        message: error.message.clone(),
+        since_ms: now_ms(),
+    });
+    match task {
+        Task::None | Task::Release(_) => {}
+        Task::FindExistingBackup(_) | Task::Upload(_) => {
+            live.upload.send_replace(UploadStatus { outage, ..UploadStatus::default() });
+            live.publisher.send_replace(Publisher::Upload);
+        }
+        Task::Restore(_) => {
+            live.restore.send_replace(RestoreStatus { outage, ..RestoreStatus::default() });
+            live.publisher.send_replace(Publisher::Restore);
+        }
+    }
 }
 
 /// Looks for the complete backup, without a leader and without writing anything.
 pub async fn find_stored(
-    tablestore: &Tablestore,
+    backup: &BackupSettings,
     credentials: Option<PathBuf>,
 ) -> anyhow::Result<Option<StoredBackup>> {
-    let store = store(tablestore, credentials)?;
+    let store = store(backup, credentials)?;
     let (publish, outage) = tokio::sync::watch::channel(None);
     let retrier = Retrier::new(Random::default(), move |now| drop(publish.send_replace(now)));
     let Ok(contents) = tokio::time::timeout(FIND_TIMEOUT, inspect(&*store, &retrier)).await else {
         let reason = outage.borrow().clone().map(|outage| outage.message);
-        anyhow::bail!(reason.unwrap_or_else(|| "Tablestore does not answer".into()));
+        anyhow::bail!(reason.unwrap_or_else(|| "the store of the backup does not answer".into()));
     };
     let found = contents?.and_then(|contents| contents.backup);
     Ok(found.map(|found| StoredBackup { backup: found.summary, index: found.index }))
@@ -198,17 +209,19 @@ async fn run_task(
     credentials: Option<PathBuf>,
     cancel: CancellationToken,
 ) {
-    let (Task::Release(tablestore)
-    | Task::FindExistingBackup(tablestore)
-    | Task::Upload(tablestore)
-    | Task::Restore(tablestore)) = &task
+    let (Task::Release(backup)
+    | Task::FindExistingBackup(backup)
+    | Task::Upload(backup)
+    | Task::Restore(backup)) = &task
     else {
         return;
     };
-    let store = match store(tablestore, credentials) {
+    let store = store(backup, credentials);
+    announce(&task, &live, store.as_ref().err());
+    let store = match store {
         Ok(store) => store,
         Err(error) => {
-            tracing::error!(%error, "cannot create the client for Tablestore");
+            tracing::error!(%error, "cannot create the client for the store of the backup");
             return;
         }
     };
@@ -225,24 +238,25 @@ async fn run_task(
                 }
             }
         }
-        Task::FindExistingBackup(tablestore) => {
-            live.upload.send_replace(UploadStatus::default());
-            live.publisher.send_replace(Publisher::Upload);
+        Task::FindExistingBackup(backup) => {
             tokio::select! {
                 () = cancel.cancelled() => {}
-                () = existing_backup::run(&replica, &*store, tablestore, &live.upload) => {}
+                () = existing_backup::run(&replica, &store, backup, &live) => {}
             }
         }
-        Task::Upload(tablestore) => {
-            live.upload.send_replace(UploadStatus::default());
-            live.publisher.send_replace(Publisher::Upload);
-            let hours = u64::from(tablestore.replaced_backup_retention_hours);
+        Task::Upload(backup) => {
+            let hours = u64::from(backup.replaced_backup_retention_hours);
             let config = UploadConfig {
-                takeover: tablestore.takeover,
-                replace_backup_of: tablestore.replace_backup_of.clone(),
+                takeover: backup.takeover,
+                replace_backup_of: backup.replace_backup_of.clone(),
                 restored_from: restore::restored_backup(&replica.node),
                 retention: Duration::from_secs(hours * 3600),
-                ..UploadConfig::new(cluster)
+                restored_to: restore::restored_target(&replica.node),
+                history: backup.retention(),
+                verify_interval: backup.verify_interval(),
+                verify_requested: live.verify_requested.clone(),
+                scratch: replica.server.config().data_dir.clone(),
+                ..UploadConfig::new(cluster).paced(store.batch_interval())
             };
             let status = live.upload.clone();
             match run_upload(replica, store, config, status, cancel).await {
@@ -253,11 +267,13 @@ async fn run_task(
                 }
             }
         }
-        Task::Restore(tablestore) => {
-            live.restore.send_replace(RestoreStatus::default());
-            live.publisher.send_replace(Publisher::Restore);
-            let config =
-                RestoreConfig { takeover: tablestore.takeover, ..RestoreConfig::new(cluster) };
+        Task::Restore(backup) => {
+            let config = RestoreConfig {
+                takeover: backup.takeover,
+                // With mode AsyncUpload, the target time was applied before.
+                target_time: backup.target_time.clone().filter(|_| backup.restores_to_a_time()),
+                ..RestoreConfig::new(cluster)
+            };
             let sink = Arc::new(ReplicaSink::new(replica));
             let status = live.restore.clone();
             let outcome = run_restore(sink, store, config, status, cancel).await;

@@ -1,20 +1,19 @@
 //! Reports the status of the backup in the types of the admin API.
 
 use metafs_admin_api::{
-    BackupOwner, BackupStatus, Problem, ProblemReport, Progress, RecoveryState, RecoveryStatus,
-    UploadStatus,
+    BackupOwner, BackupStatus, BackupVerification, Problem, ProblemReport, Progress, RecoveryState,
+    RecoveryStatus, RestoredBlocks, UploadPhase, UploadStatus,
 };
 use metafs_backup::status;
 use metafs_backup::{FailureKind, Outage, StoreErrorKind};
 use metafs_namespace::RowsError;
 use metafs_namespace::admission::Admission;
 use metafs_namespace::backup::{self, RestorePhase, RestoreState};
-use metafs_namespace::settings::TablestoreMode;
+use metafs_namespace::settings::BackupMode;
 
 use super::restore::Checkpoint;
-use crate::live_backup::LiveStatus;
 use crate::replica::Replica;
-use crate::state::now_ms;
+use crate::state::{ServerState, now_ms};
 
 fn problem(kind: StoreErrorKind) -> Problem {
     match kind {
@@ -28,6 +27,8 @@ fn problem(kind: StoreErrorKind) -> Problem {
         StoreErrorKind::ForeignTable => Problem::ForeignTables,
         StoreErrorKind::NewerFormat => Problem::NewerFormat,
         StoreErrorKind::NoTable => Problem::NoCopy,
+        StoreErrorKind::NoBucket => Problem::BucketMissing,
+        StoreErrorKind::Unsafe => Problem::UnsafeStore,
         StoreErrorKind::Server | StoreErrorKind::Rejected => Problem::Other,
     }
 }
@@ -42,11 +43,28 @@ fn problem_report(outage: &Outage) -> ProblemReport {
     }
 }
 
-fn upload_status(upload: &status::UploadStatus) -> UploadStatus {
+fn refused_target(message: String) -> ProblemReport {
+    ProblemReport { kind: Problem::TargetTimeRefused, message, seconds: 0 }
+}
+
+fn verification(upload: &status::UploadStatus, is_requested: bool) -> BackupVerification {
+    let known = upload.verification.clone();
+    BackupVerification {
+        running_percent: is_requested.then_some(0).or(known.running_percent),
+        problem: upload.verification_outage.as_ref().map(problem_report).or(known.problem),
+        ..known
+    }
+}
+
+fn upload_status(upload: &status::UploadStatus, unapplied_target: Option<String>) -> UploadStatus {
     UploadStatus {
         phase: upload.phase,
         synced: upload.synced(),
-        problem: upload.outage.as_ref().map(problem_report),
+        problem: upload
+            .outage
+            .as_ref()
+            .map(problem_report)
+            .or(unapplied_target.map(refused_target)),
         existing_backup: upload.existing_backup.clone(),
         owner: upload.owner.clone(),
         checkpoint_index: upload.uploaded.index,
@@ -61,6 +79,7 @@ fn upload_status(upload: &status::UploadStatus) -> UploadStatus {
 fn recovery_status(
     replicated: Option<&RestoreState>,
     live: Option<&status::RestoreStatus>,
+    blocks: Option<RestoredBlocks>,
 ) -> RecoveryStatus {
     let checkpoint = replicated.and_then(|restore| Checkpoint::decode(restore).ok().flatten());
     let is_verifying = live.is_some_and(|live| live.state == RecoveryState::Verifying);
@@ -76,7 +95,10 @@ fn recovery_status(
         Some(RestorePhase::Failed { reason }) => {
             Some(ProblemReport { kind: failure(reason), message: reason.clone(), seconds: 0 })
         }
-        _ => live.and_then(|live| live.outage.as_ref()).map(problem_report),
+        _ => live.and_then(|live| {
+            let outage = live.outage.as_ref().map(problem_report);
+            outage.or(live.refused_target.clone().map(refused_target))
+        }),
     };
     let plan = checkpoint.as_ref().map(|checkpoint| &checkpoint.plan);
     let rows_done = checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.changes);
@@ -104,10 +126,12 @@ fn recovery_status(
         recovered_index: plan.map(|plan| plan.index),
         recovered_time_ms: plan.map(|plan| plan.time_ms),
         not_uploaded_entries: plan
-            .filter(|plan| plan.reported_index >= plan.index)
+            .filter(|plan| plan.target.is_none() && plan.reported_index >= plan.index)
             .map(|plan| plan.reported_index - plan.index),
         started_ms: replicated.map(|restore| restore.started_ms),
         finished_ms: replicated.and_then(|restore| restore.ended_ms),
+        target_time_ms: plan.and_then(|plan| Some(plan.target.as_ref()?.time_ms)),
+        blocks: blocks.filter(|_| state == RecoveryState::Finished),
     }
 }
 
@@ -125,11 +149,13 @@ fn failure(reason: &str) -> Problem {
 }
 
 /// Returns the status of the backup; `None` if the settings have none.
-pub fn backup_status(node: &Replica, live: &LiveStatus) -> Option<BackupStatus> {
+pub fn backup_status(server: &ServerState, node: &Replica) -> Option<BackupStatus> {
     let settings = node.settings()?;
-    settings.tablestore.as_ref()?;
-    let read = node.view(|view| Ok::<_, RowsError>((view.restore_state()?, view.admission())));
-    let (restore, admission) = match read.and_then(|read| read) {
+    let configured = settings.backup()?;
+    let read = node.view(|view| {
+        Ok::<_, RowsError>((view.restore_state()?, view.admission(), view.block_pool()?.is_some()))
+    });
+    let (restore, admission, has_datanodes) = match read.and_then(|read| read) {
         Ok(read) => read,
         Err(error) => {
             tracing::error!(%error, "cannot read the state of the restore");
@@ -137,12 +163,28 @@ pub fn backup_status(node: &Replica, live: &LiveStatus) -> Option<BackupStatus> 
         }
     };
     let mode = backup::mode(&settings, admission, restore.as_ref());
-    let has_restore = mode == TablestoreMode::Recovery || restore.is_some();
+    let has_restore = mode == BackupMode::Recovery || restore.is_some();
+    let live = server.backup();
+    // Read first: the upload resets it after it has published that the verification runs.
+    let is_requested = *live.verify_requested.borrow();
+    let (upload, restoring) = (live.upload(), live.restore());
+    let unapplied_target = live.unapplied_target.borrow().clone();
+    let blocks = match (mode, has_datanodes) {
+        (BackupMode::Recovery, true) => server.datanodes().restored_blocks(),
+        (BackupMode::Recovery, false) => Some(RestoredBlocks::default()),
+        _ => None,
+    };
     Some(BackupStatus {
         mode,
-        read_only: mode == TablestoreMode::Recovery,
+        read_only: mode == BackupMode::Recovery,
         closed: admission == Admission::Closed,
-        upload: live.upload().as_ref().map(upload_status),
-        recovery: has_restore.then(|| recovery_status(restore.as_ref(), live.restore().as_ref())),
+        upload: upload.as_ref().map(|upload| upload_status(upload, unapplied_target)),
+        recovery: has_restore
+            .then(|| recovery_status(restore.as_ref(), restoring.as_ref(), blocks)),
+        location: format!("{}/{}", configured.location().ok()?, configured.prefix),
+        window: upload.as_ref().and_then(|upload| upload.window).or_else(|| restoring?.window),
+        verification: upload
+            .filter(|upload| matches!(upload.phase, UploadPhase::Backfill | UploadPhase::Tailing))
+            .map(|upload| verification(&upload, is_requested)),
     })
 }

@@ -3,7 +3,7 @@
 use metafs_namespace::Settings;
 use metafs_namespace::admission::Admission;
 use metafs_namespace::backup::{self, RestorePhase, RestoreState};
-use metafs_namespace::settings::{Tablestore, TablestoreMode};
+use metafs_namespace::settings::{BackupMode, BackupSettings};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Task {
@@ -11,11 +11,11 @@ pub(super) enum Task {
     None,
     /// Release the backup, as the upload is switched off. Other clusters can then take it over
     /// without a wait.
-    Release(Tablestore),
+    Release(BackupSettings),
     /// Look for an existing backup that must be restored before anything is written.
-    FindExistingBackup(Tablestore),
-    Upload(Tablestore),
-    Restore(Tablestore),
+    FindExistingBackup(BackupSettings),
+    Upload(BackupSettings),
+    Restore(BackupSettings),
 }
 
 /// The input of [`next_task`].
@@ -40,21 +40,21 @@ pub(super) fn next_task(situation: &Situation<'_>) -> Task {
     let (true, Some(settings)) = (is_leader, settings) else {
         return Task::None;
     };
-    let Some(tablestore) = settings.tablestore.clone() else {
+    let Some(backup) = settings.backup() else {
         return Task::None;
     };
     match backup::mode(settings, admission, restore) {
-        TablestoreMode::Disabled if has_owned_backup => Task::Release(tablestore),
-        TablestoreMode::Disabled => Task::None,
-        TablestoreMode::AsyncUpload => match admission {
-            Admission::Closed => Task::FindExistingBackup(tablestore),
+        BackupMode::Disabled if has_owned_backup => Task::Release(backup),
+        BackupMode::Disabled => Task::None,
+        BackupMode::AsyncUpload => match admission {
+            Admission::Closed => Task::FindExistingBackup(backup),
             Admission::Undecided if is_untouched && !has_owned_backup => {
-                Task::FindExistingBackup(tablestore)
+                Task::FindExistingBackup(backup)
             }
-            _ => Task::Upload(tablestore),
+            _ => Task::Upload(backup),
         },
-        TablestoreMode::Recovery => match restore.map(|restore| &restore.phase) {
-            None | Some(RestorePhase::Loading) => Task::Restore(tablestore),
+        BackupMode::Recovery => match restore.map(|restore| &restore.phase) {
+            None | Some(RestorePhase::Loading) => Task::Restore(backup),
             Some(RestorePhase::Finished | RestorePhase::Failed { .. }) => Task::None,
         },
     }
@@ -63,26 +63,14 @@ pub(super) fn next_task(situation: &Situation<'_>) -> Task {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use metafs_namespace::settings::{ExistingBackup, OnRecovered};
+    use metafs_namespace::settings::{Location, OnRecovered};
     use proptest::prelude::*;
 
     use super::*;
 
-    fn settings(mode: TablestoreMode, on_recovered: OnRecovered) -> Settings {
-        let tablestore = Tablestore {
-            mode,
-            endpoint: "http://127.0.0.1:1".into(),
-            instance: "i".into(),
-            region: None,
-            table_prefix: "p".into(),
-            on_recovered,
-            takeover: false,
-            existing_backup: ExistingBackup::Refuse,
-            replace_backup_of: None,
-            replaced_backup_retention_hours: 24,
-            stands_in_for: None,
-        };
-        Settings { tablestore: Some(tablestore), ..Settings::default() }
+    fn settings(mode: BackupMode, on_recovered: OnRecovered) -> Settings {
+        let backup = BackupSettings::new(mode, Location::S3(Default::default()), "p".into());
+        Settings { backup: Some(BackupSettings { on_recovered, ..backup }), ..Settings::default() }
     }
 
     fn restore(phase: RestorePhase) -> RestoreState {
@@ -96,11 +84,11 @@ mod tests {
         }
     }
 
-    fn modes() -> impl Strategy<Value = TablestoreMode> {
+    fn modes() -> impl Strategy<Value = BackupMode> {
         prop_oneof![
-            Just(TablestoreMode::Disabled),
-            Just(TablestoreMode::AsyncUpload),
-            Just(TablestoreMode::Recovery)
+            Just(BackupMode::Disabled),
+            Just(BackupMode::AsyncUpload),
+            Just(BackupMode::Recovery)
         ]
     }
 
@@ -149,15 +137,15 @@ mod tests {
                 is_untouched,
             });
             let is_restoring =
-                mode == TablestoreMode::AsyncUpload && admission == Admission::Restoring;
+                mode == BackupMode::AsyncUpload && admission == Admission::Restoring;
             prop_assert!(is_leader || task == Task::None);
             let finished = phase == Some(RestorePhase::Finished);
             match task {
                 Task::Upload(_) => prop_assert!(
                     !is_restoring
                         && admission != Admission::Closed
-                        && (mode == TablestoreMode::AsyncUpload
-                            || (mode == TablestoreMode::Recovery
+                        && (mode == BackupMode::AsyncUpload
+                            || (mode == BackupMode::Recovery
                                 && upload_after_restore
                                 && finished))
                 ),
@@ -168,11 +156,11 @@ mod tests {
                             && !has_owned_backup)
                 ),
                 Task::Restore(_) => prop_assert!(
-                    (mode == TablestoreMode::Recovery || is_restoring)
+                    (mode == BackupMode::Recovery || is_restoring)
                         && matches!(phase, None | Some(RestorePhase::Loading))
                 ),
                 Task::Release(_) => {
-                    prop_assert!(has_owned_backup && mode == TablestoreMode::Disabled);
+                    prop_assert!(has_owned_backup && mode == BackupMode::Disabled);
                 }
                 Task::None => {}
             }

@@ -1,0 +1,160 @@
+//! The replicated settings of the backup, for all stores.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::hours::Hours;
+use super::location::{
+    AzureLocation, DirectoryLocation, GcsLocation, Location, S3Location, TablestoreLocation,
+};
+use super::tablestore::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode, day};
+
+/// What the cluster does with its backup, in any store.
+pub type BackupMode = TablestoreMode;
+
+/// Location and use of the backup. The JSON form is part of the admin API.
+///
+/// It names exactly one store. [`Tablestore`] explains the fields that it has too.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct BackupSettings {
+    pub mode: BackupMode,
+    /// Start of the names of the backup's objects or tables.
+    pub prefix: String,
+    pub tablestore: Option<TablestoreLocation>,
+    pub s3: Option<S3Location>,
+    pub gcs: Option<GcsLocation>,
+    pub azure: Option<AzureLocation>,
+    pub directory: Option<DirectoryLocation>,
+    #[serde(default)]
+    pub on_recovered: OnRecovered,
+    #[serde(default)]
+    pub takeover: bool,
+    #[serde(default)]
+    pub existing_backup: ExistingBackup,
+    pub replace_backup_of: Option<String>,
+    #[serde(default = "day")]
+    pub replaced_backup_retention_hours: u32,
+    pub stands_in_for: Option<String>,
+    /// How far back a restore can go. `None` or 0: no history is kept.
+    pub retention_hours: Option<Hours>,
+    /// Time between two verifications. `None`: 24; 0: only on request.
+    pub verify_interval_hours: Option<Hours>,
+    /// The time that mode Recovery restores, as the user wrote it; `None`: the latest.
+    pub target_time: Option<String>,
+}
+
+impl BackupSettings {
+    /// Settings with the defaults of all other fields.
+    pub fn new(mode: BackupMode, location: Location, prefix: String) -> Self {
+        let mut backup = Self {
+            mode,
+            prefix,
+            tablestore: None,
+            s3: None,
+            gcs: None,
+            azure: None,
+            directory: None,
+            on_recovered: OnRecovered::default(),
+            takeover: false,
+            existing_backup: ExistingBackup::default(),
+            replace_backup_of: None,
+            replaced_backup_retention_hours: day(),
+            stands_in_for: None,
+            retention_hours: None,
+            verify_interval_hours: None,
+            target_time: None,
+        };
+        match location {
+            Location::Tablestore(tablestore) => backup.tablestore = Some(tablestore),
+            Location::S3(s3) => backup.s3 = Some(s3),
+            Location::Gcs(gcs) => backup.gcs = Some(gcs),
+            Location::Azure(azure) => backup.azure = Some(azure),
+            Location::Directory(directory) => backup.directory = Some(directory),
+        }
+        backup
+    }
+
+    /// The store.
+    ///
+    /// # Errors
+    /// If there is none, or more than one. Such settings are never applied.
+    pub fn location(&self) -> Result<Location, String> {
+        let stores = [
+            self.tablestore.clone().map(Location::Tablestore),
+            self.s3.clone().map(Location::S3),
+            self.gcs.clone().map(Location::Gcs),
+            self.azure.clone().map(Location::Azure),
+            self.directory.clone().map(Location::Directory),
+        ];
+        let mut named = stores.into_iter().flatten();
+        named.next().filter(|_| named.next().is_none()).ok_or_else(|| {
+            "backup must have exactly one of tablestore, s3, gcs, azure and directory".into()
+        })
+    }
+
+    /// How far back a restore can go; `None`: no history is kept.
+    pub fn retention(&self) -> Option<Duration> {
+        self.retention_hours?.period()
+    }
+
+    /// Time between two verifications; `None`: there is no schedule.
+    pub fn verify_interval(&self) -> Option<Duration> {
+        self.verify_interval_hours.unwrap_or(Hours::whole(24)).period()
+    }
+
+    /// Checks whether the settings can be applied.
+    ///
+    /// # Errors
+    /// A message that names the field.
+    pub fn check(&self) -> Result<(), String> {
+        let location = self.location()?;
+        location.check().map_err(|error| format!("backup.{error}"))?;
+        location.check_prefix("backup.prefix", &self.prefix)?;
+        if self.restores_to_a_time() && self.on_recovered == OnRecovered::AsyncUpload {
+            return Err("backup.onRecovered must be StayReadOnly with a targetTime: check the \
+                        restored files, and then set the mode to AsyncUpload"
+                .into());
+        }
+        Ok(())
+    }
+
+    /// Whether the cluster goes back to [`Self::target_time`], and is not opened yet.
+    pub fn restores_to_a_time(&self) -> bool {
+        self.mode == BackupMode::Recovery && self.target_time.is_some()
+    }
+
+    /// The part that servers of format 3 know; `None` for another store than Tablestore.
+    pub(super) fn to_tablestore(&self) -> Option<Tablestore> {
+        let TablestoreLocation { endpoint, instance, region } = self.tablestore.clone()?;
+        Some(Tablestore {
+            mode: self.mode,
+            endpoint,
+            instance,
+            region,
+            table_prefix: self.prefix.clone(),
+            on_recovered: self.on_recovered,
+            takeover: self.takeover,
+            existing_backup: self.existing_backup,
+            replace_backup_of: self.replace_backup_of.clone(),
+            replaced_backup_retention_hours: self.replaced_backup_retention_hours,
+            stands_in_for: self.stands_in_for.clone(),
+        })
+    }
+}
+
+impl From<Tablestore> for BackupSettings {
+    fn from(tablestore: Tablestore) -> Self {
+        let location = tablestore.location();
+        Self {
+            on_recovered: tablestore.on_recovered,
+            takeover: tablestore.takeover,
+            existing_backup: tablestore.existing_backup,
+            replace_backup_of: tablestore.replace_backup_of,
+            replaced_backup_retention_hours: tablestore.replaced_backup_retention_hours,
+            stands_in_for: tablestore.stands_in_for,
+            ..Self::new(tablestore.mode, location, tablestore.table_prefix)
+        }
+    }
+}

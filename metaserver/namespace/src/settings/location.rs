@@ -1,0 +1,186 @@
+//! Where a backup is. Credentials are no settings: each server reads them from files.
+
+use serde::{Deserialize, Serialize};
+
+/// Limit of a prefix: table names have up to 255 bytes, and the backup adds less than 32.
+const MAX_PREFIX: usize = 200;
+
+/// How the servers authenticate at an object store.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Identity {
+    /// With the keys in their directory of credentials.
+    #[default]
+    Keys,
+    /// With the identity that the cloud gives to the pod.
+    Pod,
+}
+
+/// An instance of Tablestore.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct TablestoreLocation {
+    /// URL of the instance's endpoint.
+    pub endpoint: String,
+    pub instance: String,
+    /// With a region requests have signatures of version 4, else of version 2.
+    pub region: Option<String>,
+}
+
+/// A bucket of S3, or of a store that is compatible with it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct S3Location {
+    pub bucket: String,
+    /// `None`: us-east-1.
+    pub region: Option<String>,
+    /// URL of the store; `None`: AWS.
+    pub endpoint: Option<String>,
+    /// Whether the bucket is part of the host name, not of the path.
+    #[serde(default)]
+    pub virtual_hosted_style: bool,
+    #[serde(default)]
+    pub identity: Identity,
+}
+
+/// A bucket of Google Cloud Storage.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct GcsLocation {
+    pub bucket: String,
+    /// URL of the store; `None`: Google's.
+    pub endpoint: Option<String>,
+    #[serde(default)]
+    pub identity: Identity,
+}
+
+/// A container of Azure Blob Storage.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct AzureLocation {
+    pub account: String,
+    pub container: String,
+    /// URL of the account; `None`: in Azure's public cloud.
+    pub endpoint: Option<String>,
+    #[serde(default)]
+    pub identity: Identity,
+}
+
+/// A directory that all servers share.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct DirectoryLocation {
+    /// An absolute path. The servers do not create it.
+    pub path: String,
+}
+
+/// A store. It holds one backup for each prefix.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Location {
+    Tablestore(TablestoreLocation),
+    S3(S3Location),
+    Gcs(GcsLocation),
+    Azure(AzureLocation),
+    Directory(DirectoryLocation),
+}
+
+impl Location {
+    /// Checks the fields.
+    ///
+    /// # Errors
+    /// A message that starts with the field, such as `s3.bucket`.
+    pub fn check(&self) -> Result<(), String> {
+        match self {
+            Self::Tablestore(TablestoreLocation { endpoint, instance, region: _ }) => {
+                if !(endpoint.starts_with("http://") || endpoint.starts_with("https://")) {
+                    return Err(format!(
+                        "tablestore.endpoint is {endpoint:?}: it must be a URL, such as \
+                         https://INSTANCE.REGION.ots.aliyuncs.com"
+                    ));
+                }
+                if instance.is_empty() {
+                    return Err("tablestore.instance must not be empty".into());
+                }
+                Ok(())
+            }
+            Self::S3(S3Location { bucket, region, endpoint, .. }) => {
+                check_name("s3.bucket", bucket)?;
+                region.iter().try_for_each(|region| check_name("s3.region", region))?;
+                check_url("s3.endpoint", endpoint.as_deref())
+            }
+            Self::Gcs(GcsLocation { bucket, endpoint, .. }) => {
+                check_name("gcs.bucket", bucket)?;
+                check_url("gcs.endpoint", endpoint.as_deref())
+            }
+            Self::Azure(AzureLocation { account, container, endpoint, .. }) => {
+                check_name("azure.account", account)?;
+                check_name("azure.container", container)?;
+                check_url("azure.endpoint", endpoint.as_deref())
+            }
+            Self::Directory(DirectoryLocation { path }) if path.starts_with('/') => Ok(()),
+            Self::Directory(DirectoryLocation { path }) => {
+                Err(format!("directory.path is {path:?}: it must be an absolute path"))
+            }
+        }
+    }
+
+    /// Checks whether a backup in this store can have the prefix.
+    ///
+    /// # Errors
+    /// A message that starts with `field`.
+    pub fn check_prefix(&self, field: &str, prefix: &str) -> Result<(), String> {
+        let (valid, rule) = match self {
+            Self::Tablestore(_) => (
+                prefix.starts_with(|c: char| !c.is_ascii_digit())
+                    && prefix.chars().all(|c| c.is_ascii_alphanumeric() || c == '_'),
+                "letters, digits or underscores, no digit first",
+            ),
+            _ => (
+                prefix.split('/').all(is_name),
+                "letters, digits, '_', '-' or '.', with '/' only between names, and no '.' first",
+            ),
+        };
+        if valid && prefix.len() <= MAX_PREFIX {
+            return Ok(());
+        }
+        Err(format!("{field} is {prefix:?}: it must be 1 to {MAX_PREFIX} {rule}"))
+    }
+}
+
+impl std::fmt::Display for Location {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Tablestore(tablestore) => write!(f, "tablestore://{}", tablestore.instance),
+            Self::S3(s3) => write!(f, "s3://{}", s3.bucket),
+            Self::Gcs(gcs) => write!(f, "gs://{}", gcs.bucket),
+            Self::Azure(azure) => write!(f, "azure://{}/{}", azure.account, azure.container),
+            Self::Directory(directory) => {
+                write!(f, "file://{}", directory.path.trim_end_matches('/'))
+            }
+        }
+    }
+}
+
+/// Whether `name` can stand in a URL or a path as it is.
+fn is_name(name: &str) -> bool {
+    name.starts_with(|c| c != '.')
+        && name.len() <= 255
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
+}
+
+fn check_name(field: &str, name: &str) -> Result<(), String> {
+    if is_name(name) {
+        return Ok(());
+    }
+    Err(format!("{field} is {name:?}: it must be a name of letters, digits, '_', '-' or '.'"))
+}
+
+fn check_url(field: &str, url: Option<&str>) -> Result<(), String> {
+    let Some(url) = url else { return Ok(()) };
+    let rest = url.strip_prefix("https://").or(url.strip_prefix("http://")).unwrap_or_default();
+    let is_valid = |c: char| c.is_ascii_alphanumeric() || "_-.:/[]".contains(c);
+    if rest.starts_with(|c| c != '/') && rest.chars().all(is_valid) {
+        return Ok(());
+    }
+    // The value is not shown, as it may have a password or a signature.
+    Err(format!("{field} must be a URL without a user or a query, such as https://HOST:9000"))
+}
