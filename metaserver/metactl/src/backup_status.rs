@@ -9,6 +9,7 @@ use metafs_admin_api::{
     Backup, BackupStatus, Progress, RecoveryState, RecoveryStatus, Role, Status, UploadPhase,
     UploadStatus,
 };
+use metafs_types::{BackupVerification, Problem, moment};
 
 use crate::cluster_client::{ClusterClient, ServerReport};
 use crate::output::Output;
@@ -84,12 +85,38 @@ pub fn detail(servers: &[ServerReport]) -> String {
         BackupStatus { read_only: true, .. } => ", read-only",
         _ => "",
     };
-    let _ = writeln!(out, "Tablestore: mode {:?}{restriction}", backup.mode);
+    let is_tablestore = backup.location.is_empty() || backup.location.starts_with("tablestore:");
+    let title = if is_tablestore { "Tablestore" } else { "Backup" };
+    let _ = writeln!(out, "{title}: mode {:?}{restriction}", backup.mode);
     if let Some(upload) = &backup.upload {
         out.push_str(&format_upload(upload));
     }
     if let Some(recovery) = &backup.recovery {
         out.push_str(&format_recovery(recovery));
+    }
+    if !backup.location.is_empty() {
+        let _ = writeln!(out, "Location: {}", backup.location);
+    }
+    if let Some(window) = backup.window {
+        let _ = writeln!(out, "Restorable: {}", moment::show_window(window));
+    }
+    if let Some(verification) = &backup.verification {
+        out.push_str(&format_verification(verification));
+    }
+    out
+}
+
+fn format_verification(verification: &BackupVerification) -> String {
+    let BackupVerification { last_success_ms, damage, running_percent, problem, .. } = verification;
+    let mut out = format!("Verified: {}\n", last_success_ms.map_or("never".into(), format_time));
+    if let Some(percent) = running_percent {
+        let _ = writeln!(out, "Verifying: {percent}%");
+    }
+    if let Some(damage) = damage {
+        let _ = writeln!(out, "Damage: {}, found {}", damage.message, format_time(damage.found_ms));
+    }
+    if let Some(problem) = problem {
+        let _ = writeln!(out, "Cannot verify: {:?}: {}", problem.kind, problem.message);
     }
     out
 }
@@ -155,6 +182,8 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
         not_uploaded_entries,
         started_ms,
         finished_ms,
+        target_time_ms,
+        blocks,
     } = recovery;
     let mut out = format!("Recovery: {}, {}\n", state_name(*state), format_progress(progress));
     if let Some(source) = source {
@@ -162,6 +191,20 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
     }
     if let (Some(index), Some(time)) = (recovered_index, recovered_time_ms) {
         let _ = writeln!(out, "Point: index {index}, {time} ms since the epoch");
+    }
+    if let (Some(target), Some(time)) = (target_time_ms, recovered_time_ms) {
+        let (target, time) = (moment::show(*target), moment::show(*time));
+        let _ = writeln!(out, "Target: {target}, restored as of {time}");
+    }
+    if let Some(blocks) = blocks {
+        let _ = writeln!(out, "DataNodes that have reported: {}", blocks.reported_datanodes);
+        let _ = writeln!(out, "Files with lost blocks: {}", blocks.files_with_lost_blocks);
+        let _ = writeln!(out, "Files that will be cut back: {}", blocks.files_to_cut_back);
+        let _ = writeln!(out, "Blocks that will be orphans: {}", blocks.orphaned_blocks);
+    } else if target_time_ms.is_some() && *state == RecoveryState::Finished {
+        out.push_str(
+            "Blocks: counted once the DataNodes have reported, until you open the cluster\n",
+        );
     }
     if let Some(entries) = not_uploaded_entries {
         let _ = writeln!(out, "Not backed up when the source last reported: {entries} entries");
@@ -185,6 +228,12 @@ async fn recovery_status(cluster: &ClusterClient) -> anyhow::Result<(Status, Rec
     }
 }
 
+/// Whether waiting does not help.
+fn has_failed(recovery: &RecoveryStatus) -> bool {
+    let problem = recovery.problem.as_ref().map(|problem| problem.kind);
+    recovery.state == RecoveryState::Failed || problem == Some(Problem::TargetTimeRefused)
+}
+
 /// Runs `metactl recovery`. With `watch`, it waits until the restore has ended.
 ///
 /// # Errors
@@ -196,11 +245,13 @@ pub async fn recovery(
 ) -> anyhow::Result<String> {
     let (mut status, mut recovery) = recovery_status(cluster).await?;
     let describe = |recovery: &RecoveryStatus| {
-        format!("{}: {}", state_name(recovery.state), format_progress(&recovery.progress))
+        let problem = recovery.problem.as_ref().map(|problem| problem.message.clone());
+        let detail = problem.unwrap_or_else(|| format_progress(&recovery.progress));
+        format!("{}: {detail}", state_name(recovery.state))
     };
     let shown = progress::Progress::new(describe(&recovery));
     let watching = async {
-        while watch && !matches!(recovery.state, RecoveryState::Finished | RecoveryState::Failed) {
+        while watch && recovery.state != RecoveryState::Finished && !has_failed(&recovery) {
             tokio::time::sleep(WATCH_INTERVAL).await;
             match recovery_status(cluster).await {
                 Ok(latest) => {
@@ -215,7 +266,7 @@ pub async fn recovery(
     shown.during(watching).await;
     let mut out = format_recovery(&recovery);
     let namespace = &status.namespace;
-    if recovery.state == RecoveryState::Failed {
+    if has_failed(&recovery) {
         print!("{}", output.show(&recovery, String::new())?);
         bail!("{}", out.trim_end());
     }

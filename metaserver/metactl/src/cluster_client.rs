@@ -19,7 +19,7 @@ use crate::tls_options::TlsOptions;
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Connection options that all commands share.
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub struct ConnectionOptions {
     /// Address of a server's admin API, as host:port. One server is enough, as it knows the others.
     /// Can be repeated.
@@ -80,11 +80,9 @@ pub struct ServerReport {
 }
 
 impl ConnectionOptions {
-    /// Returns the directory with the credentials for Tablestore, from the configuration file.
-    pub fn tablestore_credentials(&self) -> anyhow::Result<PathBuf> {
-        let overrides = Overrides { name: self.name.clone(), data_dir: None };
-        let directory = Config::load(&self.config, overrides)?.tablestore_credentials;
-        directory.with_context(|| format!("{} has no tablestoreCredentials", self.config.display()))
+    /// Reads the configuration file of the server beside which the command runs.
+    pub fn server_config(&self) -> anyhow::Result<Config> {
+        Ok(Config::load(&self.config, Overrides { name: self.name.clone(), data_dir: None })?)
     }
 
     /// Creates the client.

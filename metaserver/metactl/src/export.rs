@@ -1,12 +1,15 @@
 //! Runs `metactl export` and `metactl import`.
 
-use std::io;
+use std::fs::Permissions;
+use std::io::{self, IsTerminal as _};
 use std::os::fd::AsFd;
-use std::path::Path;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
 use futures::{StreamExt as _, TryStreamExt as _};
 use indicatif::HumanBytes;
+use tempfile::NamedTempFile;
 use tokio::fs::File;
 use tokio::io::AsyncWriteExt as _;
 
@@ -31,16 +34,51 @@ fn imported(done: u64, total: u64) -> String {
     }
 }
 
-/// Runs `metactl export`. The file gets its name only when it is complete.
-pub async fn export(cluster: &ClusterClient, file: &Path) -> anyhow::Result<String> {
-    let standard = file == Path::new(STANDARD);
-    if !standard && file.exists() {
-        bail!("{} already exists", file.display());
+/// Where an export goes. A file gets its name only when it is complete.
+pub struct Destination {
+    /// The incomplete file and its later name; `None`: standard output.
+    file: Option<(NamedTempFile, PathBuf)>,
+}
+
+impl Destination {
+    /// Returns the destination, and the handle to write to.
+    pub fn create(path: &Path) -> anyhow::Result<(Self, std::fs::File)> {
+        if path == Path::new(STANDARD) {
+            if io::stdout().is_terminal() {
+                bail!("a terminal would change the export: name a file, or redirect the output");
+            }
+            return Ok((Self { file: None }, io::stdout().as_fd().try_clone_to_owned()?.into()));
+        }
+        if path.exists() {
+            bail!("{} already exists", path.display());
+        }
+        let part = tempfile::Builder::new()
+            .prefix("export-")
+            .suffix(".part")
+            .permissions(Permissions::from_mode(0o666))
+            .tempfile_in(path.parent().unwrap_or(path))
+            .with_context(|| format!("cannot write {}", path.display()))?;
+        let out = part.as_file().try_clone()?;
+        Ok((Self { file: Some((part, path.to_owned())) }, out))
     }
+
+    /// Completes the export. Returns the text for standard output, unless that has the export.
+    pub fn finish(self, summary: &str) -> anyhow::Result<Option<String>> {
+        let Some((part, path)) = self.file else {
+            eprintln!("{summary}");
+            return Ok(None);
+        };
+        part.as_file().sync_all().context("cannot write the export")?;
+        part.persist(&path).with_context(|| format!("cannot write {}", path.display()))?;
+        Ok(Some(format!("{summary} to {}\n", path.display())))
+    }
+}
+
+/// Runs `metactl export`.
+pub async fn export(cluster: &ClusterClient, file: &Path) -> anyhow::Result<String> {
+    let (destination, out) = Destination::create(file)?;
+    let mut out = File::from_std(out);
     let (status, client) = cluster.leader().await?;
-    let part = file.with_extension("part");
-    let out = if standard { open_standard(&io::stdout()) } else { File::create(&part).await };
-    let mut out = out.with_context(|| format!("cannot write {}", part.display()))?;
     let (progress, mut done) = (Progress::new("starting the export"), 0);
     let copy = async {
         let mut stream = client.export().await?;
@@ -59,14 +97,7 @@ pub async fn export(cluster: &ClusterClient, file: &Path) -> anyhow::Result<Stri
         "exported {} directories and {} files ({done} bytes of export)",
         status.namespace.directories, status.namespace.files
     );
-    if standard {
-        // Standard output must have only the export.
-        eprintln!("{summary}");
-        return Ok(String::new());
-    }
-    out.sync_all().await?;
-    tokio::fs::rename(&part, file).await?;
-    Ok(format!("{summary} to {}\n", file.display()))
+    Ok(destination.finish(&summary)?.unwrap_or_default())
 }
 
 /// Runs `metactl import`.

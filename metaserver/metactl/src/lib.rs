@@ -1,4 +1,4 @@
-//! The command line tool `metactl`. It uses the admin API; `metactl backup` uses Tablestore.
+//! The command line tool `metactl`. It uses the admin API; `metactl backup` calls the store.
 
 mod backup;
 mod backup_status;
@@ -16,6 +16,7 @@ mod settings_file;
 mod survivors;
 pub mod tls_options;
 mod token;
+mod undelete;
 mod verify;
 
 use std::path::PathBuf;
@@ -130,14 +131,16 @@ enum Command {
         /// The file. `-` is standard input.
         file: PathBuf,
     },
-    /// Shows the state and the progress of a restore from Tablestore.
+    /// Shows the state and the progress of a restore from a backup.
     Recovery {
         /// Wait until the restore has ended, and show its progress. Fails if the restore fails.
         #[arg(long)]
         watch: bool,
     },
-    /// Lists, deletes and reinstates the backups in a Tablestore instance.
+    /// Lists, verifies, exports, deletes and reinstates backups. It needs no cluster.
     Backup(backup::Command),
+    /// Lists what was deleted or overwritten, brings it back, or releases its space.
+    Undelete(undelete::Command),
     /// Shows the fingerprints of the cluster keys and certificates that each server has loaded.
     Credentials,
     /// Issues or renews one certificate for all servers of a standalone cluster.
@@ -295,6 +298,7 @@ async fn run_command(cli: Cli) -> anyhow::Result<String> {
         Command::Recovery { watch } => backup_status::recovery(&cluster, watch, output).await,
         Command::Export { file } => output.confirm(export::export(&cluster, &file).await?),
         Command::Import { file } => output.confirm(export::import(&cluster, &file).await?),
+        Command::Undelete(command) => undelete::run(&cluster, command, output).await,
         Command::Credentials => credentials::show(&cluster, output).await,
         Command::Backup(_)
         | Command::IssueCertificate(_)

@@ -30,7 +30,7 @@ impl TlsSetup {
     }
 }
 
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub(crate) struct TlsOptions {
     /// File with a certificate of the cluster, for mutual TLS. The default for this and the next
     /// two files is in the configuration file.

@@ -1,0 +1,212 @@
+//! Verifies a backup, and exports one moment of it. Both only read, and take no epoch.
+//!
+//! Both sort the journal by key and merge it with the base backup, which is sorted already. That
+//! gives each row of the namespace once. The sum of their hashes must be the checksum in the last
+//! batch. `docs/adr/0066-verification.md` has the reasons.
+//!
+//! The caller's [`Retrier`] repeats and reports failed requests. To cancel, drop the future.
+
+mod error;
+mod merge;
+mod reader;
+mod sort;
+
+use std::io::{self, Write};
+
+use metafs_namespace::export::{Header, Writer};
+use metafs_types::{Backup, RestoreWindow, moment};
+
+use crate::frame::{DamagedRow, Totals};
+use crate::inspect::{summary, table_exists};
+use crate::meta::{BaseBackup, Chain, Meta};
+use crate::owner::read_meta;
+use crate::retry::{Retrier, now_ms};
+use crate::store::Store;
+use crate::timeline::{self, RestorePoint};
+
+use error::Stop;
+use merge::Export;
+use reader::{Reader, size};
+
+pub use error::{Damage, ReadError};
+pub use reader::Reading;
+
+/// A backup that matches its checksums.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Verified {
+    /// The latest state, or the exported one.
+    pub backup: Backup,
+    /// The log index of that state.
+    pub index: u64,
+    /// Its rows.
+    pub rows: u64,
+    pub window: RestoreWindow,
+    /// Base backups that were read, each with its journal.
+    pub base_backups: u64,
+    /// Earlier base backups that were not read, because their damage is recorded already.
+    pub known_damage: u64,
+    /// Bytes that were read.
+    pub bytes: u64,
+}
+
+impl Verified {
+    fn of(point: &RestorePoint, rows: u64, window: RestoreWindow, bytes: u64) -> Self {
+        let (backup, index) = (summary(point), point.last.to);
+        Self { backup, index, rows, window, base_backups: 1, known_damage: 0, bytes }
+    }
+}
+
+/// Verifies the latest state, and the last state of each earlier base backup that is kept.
+///
+/// # Errors
+/// Only [`ReadError::Damaged`] means damage.
+pub async fn verify<S: Store>(
+    store: &S,
+    retrier: &Retrier,
+    reading: &Reading<'_>,
+) -> Result<Verified, ReadError> {
+    loop {
+        let mut reader = Reader { store, retrier, reading, done: 0, total: 0 };
+        if let Some(verified) = verify_all(&mut reader).await? {
+            return Ok(verified);
+        }
+        tracing::info!("a new base backup has replaced the one being verified; starting again");
+    }
+}
+
+/// `None`: the owner has replaced and deleted the latest base backup meanwhile.
+async fn verify_all<S: Store>(reader: &mut Reader<'_, S>) -> Result<Option<Verified>, ReadError> {
+    let (store, retrier) = (reader.store, reader.retrier);
+    let (meta, window) = open(store, retrier).await?;
+    let periods = &meta.history.periods;
+    let mut backups = Vec::from_iter(meta.backup());
+    backups.extend(periods.iter().rev().filter(|p| !p.damaged).map(|p| (&p.base, &p.chain)));
+    for (base, chain) in &backups {
+        reader.total +=
+            RestorePoint::end_of(store, retrier, base, chain).await.as_ref().map_or(0, size);
+    }
+
+    let (mut latest, mut base_backups, mut damage) = (None, 0, Vec::new());
+    for (number, (base, chain)) in backups.into_iter().enumerate() {
+        let is_current = number == 0;
+        match verify_one(reader, base, chain).await {
+            Ok(found) => {
+                latest.get_or_insert(found);
+                base_backups += 1;
+            }
+            Err(stop) => match judge(store, retrier, stop, Some(base.id), is_current).await? {
+                Some(found) => damage.push(found),
+                None if is_current => return Ok(None),
+                None => {}
+            },
+        }
+    }
+    let Some((point, rows)) = latest.filter(|_| damage.is_empty()) else {
+        return Err(ReadError::Damaged(damage));
+    };
+    let known_damage = periods.iter().filter(|period| period.damaged).count() as u64;
+    let verified = Verified::of(&point, rows, window, reader.done);
+    Ok(Some(Verified { base_backups, known_damage, ..verified }))
+}
+
+/// Reads a second time what looks damaged: the network or this machine may have changed it.
+async fn verify_one<S: Store>(
+    reader: &mut Reader<'_, S>,
+    base: &BaseBackup,
+    chain: &Chain,
+) -> Result<(RestorePoint, u64), Stop> {
+    let (done, mut is_first) = (reader.done, true);
+    loop {
+        let attempt = async {
+            let point = RestorePoint::end_of(reader.store, reader.retrier, base, chain).await?;
+            reader.check(&point, None).await.map(|rows| (point, rows))
+        };
+        match attempt.await {
+            Err(Stop::Row(_) | Stop::Mismatch(_)) if is_first => {
+                (reader.done, is_first) = (done, false);
+            }
+            result => return result,
+        }
+    }
+}
+
+/// Writes the last state that was backed up at or before the time `at` as an export.
+///
+/// `at` is the text of the user; `None`: the latest state.
+///
+/// # Errors
+/// Then the export has no end, and no import completes with it.
+pub async fn export<S: Store>(
+    store: &S,
+    retrier: &Retrier,
+    reading: &Reading<'_>,
+    at: Option<&str>,
+    out: Box<dyn Write + Send>,
+) -> Result<Verified, ReadError> {
+    let now_ms = now_ms();
+    let (meta, window) = open(store, retrier).await?;
+    let at = at.map(|text| moment::resolve(text, now_ms, window.earliest_ms, window.latest_ms));
+    let at = at.transpose().map_err(|error| ReadError::Time(error.to_string()))?;
+    let write = async {
+        let point = match at {
+            Some(time_ms) => timeline::at(store, retrier, &meta, time_ms).await?,
+            None => timeline::latest(store, retrier, &meta).await?,
+        };
+        let Totals { directories, files, bytes: length, .. } = point.last.totals;
+        let time_ms = point.last.time_ms;
+        let header = Header { settings: None, time_ms, directories, files, length };
+        let writer = Writer::new(meta.format, &header).map_err(io::Error::other)?;
+        let mut reader = Reader { store, retrier, reading, done: 0, total: size(&point) };
+        let rows = reader.check(&point, Some(Export { writer, out })).await?;
+        Ok(Verified::of(&point, rows, window, reader.done))
+    };
+    match write.await {
+        Ok(exported) => Ok(exported),
+        Err(stop) => Err(match judge(store, retrier, stop, None, at.is_none()).await? {
+            Some(damage) => ReadError::Damaged(vec![damage]),
+            None => ReadError::Time("this state has left the window meanwhile; try again".into()),
+        }),
+    }
+}
+
+/// The times that [`export`] and a restore accept.
+///
+/// # Errors
+/// If there is no backup, or its metadata cannot be read.
+pub async fn window<S: Store>(store: &S, retrier: &Retrier) -> Result<RestoreWindow, ReadError> {
+    Ok(open(store, retrier).await?.1)
+}
+
+async fn open<S: Store>(store: &S, retrier: &Retrier) -> Result<(Meta, RestoreWindow), ReadError> {
+    if !table_exists(store, retrier).await {
+        return Err(ReadError::NoBackup);
+    }
+    let meta = current_meta(store, retrier).await?;
+    let window = timeline::window(store, retrier, &meta).await;
+    Ok((meta, window.map_err(|row| ReadError::of_meta(&row))?))
+}
+
+async fn current_meta<S: Store>(store: &S, retrier: &Retrier) -> Result<Meta, ReadError> {
+    let meta = match read_meta(store, retrier).await {
+        Ok(meta) => meta,
+        Err(_) => read_meta(store, retrier).await.map_err(|row| ReadError::of_meta(&row))?,
+    };
+    meta.filter(|meta| meta.base.is_some()).ok_or(ReadError::NoBackup)
+}
+
+/// Tells damage from garbage collection; `None`: no backup needs the row any more.
+async fn judge<S: Store>(
+    store: &S,
+    retrier: &Retrier,
+    stop: Stop,
+    base_id: Option<u128>,
+    is_current: bool,
+) -> Result<Option<Damage>, ReadError> {
+    let is_damage = match stop {
+        Stop::Io(error) => return Err(error.into()),
+        Stop::Mismatch(_) => true,
+        Stop::Row(DamagedRow { key, .. }) => current_meta(store, retrier).await?.needs(key),
+    };
+    let message = if is_current { stop.to_string() } else { format!("in the history, {stop}") };
+    Ok(is_damage.then_some(Damage { base_id, is_current, in_base: stop.is_in_base(), message }))
+}

@@ -1,0 +1,122 @@
+//! Fetches the rows that lead to one state of the namespace, and has them merged off the runtime.
+
+use std::io;
+use std::path::PathBuf;
+
+use futures::TryStreamExt as _;
+
+use super::error::Stop;
+use super::merge::{Export, Journal};
+use super::sort::Sorter;
+use crate::frame::{Commit, DamagedRow, decode};
+use crate::restore::read;
+use crate::retry::Retrier;
+use crate::store::{Key, Row, Store};
+use crate::timeline::RestorePoint;
+
+/// Large rows that are fetched at a time.
+const IN_FLIGHT: usize = 4;
+
+/// A backup of fewer bytes is verified in less time than threads would take to pass it on.
+const TINY: u64 = 64 << 10;
+
+/// What a verification or an export may use, and where it reports.
+pub struct Reading<'a> {
+    /// Directory for a temporary file, if the journal does not fit into `memory`.
+    pub scratch: PathBuf,
+    /// Bytes in which the journal is sorted.
+    pub memory: usize,
+    /// Gets the percentage that is done.
+    pub progress: &'a (dyn Fn(u8) + Sync),
+}
+
+impl<'a> Reading<'a> {
+    /// Uses the default memory.
+    pub fn new(scratch: PathBuf, progress: &'a (dyn Fn(u8) + Sync)) -> Self {
+        Self { scratch, memory: 32 << 20, progress }
+    }
+}
+
+impl std::fmt::Debug for Reading<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Reading").field("scratch", &self.scratch).finish_non_exhaustive()
+    }
+}
+
+/// About how many bytes lead to a state.
+pub(super) fn size(RestorePoint { base, last, .. }: &RestorePoint) -> u64 {
+    base.bytes + last.chain_bytes.saturating_sub(base.start_bytes)
+}
+
+pub(super) struct Reader<'a, S> {
+    pub store: &'a S,
+    pub retrier: &'a Retrier,
+    pub reading: &'a Reading<'a>,
+    /// Bytes that were fetched.
+    pub done: u64,
+    /// About how many will be.
+    pub total: u64,
+}
+
+impl<S: Store> Reader<'_, S> {
+    /// Compares a state with its checksum. Returns the number of its rows.
+    pub async fn check(&mut self, point: &RestorePoint, out: Option<Export>) -> Result<u64, Stop> {
+        let RestorePoint { base, chain, last } = point;
+        let (store, retrier) = (self.store, self.retrier);
+        let is_tiny = out.is_none() && size(point) < TINY;
+        let sorter = Sorter::new(self.reading.memory, self.reading.scratch.clone());
+        let mut journal = Journal::new(sorter, out);
+
+        let mut reached = read::commit(store, retrier, base.start).await?.0.to;
+        let batches = chain.batches_after(base.start).into_iter().flat_map(batch_keys);
+        let mut commits = read::rows(store, retrier, batches, IN_FLIGHT);
+        while let Some((key, row)) = commits.try_next().await? {
+            let (Commit { from, to, parts, .. }, _) = decode(key, &row)?;
+            if from != reached {
+                let what = format!("starts at {from}, but the previous batch ends at {reached}");
+                return Err(DamagedRow::new(key, what).into());
+            }
+            reached = to;
+            let parts = (0..parts).map(move |part| Key::part(key.epoch, key.number, part));
+            let mut parts = read::rows(store, retrier, parts, IN_FLIGHT);
+            while let Some((key, row)) = parts.try_next().await? {
+                self.count(&row);
+                journal = compute(is_tiny, move || journal.add(key, &row)).await?;
+            }
+            self.count(&row);
+            journal = compute(is_tiny, move || journal.add(key, &row)).await?;
+        }
+
+        let mut merge = compute(is_tiny, move || journal.finish()).await?;
+        let segments = base.spans.clone().into_iter().flat_map(|span| {
+            (span.first..span.first + span.count).map(move |number| Key::base(span.epoch, number))
+        });
+        let mut segments = read::rows(store, retrier, segments, IN_FLIGHT);
+        while let Some((key, row)) = segments.try_next().await? {
+            self.count(&row);
+            merge = compute(is_tiny, move || merge.add(key, &row)).await?;
+        }
+        let checksum = last.totals.checksum;
+        compute(is_tiny, move || merge.finish(checksum)).await
+    }
+
+    fn count(&mut self, row: &Row) {
+        self.done += row.value.len() as u64;
+        (self.reading.progress)((self.done * 100 / self.total.max(1)).min(99) as u8);
+    }
+}
+
+fn batch_keys((epoch, first, last): (u64, u64, u64)) -> impl Iterator<Item = Key> {
+    (first..=last).map(move |batch| Key::journal(epoch, batch))
+}
+
+async fn compute<T: Send + 'static>(
+    is_tiny: bool,
+    work: impl FnOnce() -> Result<T, Stop> + Send + 'static,
+) -> Result<T, Stop> {
+    if is_tiny {
+        work()
+    } else {
+        tokio::task::spawn_blocking(work).await.map_err(io::Error::from)?
+    }
+}

@@ -1,0 +1,75 @@
+//! Finds the backups under a prefix, and whether their owner is alive.
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use metafs_backup::{Activity, Contents, inspect};
+use metafs_backup_stores::AnyStore;
+
+use super::retry::retry;
+use crate::progress::Progress;
+
+/// Time in which a living owner surely writes a heartbeat.
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(13);
+
+pub async fn find_contents(store: &AnyStore) -> anyhow::Result<Option<Contents>> {
+    Ok(retry(store, async |retrier, _| inspect(store, retrier).await).await??)
+}
+
+pub async fn read_contents(store: &AnyStore) -> anyhow::Result<Contents> {
+    let contents = find_contents(store).await?;
+    contents.with_context(|| format!("there is no backup at {store}"))
+}
+
+/// Whether a cluster may still write.
+pub fn has_owner(contents: &Contents) -> bool {
+    contents.activity != Activity::Released
+}
+
+/// Whether the owner wrote a heartbeat between `before` and `after`.
+pub fn is_alive(before: &Contents, after: &Contents) -> bool {
+    has_owner(after) && before.heartbeat != after.heartbeat
+}
+
+pub async fn await_heartbeat(question: &str) {
+    let text = format!("checking for {} s {question}", HEARTBEAT_TIMEOUT.as_secs());
+    Progress::new(text).during(tokio::time::sleep(HEARTBEAT_TIMEOUT)).await;
+}
+
+#[cfg(test)]
+pub mod tests {
+    use metafs_backup::{Backup, Cluster};
+
+    use super::*;
+
+    fn backup(id: &str) -> Backup {
+        let summary = metafs_admin_api::Backup {
+            cluster_id: id.into(),
+            cluster_name: format!("name-{id}"),
+            directories: 1,
+            files: 2,
+            bytes: 3,
+            last_write_ms: 0,
+        };
+        Backup { summary, stored: 1 << 20, index: 1 }
+    }
+
+    pub fn contents(of: Option<&str>, replaced: &[&str]) -> Contents {
+        Contents {
+            owner: Cluster { id: "owner".into(), name: "name-owner".into() },
+            activity: Activity::Uploading,
+            heartbeat: (1, 1),
+            applied_target: None,
+            backup: of.map(backup),
+            replaced: replaced.iter().map(|id| (backup(id), 7_200_000)).collect(),
+        }
+    }
+
+    #[test]
+    fn an_owner_that_released_its_backup_is_not_alive() {
+        let before = contents(Some("a"), &[]);
+        let after = Contents { heartbeat: (2, 1), ..before.clone() };
+        assert!(!is_alive(&before, &before) && is_alive(&before, &after));
+        assert!(!is_alive(&before, &Contents { activity: Activity::Released, ..after }));
+    }
+}

@@ -1,0 +1,135 @@
+//! Runs `metactl backup list`.
+
+use metafs_backup::verify::window;
+use metafs_backup::{Backup, Contents};
+use metafs_namespace::settings::Location;
+use metafs_types::moment;
+use serde_json::{Value, json};
+
+use super::contents::{await_heartbeat, find_contents, has_owner, is_alive};
+use super::locate::Located;
+use super::retry::retry;
+use crate::backup_status::format_time;
+use crate::output::Output;
+use crate::render;
+
+pub async fn run(located: &Located, output: Output) -> anyhow::Result<String> {
+    let Located { location, stores, prefix, .. } = located;
+    let store = |prefix: &str| stores.open(prefix);
+    let prefixes = match prefix {
+        Some(prefix) => vec![prefix.clone()],
+        None => {
+            retry(location, async |retrier, _| retrier.retry(|| stores.prefixes()).await).await?
+        }
+    };
+    let mut found = Vec::new();
+    for prefix in &prefixes {
+        match find_contents(&store(prefix)).await {
+            Err(error) if located.prefix.is_some() => return Err(error),
+            contents => found.push((prefix.as_str(), contents)),
+        }
+    }
+    if found.iter().filter_map(|(_, contents)| contents.as_ref().ok()?.as_ref()).any(has_owner) {
+        await_heartbeat("which owners are alive").await;
+    }
+    let (mut rows, mut tables) = (Vec::new(), Vec::new());
+    for (prefix, contents) in found {
+        match contents {
+            Ok(None) => {}
+            Ok(Some(before)) => {
+                let after = match has_owner(&before) {
+                    true => find_contents(&store(prefix)).await.ok().flatten(),
+                    false => None,
+                };
+                let owner_is_alive = after.is_some_and(|after| is_alive(&before, &after));
+                let store = store(prefix);
+                let window = retry(&store, async |retrier, _| window(&store, retrier).await.ok());
+                let window = window.await?;
+                let mut new_rows = table_rows(prefix, &before, owner_is_alive);
+                new_rows[0].extend(window.map(moment::show_window));
+                rows.extend(new_rows);
+                let mut table = table_json(prefix, &before, owner_is_alive);
+                table["window"] = json!(window);
+                tables.push(table);
+            }
+            Err(error) => {
+                let error = format!("{error:#}");
+                tables.push(json!({ "prefix": prefix, "tablePrefix": prefix, "error": error }));
+                rows.push(vec![prefix.to_owned(), error]);
+            }
+        }
+    }
+    let first = if matches!(location, Location::Tablestore(_)) { "TABLE PREFIX" } else { "PREFIX" };
+    let header =
+        [first, "CLUSTER ID", "CLUSTER", "FILES", "LAST WRITE", "SIZE", "STATE", "RESTORABLE"];
+    output.show(&tables, render::table(&header, &rows))
+}
+
+fn table_json(prefix: &str, contents: &Contents, owner_is_alive: bool) -> Value {
+    let Contents { owner, backup, replaced, .. } = contents;
+    let describe = |backup: &Backup| {
+        let mut value = json!(backup.summary);
+        value["storedBytes"] = json!(backup.stored);
+        value
+    };
+    let replaced = replaced.iter().map(|(old, ms)| json!({ "backup": describe(old), "ageMs": ms }));
+    json!({
+        "prefix": prefix,
+        "tablePrefix": prefix,
+        "owner": { "clusterId": owner.id, "name": owner.name, "alive": owner_is_alive },
+        "backup": backup.as_ref().map(describe),
+        "replaced": Vec::from_iter(replaced),
+    })
+}
+
+fn table_rows(prefix: &str, contents: &Contents, owner_is_alive: bool) -> Vec<Vec<String>> {
+    let row = |backup: &Backup, state: String| {
+        let Backup { summary, stored, index: _ } = backup;
+        let size = format!("{:.1} MiB", *stored as f64 / f64::from(1 << 20));
+        let (id, name) = (summary.cluster_id.clone(), summary.cluster_name.clone());
+        let time = format_time(summary.last_write_ms);
+        vec![prefix.to_owned(), id, name, summary.files.to_string(), time, size, state]
+    };
+    let owner = &contents.owner;
+    let mut rows = Vec::new();
+    match &contents.backup {
+        Some(backup) => {
+            let is_own =
+                backup.summary.cluster_id == owner.id && backup.summary.cluster_name == owner.name;
+            let state = match (owner_is_alive, is_own) {
+                (true, true) => "owner is alive".to_owned(),
+                (true, false) => format!("owned by {} ({}), which is alive", owner.name, owner.id),
+                (false, _) => "owner is not alive".to_owned(),
+            };
+            rows.push(row(backup, state));
+        }
+        None => {
+            let dash = || "-".to_owned();
+            let (id, name) = (owner.id.clone(), owner.name.clone());
+            let state = if owner_is_alive { "being written" } else { "never completed" }.to_owned();
+            rows.push(vec![prefix.to_owned(), id, name, dash(), dash(), dash(), state]);
+        }
+    }
+    for (backup, age_ms) in &contents.replaced {
+        rows.push(row(backup, format!("replaced, kept for {:.1} h", *age_ms as f64 / 3.6e6)));
+    }
+    rows
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::contents::tests::contents;
+    use super::*;
+
+    #[test]
+    fn replaced_backups_are_listed_with_their_age() {
+        let rows = table_rows("p", &contents(Some("a"), &["b"]), false);
+        assert_eq!(rows[0][..4], ["p", "a", "name-a", "2"]);
+        assert_eq!(rows[1][1], "b");
+        assert_eq!(rows[1][5..], ["1.0 MiB", "replaced, kept for 2.0 h"]);
+        let table = table_json("p", &contents(Some("a"), &["b"]), false);
+        assert_eq!(table["backup"]["storedBytes"], 1 << 20);
+        assert_eq!(table["replaced"][0]["backup"]["clusterId"], "b");
+        assert_eq!(table["replaced"][0]["ageMs"], 7_200_000);
+    }
+}

@@ -1,0 +1,94 @@
+//! Runs `metactl backup`.
+//!
+//! These commands call the store directly, because they are often needed when the cluster is gone.
+
+mod contents;
+mod list;
+mod locate;
+mod manage;
+mod on_leader;
+mod read;
+mod retry;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+
+use crate::cluster_client::ConnectionOptions;
+use crate::output::Output;
+use locate::StoreOptions;
+use manage::BackupSelector;
+use read::Scratch;
+
+#[derive(Subcommand, Debug)]
+enum Action {
+    /// Lists all backups in the store, including replaced ones that are still kept.
+    List,
+    /// Reads a whole backup with its history, and compares it with its checksums.
+    ///
+    /// It needs only read access, and does not disturb the cluster that writes the backup.
+    Verify {
+        /// Let the leader verify its backup, and wait. It records the result, and repairs damage.
+        #[arg(long)]
+        on_leader: bool,
+        #[command(flatten)]
+        scratch: Scratch,
+    },
+    /// Writes one moment of a backup to a file for `metactl import`. It needs only read access.
+    Export {
+        /// The file, which must not exist. `-` is standard output.
+        #[arg(default_value = "-")]
+        file: PathBuf,
+        /// For example "2026-03-01 14:30 UTC" or "2h ago". The default is the latest state.
+        #[arg(long, value_name = "TIME")]
+        at: Option<String>,
+        #[command(flatten)]
+        scratch: Scratch,
+    },
+    /// Deletes a backup permanently.
+    Delete(BackupSelector),
+    /// Puts a replaced backup back, so that it can be restored. The current backup is kept in its
+    /// place.
+    Reinstate(BackupSelector),
+}
+
+#[derive(Args, Debug)]
+pub struct Command {
+    #[command(flatten)]
+    store: StoreOptions,
+    #[command(subcommand)]
+    action: Action,
+}
+
+/// Runs `metactl backup`.
+pub async fn run(
+    connection: ConnectionOptions,
+    command: Command,
+    output: Output,
+) -> anyhow::Result<String> {
+    let Command { store, action } = command;
+    match action {
+        Action::List => list::run(&store.locate(&connection).await?, output).await,
+        Action::Verify { on_leader: true, .. } => {
+            anyhow::ensure!(
+                store == StoreOptions::default(),
+                "--on-leader takes no options of a store: the leader verifies its own backup"
+            );
+            on_leader::verify(&connection.connect()?, output).await
+        }
+        Action::Verify { on_leader: false, scratch } => {
+            let store = store.open(&connection).await?;
+            read::verify(&store, scratch.directory(&connection)?, output).await
+        }
+        Action::Export { file, at, scratch } => {
+            let store = store.open(&connection).await?;
+            read::export(&store, scratch.directory(&connection)?, at, &file, output).await
+        }
+        Action::Delete(selector) => {
+            output.confirm(manage::delete(&store.open(&connection).await?, &selector).await?)
+        }
+        Action::Reinstate(selector) => {
+            output.confirm(manage::put_back(&store.open(&connection).await?, &selector).await?)
+        }
+    }
+}
