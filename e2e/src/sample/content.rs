@@ -65,6 +65,16 @@ pub fn settings(format: u32) -> Value {
     settings
 }
 
+/// Overwrites a file in one of the [`ROOTS`], and deletes its directory.
+pub async fn delete_for_undelete(server: &Server, root: &str) -> anyhow::Result<()> {
+    let mut client = webhdfs::Client::of(server.webhdfs_address(), SUPERUSER);
+    for content in ["Overwritten", "Deleted"] {
+        client.create(&format!("{root}/kept/file"), content.as_bytes(), true).await?;
+    }
+    ensure!(client.delete(&format!("{root}/kept")).await?, "{root}/kept was not deleted");
+    Ok(())
+}
+
 /// Fills one of the [`ROOTS`]. Returns the result of [`call_at_most_once`].
 pub async fn fill(server: &Server, root: &str, format: u32) -> anyhow::Result<Value> {
     write_inline_files(server, root, format).await?;

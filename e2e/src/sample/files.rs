@@ -51,6 +51,11 @@ impl Sample {
         self.dir.join("backup.tar.gz")
     }
 
+    /// A backup of the volume in the layout of object stores. From format 4 on.
+    pub fn objects(&self) -> PathBuf {
+        self.dir.join("objects.tar.gz")
+    }
+
     pub fn summary(&self) -> anyhow::Result<Summary> {
         self.read("summary.json")
     }

@@ -5,6 +5,7 @@
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
+use metafs_namespace::settings::Hours;
 use serde_json::{Value, json};
 
 use super::answers;
@@ -43,7 +44,7 @@ async fn fill(cluster: &mut Cluster, sample: &Sample, format: u32) -> anyhow::Re
     let mut emulator =
         TablestoreEmulator::start(cluster.server(0).dir().join("emulator").as_path()).await?;
     set(cluster, &content::settings(format)).await?;
-    let mut replies = vec![content::fill(cluster.server(0), FLUSHED, format).await?];
+    let mut replies = vec![fill_root(cluster, FLUSHED, format).await?];
     let backup = json!({
         "mode": "AsyncUpload",
         "endpoint": emulator.endpoint(),
@@ -52,7 +53,12 @@ async fn fill(cluster: &mut Cluster, sample: &Sample, format: u32) -> anyhow::Re
         "onRecovered": "AsyncUpload",
         "takeover": false,
     });
-    set(cluster, &json!({"tablestore": backup})).await?;
+    if format >= 4 {
+        let location = json!({"endpoint": emulator.endpoint(), "instance": INSTANCE});
+        set_backup(cluster, "tablestore", location).await?;
+    } else {
+        set(cluster, &json!({"tablestore": backup})).await?;
+    }
     wait_for_backup(cluster).await?;
 
     // A server flushes its rows when it stops.
@@ -65,7 +71,7 @@ async fn fill(cluster: &mut Cluster, sample: &Sample, format: u32) -> anyhow::Re
     cluster.wait_until_ready().await?;
     set(cluster, &json!({"trashIntervalMinutes": 90})).await?;
     let datanode_settings = set_datanode_settings(cluster, format).await?;
-    replies.push(content::fill(cluster.server(0), LOGGED, format).await?);
+    replies.push(fill_root(cluster, LOGGED, format).await?);
     let backed_up = wait_for_backup(cluster).await?;
     emulator.kill().await?;
     archive::pack(&emulator.data_dir(), &sample.backup())?;
@@ -82,7 +88,48 @@ async fn fill(cluster: &mut Cluster, sample: &Sample, format: u32) -> anyhow::Re
     let server = cluster.server(0);
     answers::report_replicas(server, &answers::ask(server).await?).await?;
     let summary = Summary { namespace, backed_up, settings, datanode_settings, replies };
-    sample.record(&summary, &answers::ask(server).await?)
+    sample.record(&summary, &answers::ask(server).await?)?;
+    if format >= 4 {
+        write_objects(cluster, sample).await?;
+    }
+    Ok(())
+}
+
+async fn fill_root(cluster: &Cluster, root: &str, format: u32) -> anyhow::Result<Value> {
+    let replies = content::fill(cluster.server(0), root, format).await?;
+    if format >= 4 {
+        set(cluster, &json!({"undelete": {"retentionHours": Hours::MAX}})).await?;
+        content::delete_for_undelete(cluster.server(0), root).await?;
+        // What is kept stays, and later deletions fill the reap queue.
+        set(cluster, &json!({"undelete": {"retentionHours": 0}})).await?;
+    }
+    Ok(replies)
+}
+
+async fn set_backup(cluster: &Cluster, store: &str, location: Value) -> anyhow::Result<()> {
+    let backup = json!({
+        "mode": "AsyncUpload",
+        "prefix": TABLE_PREFIX,
+        store: location,
+        "retentionHours": Hours::MAX,
+        "verifyIntervalHours": 1.5,
+    });
+    set(cluster, &json!({"backup": backup})).await
+}
+
+async fn write_objects(cluster: &mut Cluster, sample: &Sample) -> anyhow::Result<()> {
+    let dir = cluster.server(0).dir().join("objects");
+    std::fs::create_dir(&dir)?;
+    set_backup(cluster, "directory", json!({"path": dir})).await?;
+    wait_for_backup(cluster).await?;
+    // This fills the journal, and leaves the namespace as it was.
+    for mode in [700, 755] {
+        let op = format!("op=SETPERMISSION&permission={mode}");
+        cluster.client().call("PUT", LOGGED, &op, b"").await?;
+        wait_for_backup(cluster).await?;
+    }
+    cluster.server_mut(0).kill().await?;
+    archive::pack(&dir, &sample.objects())
 }
 
 async fn set(cluster: &Cluster, settings: &Value) -> anyhow::Result<()> {

@@ -3,8 +3,10 @@
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
-use metafs_admin_api::{Format, RecoveryState};
-use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_cluster, with_stopped_cluster};
+use metafs_admin_api::{DeletionSearch, Format, RecoveryState};
+use metafs_e2e::cluster::{
+    Cluster, Options, TIMEOUT, with_cluster, with_stopped_cluster, with_unformed_cluster,
+};
 use metafs_e2e::sample::answers::{self, Answers, ensure_kept};
 use metafs_e2e::sample::content::{self, HOLDER, ROOTS};
 use metafs_e2e::sample::{Sample, TABLE_PREFIX};
@@ -13,9 +15,12 @@ use metafs_e2e::tablestore::{
 };
 use metafs_e2e::wait::eventually;
 use metafs_e2e::{archive, formats, sessions};
+use metafs_namespace::Settings;
 use metafs_namespace::export::Importer;
 use metafs_namespace::keys::JUMPS_KEY;
-use metafs_namespace::settings::TablestoreMode;
+use metafs_namespace::settings::{
+    BackupMode, BackupSettings, DirectoryLocation, Location, OnRecovered, TablestoreMode,
+};
 use metafs_rpc::proto::hdfs::{CompleteRequestProto, CompleteResponseProto};
 use serde_json::{Value, json};
 
@@ -62,6 +67,42 @@ async fn the_volume_of_format_4_keeps_its_tokens_and_their_keys() {
     with_stopped_cluster(one_server(Format::NEWEST), TIMEOUT * 2, async |cluster| {
         archive::unpack(&sample(4).volume(), &cluster.server(0).data_dir())?;
         sample(4).tokens()?.ensure_known_by(cluster.server_mut(0)).await
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_objects_of_format_4_are_restored_with_their_kept_trees() {
+    let dir = tempfile::tempdir().unwrap();
+    archive::unpack(&sample(4).objects(), dir.path()).unwrap();
+    let location =
+        Location::Directory(DirectoryLocation { path: dir.path().display().to_string() });
+    let backup = Some(BackupSettings {
+        takeover: true,
+        on_recovered: OnRecovered::AsyncUpload,
+        ..BackupSettings::new(BackupMode::Recovery, location, TABLE_PREFIX.into())
+    });
+    let options = one_server(Format::NEWEST);
+    let settings = Settings { backup, ..options.settings };
+    with_unformed_cluster(Options { settings, ..options }, TIMEOUT * 4, async |cluster| {
+        cluster.form(&[0]).await?;
+        cluster.wait_for_restore(RecoveryState::Finished, TIMEOUT * 2).await?;
+        answers::ensure_given_by(cluster.server(0), &sample(4).answers()?).await?;
+        for root in ROOTS {
+            let search =
+                DeletionSearch { path: Some(format!("{root}/kept/file")), ..Default::default() };
+            let found = cluster.server(0).admin().search_deletions(&search).await?.entries;
+            ensure!(found.len() == 2, "{found:?}");
+            for (tree, (below, content)) in
+                found.iter().zip([("/file", "Deleted"), ("", "Overwritten")])
+            {
+                let (id, to) = (tree.id.to_string(), format!("{root}/{content}"));
+                cluster.metactl_ok(["undelete", "restore", &id, "--to", &to]).await?;
+                let read = cluster.client().open(&format!("{to}{below}")).await?;
+                ensure!(read == content.as_bytes(), "{read:?}");
+            }
+        }
+        Ok(())
     })
     .await;
 }
@@ -208,7 +249,9 @@ async fn continue_backup(
     let admin = cluster.server(0).admin();
     let mut settings = admin.settings().await?;
     settings.generation += 1;
-    settings.tablestore.as_mut().context("there is no backup")?.endpoint = emulator.endpoint();
+    let mut backup = settings.backup().context("there is no backup")?;
+    backup.tablestore.as_mut().context("it is not in Tablestore")?.endpoint = emulator.endpoint();
+    settings.set_backup(Some(backup));
     admin.put_settings(&settings).await?;
     cluster.put_credentials(KEY_ID, KEY_SECRET)?;
     cluster.wait_for_backup(TIMEOUT * 2).await?;
