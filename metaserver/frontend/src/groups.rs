@@ -13,7 +13,7 @@ pub trait GroupSource: Send + Sync {
     /// Returns the groups if that needs no wait.
     fn cached(&self, user: &str) -> Option<GroupNames>;
 
-    /// Returns the groups within a bounded time, and none if the directory does not answer.
+    /// Returns the groups within a bounded time, and `UNKNOWN_GROUPS` if there is no answer.
     fn look_up<'a>(
         &'a self,
         user: &'a str,

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use metafs_namespace::caller::UNKNOWN_GROUPS;
 use parking_lot::Mutex;
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
@@ -28,6 +29,10 @@ const RETRY_PAUSE: Duration = Duration::from_secs(2);
 type Groups = Arc<[String]>;
 type Searching = Pin<Box<dyn Future<Output = anyhow::Result<Vec<String>>> + Send>>;
 type Outcome = watch::Receiver<Option<Groups>>;
+
+fn unknown() -> Groups {
+    [UNKNOWN_GROUPS.to_owned()].into()
+}
 
 /// For how long results are valid, and a search may take.
 #[derive(Clone, Copy, Debug)]
@@ -49,10 +54,11 @@ impl Lifetimes {
     fn entry(self, found: Option<Vec<String>>, before: Option<Entry>, now: Instant) -> Entry {
         let Some(groups) = found else {
             let refresh_at = now + RETRY_PAUSE;
-            return match before.filter(|old| now < old.expires_at && !old.groups.is_empty()) {
+            let has_groups = |old: &Entry| old.groups.iter().any(|group| group != UNKNOWN_GROUPS);
+            return match before.filter(|old| now < old.expires_at && has_groups(old)) {
                 Some(old) => Entry { refresh_at, ..old },
                 None => {
-                    Entry { groups: [].into(), refresh_at, expires_at: now + self.without_groups }
+                    Entry { groups: unknown(), refresh_at, expires_at: now + self.without_groups }
                 }
             };
         };
@@ -109,14 +115,14 @@ impl GroupCache {
         Some(entry.groups)
     }
 
-    /// Returns the groups, or none if the search fails or takes too long.
+    /// Returns the groups, or [`UNKNOWN_GROUPS`] if the search fails or takes too long.
     pub async fn groups(self: &Arc<Self>, user: &str) -> Groups {
         if let Some(groups) = self.cached(user) {
             return groups;
         }
-        let Some(mut outcome) = self.start_search(user) else { return Groups::default() };
+        let Some(mut outcome) = self.start_search(user) else { return unknown() };
         let _ = timeout(self.lifetimes.search, outcome.changed()).await;
-        outcome.borrow().clone().unwrap_or_default()
+        outcome.borrow().clone().unwrap_or_else(unknown)
     }
 
     /// Returns the groups of a name that a client has chosen. This takes neither connections nor
@@ -195,6 +201,10 @@ mod tests {
         hangs: AtomicBool,
     }
 
+    fn is_answer(groups: &[String]) -> bool {
+        matches!(groups, [number] if number.parse::<usize>().is_ok())
+    }
+
     fn cache() -> (Arc<GroupCache>, Arc<Server>) {
         let [with_groups, without_groups, search] = [300, 30, 5].map(Duration::from_secs);
         let server = Arc::new(Server::default());
@@ -232,15 +242,15 @@ mod tests {
         }
         sleep(SECOND * 10).await;
         let start = Instant::now();
-        assert!(cache.groups("ann").await.is_empty());
+        assert_eq!(cache.groups("ann").await, unknown());
         assert_eq!(start.elapsed(), SECOND * 5);
         for hangs in [true, true, true, true, false] {
             sleep(SECOND * 10).await;
             server.hangs.store(hangs, Relaxed);
-            assert!(cache.cached("ann").expect("no second wait").is_empty());
+            assert_eq!(cache.cached("ann").expect("no second wait"), unknown());
         }
         sleep(SECOND * 2).await;
-        assert_eq!(cache.cached("ann").unwrap().len(), 1);
+        assert!(is_answer(&cache.cached("ann").unwrap()));
     }
 
     #[tokio::test(start_paused = true)]
@@ -271,8 +281,8 @@ mod tests {
         for user in 0..MAX_CONNECTIONS * 7 {
             cache.start_search(&user.to_string());
         }
-        assert!(cache.groups("ann").await.is_empty());
-        assert_eq!(cache.groups("ann").await.len(), 1);
+        assert_eq!(cache.groups("ann").await, unknown());
+        assert!(is_answer(&cache.groups("ann").await));
     }
 
     #[tokio::test(start_paused = true)]
@@ -285,7 +295,7 @@ mod tests {
         }
         sleep(SECOND).await;
         let start = Instant::now();
-        assert_eq!((cache.groups("ann").await.len(), start.elapsed()), (1, SECOND));
+        assert_eq!((is_answer(&cache.groups("ann").await), start.elapsed()), (true, SECOND));
         let answered = inquiries.join_all().await.into_iter().flatten().count();
         assert!((1..=MAX_INQUIRIES * 6).contains(&answered), "{answered}");
         assert_eq!(cache.entries.len(), 1);

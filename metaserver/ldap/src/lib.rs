@@ -2,7 +2,7 @@
 //!
 //! A [`Directory`] searches, with the [`filter`]s of the configuration. A [`GroupCache`] keeps the
 //! results, and bounds the time and the memory that searches take. A user whose search fails has
-//! no groups.
+//! unknown groups, which grant nothing.
 
 mod cache;
 mod directory;

@@ -15,6 +15,16 @@ pub struct Caller {
     pub superuser: bool,
 }
 
+/// The last of a caller's groups if there may be more. No real group has an empty name.
+pub const UNKNOWN_GROUPS: &str = "";
+
+impl Caller {
+    /// Whether the user may be in further groups, because LDAP has not answered.
+    pub fn has_unknown_groups(&self) -> bool {
+        self.groups.last().is_some_and(|group| group == UNKNOWN_GROUPS)
+    }
+}
+
 /// The id of a Hadoop RPC call. All retries of the call have the same one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct CallId {

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use metafs_frontend::{Backend, groups};
+use metafs_namespace::caller::UNKNOWN_GROUPS;
 use metafs_namespace::principal::check_name;
 use metafs_namespace::{ErrorKind, FsError};
 
@@ -79,7 +80,8 @@ async fn groups_for_user<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> 
         }
         None => settings.caller(&user),
     };
-    encode(&GetGroupsForUserResponseProto { groups: caller.groups })
+    let groups = caller.groups.into_iter().filter(|group| group != UNKNOWN_GROUPS).collect();
+    encode(&GetGroupsForUserResponseProto { groups })
 }
 
 async fn refresh_groups<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {

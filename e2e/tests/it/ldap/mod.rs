@@ -155,6 +155,11 @@ async fn a_server_that_hangs_or_is_not_trusted_grants_nothing_and_delays_no_othe
             }
         }
         ensure!(!waiting.await?);
+        for (mode, allowed) in [(707, false), (777, true), (770, false)] {
+            let query = format!("op=SETPERMISSION&permission={mode}");
+            cluster.client().call("PUT", "/sales", &query, b"").await?;
+            ensure!(ann.is_allowed().await? == allowed, "{mode}");
+        }
         slapd.signal(Signal::CONT)?;
         eventually("the groups", TIMEOUT, async || Ok(ann.is_allowed().await?.then_some(())))
             .await?;

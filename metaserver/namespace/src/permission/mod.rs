@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use crate::access::{Access, STICKY};
 use crate::acl::{AclScope, AclType};
-use crate::caller::Caller;
+use crate::caller::{Caller, UNKNOWN_GROUPS};
 use crate::command::Mutation;
 use crate::error::{ErrorKind, FsError};
 use crate::inode::Inode;
@@ -277,7 +277,8 @@ pub fn check_set_owner(
 
 /// Whether mode bits and access ACL grant `access` (`FSPermissionChecker.hasPermission`).
 ///
-/// Ignores the privilege of superusers.
+/// Ignores the privilege of superusers. A caller with unknown groups gets only what each possible
+/// membership would grant.
 pub(crate) fn has_access(caller: &Caller, inode: &Inode, access: Access) -> bool {
     let [user, group, other] = classes(inode.permission);
     let owner = *caller.user == *inode.owner;
@@ -291,8 +292,10 @@ pub(crate) fn has_access(caller: &Caller, inode: &Inode, access: Access) -> bool
         return access == Access::NONE;
     }
     if !extended {
-        let class = if in_group(caller, &inode.group) { group } else { other };
-        return class.implies(access);
+        if in_group(caller, &inode.group) {
+            return group.implies(access);
+        }
+        return other.implies(access) && (group.implies(access) || !caller.has_unknown_groups());
     }
     // With an access ACL the group bits are the mask of its entries.
     let mask = group;
@@ -307,6 +310,9 @@ pub(crate) fn has_access(caller: &Caller, inode: &Inode, access: Access) -> bool
                 }
                 matched = true;
             }
+            (AclType::Group, _) if caller.has_unknown_groups() => {
+                matched |= !granted.implies(access);
+            }
             _ => {}
         }
     }
@@ -319,7 +325,7 @@ fn classes(permission: u16) -> [Access; 3] {
 }
 
 fn in_group(caller: &Caller, group: &str) -> bool {
-    caller.groups.iter().any(|g| g == group)
+    group != UNKNOWN_GROUPS && caller.groups.iter().any(|g| g == group)
 }
 
 /// Whether the sticky bit of `parent` prevents the caller from removing `child`.

@@ -275,3 +275,18 @@ fn modes_print_as_in_hadoop() {
         assert_eq!(symbolic(mode), text);
     }
 }
+
+#[test]
+fn unknown_groups_get_what_each_membership_would_grant() {
+    let memberships: [&[&str]; 4] = [&[], &["staff"], &["guests"], &["staff", "guests"]];
+    for mode in 0o700..=0o777 {
+        let plain = file("f", "alice", "staff", mode);
+        let extended = with_acl(plain.clone(), "group::rw-,group:guests:r--");
+        for (inode, access) in [(&plain, READ), (&extended, READ), (&extended, WRITE)] {
+            for known in memberships {
+                let may = |more| has_access(&caller("bob", &[known, more].concat()), inode, access);
+                assert_eq!(may(&[UNKNOWN_GROUPS]), memberships.into_iter().all(may), "{mode:o}");
+            }
+        }
+    }
+}
