@@ -9,6 +9,8 @@ export METAFS_NAMESPACE=default METAFS_NAME=staged
 source "$(dirname "$(readlink -f "$0")")/../cluster/metafs.sh"
 # shellcheck source=SCRIPTDIR/../cluster/writers.sh
 source "$LIB/writers.sh"
+# shellcheck source=SCRIPTDIR/../cluster/firewall.sh
+source "$LIB/firewall.sh"
 # The KDC runs on this machine, at the address of the local control plane.
 if own_cluster; then exit 0; fi
 
@@ -25,6 +27,7 @@ delete_samples() {
   in_namespace delete pvc -l 'metafs.dev/datanodes in (lake, team)' --timeout=120s
 }
 cleanup() {
+  ignore_policies
   kill "$(cat "$REALM_DIR/pid")"
   rm -rf "$REALM_DIR"
   delete_samples
@@ -77,6 +80,18 @@ survives_a_new_server_and_leader() {
   in_namespace delete pod "$(leader)"
   has_numbers "$NAME"
 }
+# client_reaches POD PORTS: prints those of them that the client without a KDC reaches.
+client_reaches() { reached_ports team-client "$(pod_field "$1" .status.podIP)" "$2"; }
+policies_keep_clients_from_the_open_ports() {
+  prints 8022 client_reaches team-0 8022
+  prints '9866 9867' client_reaches team-datanode-0 '9864 9866 9867'
+  enforce_policies
+  prints '8020 9871' client_reaches team-0 '8020 8022 8030 8031 9871'
+  prints 9866 client_reaches team-datanode-0 '9864 9866 9867'
+  prints 8022 reached_ports team-datanode-0 "$(pod_field team-0 .status.podIP)" 8022
+  mentions 100000 in_sample team 'hadoop fs -tail swebhdfs://team/numbers'
+  ignore_policies
+}
 
 must "a KDC starts" start_kdc
 METAFS_E2E_RESULTS=$RESULTS "$E2E/docs/run" kubernetes docs/security.md
@@ -89,6 +104,8 @@ for sample in lake team; do
   [[ -z ${METAFS_FULL:-} ]] ||
     check "it works with a new server and leader" survives_a_new_server_and_leader "$sample"
 done
+check "without a KDC, the policies close the ports that authenticate nobody" \
+  policies_keep_clients_from_the_open_ports
 check "a wrong principal is named, and reaches no pod" wrong_principal_reaches_no_pod
 if [[ -z ${METAFS_FULL:-} ]]; then exit 0; fi
 
