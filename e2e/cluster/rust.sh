@@ -9,6 +9,10 @@ IMAGE_PROGRAMS=("${PROGRAMS[@]}" "${TABLESTORE_PROGRAMS[@]}" metafs-tree)
 # The development profile is optimised (docs/adr/0001-one-build-profile.md).
 BINARIES=$CARGO_TARGET_DIR/debug
 UNOPTIMISED_BENCHMARKS=(--config profile.dev.package.metafs-bench.opt-level=0)
+# The compiler's allocator uses huge pages, which saves a few percent of its time.
+if grep -qsF '[madvise]' /sys/kernel/mm/transparent_hugepage/enabled; then
+  export MALLOC_CONF=${MALLOC_CONF:-thp:always,metadata_thp:always}
+fi
 
 # Cargo compiles RocksDB again whenever the features of a build dependency change. So the scripts
 # get it once and keep it by version. These variables make its crate link the result.

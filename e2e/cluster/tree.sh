@@ -2,7 +2,8 @@
 # Sourced after client.sh.
 # shellcheck shell=bash
 
-TREE_FILES=2500
+TREE_FILES=500
+if [[ -n ${METAFS_FULL:-} ]]; then TREE_FILES=2500; fi
 TREE=$CACHE/tree-$TREE_FILES
 # KiB. The default limit for inline contents is 64 KiB.
 TREE_LARGEST=60
@@ -25,7 +26,7 @@ make_tree() {
   head -z -n "$TREE_FILES" "$new.all" | sed -z 's|^/||' >"$new.names"
   tar -C / --null -T "$new.names" -cf - | tar -C "$new" -xf -
   rm -f "$new.all" "$new.names"
-  at_least "$(find "$new" -type f | wc -l)" 2000
+  at_least "$(find "$new" -type f | wc -l)" $((TREE_FILES * 4 / 5))
   mv "$new" "$TREE"
 }
 

@@ -47,12 +47,17 @@ final class Cases {
     return written.get("the tree");
   }
 
-  /** Returns the call by each user on each kind of path. */
+  /** Returns the call by each user on each kind of path; in the short form, on every other kind. */
   static List<Call> everywhere(String template) {
-    return USERS.stream()
-        .flatMap(user -> PATHS.stream().map(path -> fill(template, user, path, path + "2")))
-        .distinct()
-        .toList();
+    int step = Boolean.getBoolean("differential.short") ? 2 : 1;
+    List<Call> calls = new ArrayList<>();
+    for (String user : USERS) {
+      int first = Math.floorMod(template.hashCode() + USERS.indexOf(user), step);
+      for (int i = first; i < PATHS.size(); i += step) {
+        calls.add(fill(template, user, PATHS.get(i), PATHS.get(i) + "2"));
+      }
+    }
+    return calls.stream().distinct().toList();
   }
 
   List<Call> random(long seed) {
