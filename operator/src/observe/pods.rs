@@ -85,7 +85,8 @@ pub(crate) fn pod_view(pod: &Pod, revision: Option<&str>, now: Timestamp) -> Pod
 /// Returns why a pod cannot start, for users.
 fn start_error(pod: &Pod, unready_for: Duration) -> Option<String> {
     let status = pod.status.as_ref()?;
-    if status.phase.as_deref() == Some("Failed") {
+    // A deleted DataNode ends with exit code 143, and its pod has this phase until it is gone.
+    if status.phase.as_deref() == Some("Failed") && pod.metadata.deletion_timestamp.is_none() {
         let reason = status.message.as_deref().or(status.reason.as_deref());
         return Some(format!("the pod failed: {}", reason.unwrap_or("no reason given")));
     }
@@ -182,6 +183,14 @@ mod tests {
         assert_eq!(crashed(3, json!({ "running": {} }), false).as_deref(), want);
         assert_eq!(crashed(3, json!({ "running": {} }), true), None);
         assert_eq!(crashed(1, json!({ "running": {} }), false), None);
+    }
+
+    #[test]
+    fn a_failed_pod_has_no_error_while_it_is_deleted() {
+        let mut failed = pod(json!({ "phase": "Failed" }));
+        assert!(start_error(&failed, Duration::ZERO).is_some());
+        failed.metadata.deletion_timestamp = crate::convert::time(0);
+        assert_eq!(start_error(&failed, Duration::ZERO), None);
     }
 
     #[test]
