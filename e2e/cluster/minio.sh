@@ -3,6 +3,9 @@
 
 MINIO_IMAGE=${METAFS_MINIO_IMAGE:-localhost/minio:dev}
 MINIO_HOST=minio.$NAMESPACE.svc
+# Only this node gets the image.
+MINIO_NODE=${NODES[0]}
+if [[ -n ${METAFS_MINIO_IMAGE:-} ]]; then MINIO_NODE=; fi
 
 import_minio_image() {
   local archive=$IMAGES/minio.tar container
@@ -14,7 +17,7 @@ import_minio_image() {
     run_buildah commit -q "$(policy)" --rm "$container" "$MINIO_IMAGE"
     save_image "$MINIO_IMAGE" "$archive"
   fi
-  import_everywhere "$MINIO_IMAGE" "$archive"
+  import_image "$MINIO_NODE" "$MINIO_IMAGE" "$archive"
 }
 
 # Its certificate comes from a private authority.
@@ -29,9 +32,11 @@ make_minio_certificate() {
   rm -r "$PKI"
 }
 
-minio_manifest() { sed "s|image: MINIO_IMAGE|image: $MINIO_IMAGE|" "$E2E/manifests/minio.yaml"; }
+minio_manifest() {
+  sed "s|MINIO_IMAGE|$MINIO_IMAGE|; s|MINIO_NODE|$MINIO_NODE|" "$E2E/manifests/minio.yaml"
+}
 start_minio() {
-  if [[ -z ${METAFS_MINIO_IMAGE:-} ]]; then import_minio_image; fi
+  if [[ -n $MINIO_NODE ]]; then import_minio_image; fi
   make_minio_certificate
   minio_manifest | in_namespace apply --server-side --force-conflicts -f -
   in_namespace wait --for=condition=Ready pod/minio --timeout=120s

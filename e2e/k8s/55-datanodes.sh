@@ -110,7 +110,7 @@ check "no DataNode has restarted for this" prints "$uids" datanode_uids
 target=$(now)
 must "the file is overwritten by mistake" \
   in_client sh -c 'sleep 1; seq 100000 | hadoop fs -put -f - /tree/large'
-must "the mistake is backed up" wait_for 60 "the backup" is_restorable "$(now)"
+check "the status offers that time" wait_for 60 "the backup" is_restorable "$target"
 mdc -o wide
 must "the cluster is deleted with the volumes of its servers" delete_cluster_and_pods
 backup="mode: Recovery, targetTime: '$target'"

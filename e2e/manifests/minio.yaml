@@ -1,5 +1,5 @@
 # MinIO with TLS and the bucket `backups`, for tests. It loses its data when the pod is deleted.
-# e2e/cluster/minio.sh fills in the image, and makes the Secret minio-tls.
+# e2e/cluster/minio.sh fills in image and node, and makes the Secret minio-tls.
 apiVersion: v1
 kind: Secret
 metadata: {name: minio}
@@ -9,6 +9,7 @@ apiVersion: v1
 kind: Pod
 metadata: {name: minio, labels: {app.kubernetes.io/name: minio}}
 spec:
+  nodeName: "MINIO_NODE"
   automountServiceAccountToken: false
   enableServiceLinks: false
   terminationGracePeriodSeconds: 1
