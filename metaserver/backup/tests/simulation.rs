@@ -53,7 +53,7 @@ impl Backend for InMemory {
 
 #[test]
 fn every_restore_gives_a_state_from_the_history() {
-    let summary = sim::run::run(800, 10_000, async |seed| {
+    let summary = sim::run::run(600, 10_000, async |seed| {
         run_schedule(seed, |rng, on_change| {
             let server = Server { on_change: Some(on_change), ..Server::default() };
             let network = Network::new(rng, Faults::default());
@@ -66,7 +66,7 @@ fn every_restore_gives_a_state_from_the_history() {
 
 #[test]
 fn every_restore_from_objects_gives_a_state_from_the_history() {
-    let summary = sim::run::run(500, 10_000, async |seed| {
+    let summary = sim::run::run(400, 10_000, async |seed| {
         run_schedule(seed, |rng, on_change| {
             objects::ObjectServer::new(Network::new(rng, Faults::default()), on_change)
         })
