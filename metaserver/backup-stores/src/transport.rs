@@ -4,6 +4,7 @@ use std::error::Error;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use bytes::Bytes;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use metafs_backup::{StoreError, StoreErrorKind};
 use object_store::ClientOptions;
@@ -32,17 +33,29 @@ pub fn requests() -> u64 {
 }
 
 #[derive(Clone, Debug)]
-pub struct Transport(reqwest::Client);
+pub struct Transport {
+    pooled: reqwest::Client,
+    /// Opens a connection for each request.
+    fresh: reqwest::Client,
+}
 
 impl Transport {
     /// It trusts the certificates in the PEM text `authority`, besides the usual ones.
     pub fn new(authority: Option<&str>) -> Result<Self, StoreError> {
+        Ok(Self {
+            pooled: Self::client(authority, usize::MAX)?,
+            fresh: Self::client(authority, 0)?,
+        })
+    }
+
+    fn client(authority: Option<&str>, idle: usize) -> Result<reqwest::Client, StoreError> {
         let invalid = |why: &str| StoreErrorKind::NoCredentials.error(format!("ca.crt {why}"));
         let mut builder = reqwest::Client::builder()
             .user_agent(concat!("metafs/", env!("CARGO_PKG_VERSION")))
             .connect_timeout(CONNECT_TIMEOUT)
             .timeout(TIMEOUT)
             .pool_idle_timeout(IDLE_TIMEOUT)
+            .pool_max_idle_per_host(idle)
             .redirect(reqwest::redirect::Policy::none())
             .http1_only();
         if let Some(pem) = authority {
@@ -52,9 +65,22 @@ impl Transport {
             }
             builder = certificates.into_iter().fold(builder, |b, c| b.add_root_certificate(c));
         }
-        builder.build().map(Self).map_err(|error| {
+        builder.build().map_err(|error| {
             invalid(&format!("or the system has an invalid certificate: {}", root_cause(&error)))
         })
+    }
+
+    /// Repeats a request once if its connection breaks. Stores close connections without notice,
+    /// also between the requests of a probe, and that is no outage.
+    async fn send(&self, request: http::Request<Bytes>) -> reqwest::Result<reqwest::Response> {
+        REQUESTS.fetch_add(1, Ordering::Relaxed);
+        match self.pooled.execute(request.clone().try_into()?).await {
+            Err(error) if !error.is_connect() && !error.is_timeout() => {
+                REQUESTS.fetch_add(1, Ordering::Relaxed);
+                self.fresh.execute(request.try_into()?).await
+            }
+            result => result,
+        }
     }
 
     async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, Failure> {
@@ -64,9 +90,7 @@ impl Transport {
         // A URL can have a token in its query.
         let failed = |error: reqwest::Error| no_response(&host, &error.without_url());
         let body = body.collect().await.map_err(|error| no_response(&host, &error))?.to_bytes();
-        let request = http::Request::from_parts(head, body).try_into().map_err(failed)?;
-        REQUESTS.fetch_add(1, Ordering::Relaxed);
-        let response = self.0.execute(request).await.map_err(failed)?;
+        let response = self.send(http::Request::from_parts(head, body)).await.map_err(failed)?;
         let (head, body) = http::Response::<reqwest::Body>::from(response).into_parts();
         let body = Limited::new(body, MAX_RESPONSE).collect().await;
         let body = body.map_err(|error| no_response(&host, &*error))?.to_bytes();
@@ -104,5 +128,32 @@ impl HttpService for Transport {
 impl HttpConnector for Transport {
     fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
         Ok(HttpClient::new(self.clone()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_broken_connection_is_tried_once_more_and_its_error_hides_the_query() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}/?sig=hidden", listener.local_addr().unwrap());
+        tokio::spawn(async move {
+            let success = "HTTP/1.0 200 OK\r\n\r\n";
+            for response in ["", success, "", "", success] {
+                let (mut socket, _) = listener.accept().await.unwrap();
+                assert!(socket.read(&mut [0; 1024]).await.unwrap() > 0);
+                socket.write_all(response.as_bytes()).await.unwrap();
+            }
+        });
+        let transport = Transport::new(None).unwrap();
+        let request = || http::Request::get(&url).body(Bytes::new().into()).unwrap();
+        transport.exchange(request()).await.unwrap();
+        let failure = transport.exchange(request()).await.unwrap_err();
+        assert_eq!(failure.meaning, Meaning::Error(StoreErrorKind::Unreachable));
+        assert!(!failure.message.contains("hidden"), "{failure}");
     }
 }
