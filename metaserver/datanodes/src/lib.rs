@@ -50,6 +50,8 @@ pub struct Registration {
     pub http_port: u32,
     pub https_port: u32,
     pub rpc_port: u32,
+    /// Its version of Hadoop. It is shared, because each location of a block has a copy.
+    pub version: std::sync::Arc<str>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

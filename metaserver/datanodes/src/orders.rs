@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use metafs_namespace::block_ids::Jump;
 use metafs_namespace::blocks::Block;
+use metafs_types::RestoredBlocks;
 
 use crate::block_set::BlockSet;
 use crate::replicas::StorageNumber;
@@ -35,6 +36,7 @@ pub(crate) struct Leadership {
     pub counted_dead: Option<BTreeSet<String>>,
     /// Valid only with a status.
     pub risks: BlockRisks,
+    pub restored: Option<RestoredBlocks>,
     /// The ids of the first orphans.
     pub orphans: Vec<u64>,
     /// The ids of the first missing blocks. Valid only with a status.

@@ -248,6 +248,7 @@ mod tests {
                 http_port: 9864,
                 https_port: 0,
                 rpc_port: 9867,
+                version: "3.4.2".into(),
             },
             rack: format!("/rack-{rack}"),
             transfers: 0,

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use metafs_frontend::Backend;
 use metafs_namespace::features::ROLLING_UPGRADE;
+use metafs_namespace::settings::BackupMode;
 use parking_lot::Mutex;
 
 use crate::proto::hdfs::RollingUpgradeStatusProto;
@@ -28,8 +29,13 @@ impl UpgradeStatus {
         pool: &str,
         reports: bool,
     ) -> Option<RollingUpgradeStatusProto> {
-        let (in_progress, format) =
-            backend.peek(|view| Ok((view.rolling_upgrade()?.is_some(), view.format())))?;
+        let (in_progress, format, mode) = backend.peek(|view| {
+            Ok((view.rolling_upgrade()?.is_some(), view.format(), view.tablestore_mode()?))
+        })?;
+        // A restored namespace does not know of an upgrade that started after its time.
+        if mode == BackupMode::Recovery && !in_progress {
+            return None;
+        }
         let reports = reports && format.has(ROLLING_UPGRADE);
         (self.is_recent(in_progress, Instant::now()) || reports).then(|| {
             RollingUpgradeStatusProto {

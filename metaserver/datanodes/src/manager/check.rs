@@ -28,7 +28,14 @@ impl Manager {
         let origin = rules::origin(&round.pool, &round.jumps, id, &holders);
         self.findings.forget(id);
         self.copies.settle(state, id, stored, &holders);
-        if self.topology.check(state, round, id, stored, &holders) {
+        if let Some(forecast) = &mut self.forecast {
+            forecast.record(id, rules::fate(stored.map(|own| &own.block), origin, &holders));
+        }
+        let is_written_off = self.write_offs.blocks.remove(id);
+        let needed = stored.filter(|StoredBlock { block, .. }| {
+            !is_written_off || block.is_being_written() || !rules::is_ruined(&block.block, &holders)
+        });
+        if self.topology.check(state, round, id, needed, &holders) {
             self.postpone(state, id, &holders);
         }
         let recovered = stored.filter(|StoredBlock { block, .. }| {
@@ -56,6 +63,10 @@ impl Manager {
             // Its writer replaces DataNodes that fail.
             (_, Some(stored)) if stored.block.is_being_written() => {}
             (_, Some(stored)) => self.check_committed(state, round, stored, &holders, may_copy),
+        }
+        if is_written_off && self.findings.missing.remove(id) {
+            self.findings.corrupt.remove(id);
+            self.write_offs.blocks.insert(id);
         }
         if stored.is_some_and(|own| own.replication == 1) && self.findings.missing.contains(id) {
             self.findings.missing_unreplicated.insert(id);

@@ -11,10 +11,12 @@ mod census;
 mod check;
 mod copies;
 mod deletions;
+mod forecast;
 mod recoveries;
 mod removals;
 mod round;
 mod topology;
+mod write_offs;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -24,17 +26,20 @@ use std::time::{Duration, Instant};
 use metafs_namespace::block_ids::Counters;
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Rows, RowsError, View};
 
 use crate::block_set::{BlockQueue, BlockSet};
 use crate::{BlockRisks, BlocksStatus, Datanodes, rules};
 use census::{Census, Sieve};
 use copies::Copies;
+use forecast::Forecast;
 use recoveries::Recoveries;
 use removals::Removals;
 pub use round::Progress;
 use round::Round;
 use topology::Topology;
+use write_offs::WriteOffs;
 
 /// Limit of blocks that a step takes from each queue.
 const STEP: usize = 4096;
@@ -89,6 +94,9 @@ pub struct Manager {
     /// The highest numbers that were reported at the last step. The next view must cover them.
     highest: Counters,
     findings: Findings,
+    write_offs: WriteOffs,
+    /// Exists while the namespace is restored, and not open yet.
+    forecast: Option<Forecast>,
     topology: Topology,
     copies: Copies,
     recoveries: Recoveries,
@@ -134,6 +142,8 @@ impl Manager {
             gaps: None,
             highest: Counters::default(),
             findings: Findings::default(),
+            write_offs: WriteOffs::default(),
+            forecast: None,
             topology: Topology::default(),
             copies: Copies::new(term),
             recoveries: Recoveries::default(),
@@ -176,6 +186,11 @@ impl Manager {
         let may_command = !is_behind && !view.is_read_only()?;
         let round = Round::new(&self.datanodes, pool, jumps, &settings, progress, may_command, now);
 
+        let is_restored = view.tablestore_mode()? == BackupMode::Recovery;
+        if is_restored != self.forecast.is_some() {
+            // Without the gaps, a check of all blocks starts.
+            (self.forecast, self.gaps) = (is_restored.then(Forecast::default), None);
+        }
         self.collect_events(view, changes, &round)?;
         // The search comes first, because a census need not look up the blocks that it has found.
         if !(self.census.is_due && self.topology.is_searching()) {
@@ -184,6 +199,9 @@ impl Manager {
         let mut ids = self.urgent.take(STEP);
         ids.extend(self.lost.take(STEP));
         ids.extend(self.backlog.take(STEP));
+        if !round.awaits_reports {
+            ids.extend(self.write_offs.advance(view, &self.findings.missing, now)?);
+        }
         self.check_all(view, &ids, &round, false)?;
         if now >= self.last_tick + TICK {
             self.last_tick = now;
@@ -193,9 +211,13 @@ impl Manager {
             && self.backlog.blocks.is_empty()
             && self.lost.blocks.is_empty();
         let rests = self.census.is_done() || self.census.is_paused(&round);
-        let has_more =
+        let mut has_more =
             !(is_checked && rests && self.urgent.blocks.is_empty() && self.files.is_empty());
         self.is_complete |= is_checked && self.census.is_done();
+        if let Some(forecast) = &mut self.forecast {
+            forecast.observe(&self.datanodes.state.read(), &round, !has_more);
+            has_more |= forecast.advance(view)?;
+        }
         self.publish(&round, is_behind);
         let proposals = self.recoveries.take_proposals();
         Ok(Outcome { has_more: has_more || !proposals.is_empty(), proposals })
@@ -281,7 +303,10 @@ impl Manager {
         for blocks in blocks.chunks(SIEVE_SLICE) {
             datanodes.state.read_slice(|state| {
                 others.extend(blocks.iter().filter(|stored| {
-                    self.findings.has(stored.block.block.id)
+                    let id = stored.block.block.id;
+                    self.findings.has(id)
+                        || self.write_offs.blocks.contains(id)
+                        || self.forecast.as_ref().is_some_and(|forecast| forecast.has(id))
                         || !sieve.is_sound(state, round, stored)
                 }));
             });
@@ -363,6 +388,7 @@ impl Manager {
             leadership.unchecked = self.census.unchecked() + queued.iter().sum::<u64>();
             leadership.checks = self.checks;
             leadership.counted_dead = self.lost.blocks.is_empty().then(|| self.topology.dead());
+            leadership.restored = self.forecast.as_ref().and_then(Forecast::result);
             leadership.orphans = orphans;
             leadership.missing = missing.from(0).take(MAX_MISSING_LISTED).collect();
             if is_behind && !leadership.is_behind {

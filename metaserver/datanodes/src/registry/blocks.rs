@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use metafs_namespace::blocks::{Block, FileBlock};
-use metafs_types::{Orphan, Orphans};
+use metafs_types::{Orphan, Orphans, RestoredBlocks};
 use rand::seq::SliceRandom;
 
 use super::Datanodes;
@@ -62,6 +62,12 @@ impl Datanodes {
     /// Returns the counts of blocks; `None` unless this server leads and has checked all blocks.
     pub fn blocks_status(&self) -> Option<BlocksStatus> {
         self.state.read().leadership.as_ref()?.status
+    }
+
+    /// Compares the replicas with a namespace that is restored, and not open yet. `None` unless
+    /// this server leads, its DataNodes have reported, and it has checked all blocks.
+    pub fn restored_blocks(&self) -> Option<RestoredBlocks> {
+        self.state.read().leadership.as_ref()?.restored
     }
 
     /// Returns more counts of blocks; `None` like [`Self::blocks_status`].

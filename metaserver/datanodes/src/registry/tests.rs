@@ -21,6 +21,7 @@ fn registration(uuid: &str) -> Registration {
         http_port: 9864,
         https_port: 0,
         rpc_port: 9867,
+        version: "3.4.2".into(),
     }
 }
 

@@ -339,6 +339,48 @@ pub(crate) fn needs_trimming(block: &Block, holders: &[Holder]) -> bool {
     has(Condition::Newer) && !has(Condition::Good)
 }
 
+/// What has become of a block since the time of a restored namespace.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fate {
+    Unchanged,
+    /// No live DataNode has all its data.
+    Lost,
+    /// It has later data, which a writable cluster removes.
+    Appended,
+    /// It was written later.
+    Orphaned,
+}
+
+pub(crate) fn fate(stored: Option<&FileBlock>, origin: Origin, holders: &[Holder]) -> Fate {
+    let Some(stored) = stored else {
+        let is_later = matches!(origin, Origin::Gap | Origin::Future(..));
+        return if is_later && !holders.is_empty() { Fate::Orphaned } else { Fate::Unchanged };
+    };
+    let (block, is_final) = (&stored.block, !stored.is_being_written());
+    let live = || holders.iter().filter(|holder| holder.standing.is_live);
+    let has_data = |holder: &Holder| match holder.condition(block) {
+        Condition::Good | Condition::Finishing | Condition::Newer => true,
+        Condition::Outdated => false,
+        // Its writer has continued. The recovery of the file keeps that data.
+        Condition::Corrupt => {
+            let Replica { length, state, .. } = holder.replica;
+            !is_final && state != ReplicaState::Damaged && length >= block.length
+        }
+    };
+    if !live().any(has_data) {
+        Fate::Lost
+    } else if is_final && live().any(|holder| holder.condition(block) == Condition::Newer) {
+        Fate::Appended
+    } else {
+        Fate::Unchanged
+    }
+}
+
+/// Whether no replica of a block can be copied, even if dead DataNodes return.
+pub(crate) fn is_ruined(block: &Block, holders: &[Holder]) -> bool {
+    holders.iter().all(|h| matches!(h.condition(block), Condition::Corrupt | Condition::Outdated))
+}
+
 /// Chooses the replicas that take part in the recovery of a block.
 pub(crate) fn recoverable<'a>(block: &Block, holders: &'a [Holder]) -> Vec<&'a Holder> {
     let is_usable = |h: &&Holder| !h.standing.is_stale && h.condition(block) != Condition::Outdated;

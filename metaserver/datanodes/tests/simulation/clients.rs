@@ -3,6 +3,7 @@
 use metafs_datanodes::ReplicaState;
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::command::{CreateOptions, IfExists};
+use metafs_namespace::settings::{Hours, UndeleteSettings};
 use metafs_namespace::{FsError, Mutation, Op, Reply, Settings};
 
 use crate::cluster::Cluster;
@@ -98,6 +99,13 @@ impl Cluster {
     pub fn set_replication(&mut self, id: u64, replication: u16) {
         self.mutate(Mutation::SetReplication { path: path(id), replication }).unwrap();
         self.promised.entry(id).and_modify(|(lowest, _)| *lowest = replication.min(*lowest));
+    }
+
+    /// Switches undelete on.
+    pub fn keep_deleted(&mut self) {
+        let undelete = Some(UndeleteSettings { retention_hours: Hours::whole(1) });
+        self.apply(Op::SetSettings(Box::new(Settings { undelete, ..Settings::default() })))
+            .unwrap();
     }
 
     pub fn delete(&mut self, id: u64) {

@@ -109,6 +109,7 @@ impl Cluster {
                 http_port: 2,
                 https_port: 0,
                 rpc_port: 3,
+                version: "3.4.2".into(),
             };
             known.register(registration, self.now).unwrap();
             (link.is_registered, link.has_reported) = (true, false);

@@ -6,6 +6,8 @@ mod census;
 mod clients;
 mod cluster;
 mod datanode;
+mod deleted;
 mod faults;
 mod resets;
+mod restores;
 mod scenarios;

@@ -6,7 +6,7 @@ use metafs_namespace::settings::Service;
 
 use crate::cluster::{Cluster, DEAD_AFTER};
 
-fn admin_state(cluster: &Cluster, datanode: usize) -> AdminState {
+pub fn admin_state(cluster: &Cluster, datanode: usize) -> AdminState {
     cluster.known().datanode(&cluster.datanodes[datanode].uuid, cluster.now).unwrap().admin_state
 }
 

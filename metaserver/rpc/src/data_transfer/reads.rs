@@ -228,6 +228,7 @@ impl<B: Backend> Responder<'_, B> {
         if !is_valid || !signer.is_valid(&token, now) {
             // A client that located the block again would continue in a file that has replaced its
             // own.
+            let end = end.filter(|_| backend.peek(|view| Ok(view.is_kept(inode)?)) != Some(true));
             return Err(end.map_or(ReadError::Deleted, |_| ReadError::InvalidToken));
         }
         let located = retained.get(inode, now);

@@ -1,0 +1,106 @@
+//! Counts what the DataNodes no longer have of a restored namespace, before users open it.
+//!
+//! The checks of blocks sort them by their [`Fate`]. When no more checks wait, this module looks up
+//! the files of these blocks. The namespace is read-only meanwhile.
+
+use metafs_namespace::{Rows, RowsError, View};
+use metafs_types::RestoredBlocks;
+
+use super::round::Round;
+use crate::block_set::BlockSet;
+use crate::rules::Fate;
+use crate::state::State;
+
+/// Limit of blocks of one fate that a step looks up.
+const STEP: usize = 2048;
+
+/// Blocks, and the files that have them.
+#[derive(Debug, Default)]
+struct Tally {
+    blocks: BlockSet,
+    /// Inode ids, without those of deleted files.
+    files: BlockSet,
+    /// The blocks from this id on are not in `files` yet.
+    next: u64,
+}
+
+impl Tally {
+    fn set(&mut self, id: u64, is_member: bool) {
+        if self.blocks.contains(id) != is_member {
+            self.blocks.set(id, is_member);
+            (self.files, self.next) = Default::default();
+        }
+    }
+
+    fn is_counted(&self) -> bool {
+        self.blocks.from(self.next).next().is_none()
+    }
+
+    fn count<R: Rows + ?Sized>(&mut self, view: &View<'_, R>) -> Result<(), RowsError> {
+        for id in self.blocks.from(self.next).take(STEP) {
+            if let Some(stored) = view.block_by_id(id)?
+                && !self.files.contains(stored.file)
+                && view.path_of(stored.file)?.is_some()
+            {
+                self.files.insert(stored.file);
+            }
+            self.next = id.saturating_add(1);
+        }
+        Ok(())
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Forecast {
+    lost: Tally,
+    appended: Tally,
+    orphaned: BlockSet,
+    /// The checks cover all reports of so many DataNodes. `None`: more reports or checks follow.
+    datanodes: Option<u64>,
+}
+
+impl Forecast {
+    pub fn record(&mut self, id: u64, fate: Fate) {
+        self.lost.set(id, fate == Fate::Lost);
+        self.appended.set(id, fate == Fate::Appended);
+        self.orphaned.set(id, fate == Fate::Orphaned);
+    }
+
+    /// Whether a block of a file was not intact at its last check.
+    pub fn has(&self, id: u64) -> bool {
+        self.lost.blocks.contains(id) || self.appended.blocks.contains(id)
+    }
+
+    /// Notes whether the checks cover all DataNodes. `is_idle`: the manager's queues are empty.
+    pub fn observe(&mut self, state: &State, round: &Round, is_idle: bool) {
+        let live = || state.live_datanodes(round.now);
+        let count = live().count() as u64;
+        let is_checked = is_idle && state.leadership.iter().all(|own| own.bulk_changed.is_empty());
+        // Without any DataNode, every block would seem lost.
+        let has_reports = !round.awaits_reports
+            && live().all(|datanode| datanode.is_known)
+            && (count > 0 || self.lost.blocks.is_empty());
+        // The periodic checks of postponed blocks do not withdraw the result.
+        let is_covered = has_reports && (is_checked || self.datanodes == Some(count));
+        self.datanodes = is_covered.then_some(count);
+    }
+
+    /// Looks up some files. Returns whether more remain.
+    pub fn advance<R: Rows + ?Sized>(&mut self, view: &View<'_, R>) -> Result<bool, RowsError> {
+        if self.datanodes.is_none() {
+            return Ok(false);
+        }
+        self.lost.count(view)?;
+        self.appended.count(view)?;
+        Ok(self.result().is_none())
+    }
+
+    pub fn result(&self) -> Option<RestoredBlocks> {
+        (self.lost.is_counted() && self.appended.is_counted()).then_some(RestoredBlocks {
+            files_with_lost_blocks: self.lost.files.len(),
+            files_to_cut_back: self.appended.files.len(),
+            orphaned_blocks: self.orphaned.len(),
+            reported_datanodes: self.datanodes?,
+        })
+    }
+}

@@ -1,0 +1,18 @@
+//! What the DataNodes still have of a restored namespace.
+
+use serde::{Deserialize, Serialize};
+
+/// How the blocks on the DataNodes differ from those of a restored namespace that is not open yet.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schemars", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct RestoredBlocks {
+    /// Files with a block that no DataNode has any more, or that was truncated later.
+    pub files_with_lost_blocks: u64,
+    /// Files that were appended to later. Opening the cluster cuts that data off for good.
+    pub files_to_cut_back: u64,
+    /// Blocks that were written later. No file has them. They stay until you delete them.
+    pub orphaned_blocks: u64,
+    /// DataNodes that have reported. Blocks that only other ones have count as lost.
+    pub reported_datanodes: u64,
+}
