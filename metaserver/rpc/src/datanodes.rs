@@ -19,8 +19,10 @@ use crate::proto::hdfs::{
     LocatedBlockProto, ReportBadBlocksRequestProto, StorageReportProto, StorageTypeProto,
 };
 
+const MAX_VERSION_LENGTH: usize = 100;
+
 /// Returns the identity of a DataNode with the address of its connection.
-pub(crate) fn registration(id: &DatanodeIdProto, ip: IpAddr) -> Registration {
+pub(crate) fn registration(id: &DatanodeIdProto, ip: IpAddr, version: &str) -> Registration {
     Registration {
         uuid: id.datanode_uuid.clone(),
         ip,
@@ -29,11 +31,12 @@ pub(crate) fn registration(id: &DatanodeIdProto, ip: IpAddr) -> Registration {
         http_port: id.info_port,
         https_port: id.info_secure_port(),
         rpc_port: id.ipc_port,
+        version: version[..version.floor_char_boundary(MAX_VERSION_LENGTH)].into(),
     }
 }
 
 pub(crate) fn datanode_id(registration: Registration) -> DatanodeIdProto {
-    let Registration { uuid, ip, host_name, data_port, http_port, https_port, rpc_port } =
+    let Registration { uuid, ip, host_name, data_port, http_port, https_port, rpc_port, .. } =
         registration;
     DatanodeIdProto {
         ip_addr: ip.to_string(),
@@ -275,7 +278,7 @@ mod tests {
             ipc_port: 9867,
             info_secure_port: Some(0),
         };
-        let registered = registration(&id, [10, 0, 0, 7].into());
+        let registered = registration(&id, [10, 0, 0, 7].into(), "3.4.2");
         assert_eq!(datanode_id(registered), DatanodeIdProto { ip_addr: "10.0.0.7".into(), ..id });
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use metafs_frontend::{Backend, HaService, Impersonation};
+use tokio::sync::Semaphore;
 
 use crate::data_transfer::retained::RetainedContents;
 use crate::data_transfer::token::TokenSigner;
@@ -20,6 +21,8 @@ pub struct RpcServer<B> {
     pub(crate) signer: TokenSigner,
     pub(crate) retained: RetainedContents,
     pub(crate) upgrade_status: UpgradeStatus,
+    /// Held while a DataNode's report is unwrapped outside the shared memory.
+    pub(crate) report_turn: Arc<Semaphore>,
     /// What `dfsadmin -restoreFailedStorage` has set. It has no effect.
     pub(crate) restores_storage: AtomicBool,
     /// When `dfsadmin -reconfig` was last started, in ms since the epoch; 0: never.
@@ -36,6 +39,7 @@ impl<B: Backend + HaService> RpcServer<B> {
             signer: TokenSigner::new(),
             retained: RetainedContents::default(),
             upgrade_status: UpgradeStatus::default(),
+            report_turn: Arc::new(Semaphore::new(1)),
             restores_storage: AtomicBool::default(),
             reconfigured_ms: AtomicU64::default(),
         })

@@ -76,8 +76,11 @@ pub(super) async fn run<B: Backend + HaService>(
     let peer = Peer::of(&identity, audience, security);
     transport.input.set_max_frame(limits.max_frame);
     if let Some(wrapping) = &mut transport.stream.wrapping {
-        let max_report = if peer.is_datanode() { limits.max_report } else { 0 };
-        wrapping.set_max_request(limits.max_frame.max(max_report));
+        wrapping.set_max_request(limits.max_frame);
+        if peer.is_datanode() {
+            let size = limits.max_frame.max(limits.max_report);
+            wrapping.accept_reports(size, server.report_turn.clone());
+        }
     }
     let is_active = backend.ha_state() == Role::Active;
     let go_client = GoClient::recognize(&header, is_active, Instant::now());

@@ -25,6 +25,8 @@ mod output;
 mod stream;
 mod transport;
 mod wrapping;
+#[cfg(test)]
+mod wrapping_tests;
 
 use std::time::Duration;
 

@@ -4,6 +4,7 @@
 //! whatever size was agreed on, and the Go client cannot read a response that is split.
 
 use std::io;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf as _, Bytes};
@@ -13,6 +14,7 @@ use prost::Message as _;
 use tokio::io::ReadBuf;
 use tokio::net::TcpStream;
 use tokio::runtime::{Handle, RuntimeFlavor};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::headers::parse_header;
 use super::input::{Input, NextFrame};
@@ -22,6 +24,9 @@ use crate::wire;
 
 /// Size of a piece from which other connections do not wait for its encryption.
 const LARGE_PIECE: usize = 32 << 10;
+
+/// A turn may use so many times the shared memory, which is half of the server's.
+const TURN_FACTOR: usize = 4;
 
 pub(super) struct Wrapping {
     layer: Layer,
@@ -33,6 +38,10 @@ pub(super) struct Wrapping {
     unwrapped: Bytes,
     /// The memory of both.
     reservation: MemoryReservation,
+    /// See [`Wrapping::accept_reports`].
+    turns: Option<Arc<Semaphore>>,
+    /// Takes the place of the reservation, until the piece is read.
+    turn: Option<OwnedSemaphorePermit>,
 }
 
 impl Wrapping {
@@ -43,13 +52,23 @@ impl Wrapping {
         input: Input,
         reservation: MemoryReservation,
     ) -> Self {
-        Self { layer, allows_unwrapped, input, unwrapped: Bytes::new(), reservation }
+        let unwrapped = Bytes::new();
+        Self { layer, allows_unwrapped, input, unwrapped, reservation, turns: None, turn: None }
     }
 
     /// Accepts pieces with a request of this size. A larger piece closes the connection, because
     /// the next ones cannot be unwrapped without it.
     pub(super) fn set_max_request(&mut self, size: usize) {
         self.input.set_max_frame(size.saturating_add(MAX_WRAPPED));
+    }
+
+    /// Accepts pieces with a report of this size, even if the shared memory has no room for them.
+    ///
+    /// A DataNode repeats a report until it gets an answer, and the id of the call is inside the
+    /// piece. So such pieces take `turns` outside the shared memory.
+    pub(super) fn accept_reports(&mut self, size: usize, turns: Arc<Semaphore>) {
+        self.set_max_request(size);
+        self.turns = Some(turns);
     }
 
     /// Replaces the frames of responses by one frame that wraps them all.
@@ -75,13 +94,12 @@ impl Wrapping {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         while self.unwrapped.is_empty() {
-            // This frees the last piece.
-            self.unwrapped = Bytes::new();
             match self.input.next_frame().map_err(io::Error::other)? {
                 NextFrame::Complete(frame) => {
                     self.reserve(self.input.memory() + frame.len() * MAX_REQUEST_COPIES)?;
                     self.unwrapped = self.unwrap(frame)?.into();
                     self.reserve(self.input.memory() + self.unwrapped.len())?;
+                    self.release()?;
                 }
                 NextFrame::Incomplete => {
                     self.reserve(self.input.memory_to_read())?;
@@ -98,11 +116,27 @@ impl Wrapping {
         let length = self.unwrapped.len().min(buffer.remaining());
         buffer.put_slice(&self.unwrapped[..length]);
         self.unwrapped.advance(length);
-        Poll::Ready(Ok(()))
+        Poll::Ready(self.release())
+    }
+
+    /// Frees a piece that is read, so that its call can have the memory.
+    fn release(&mut self) -> io::Result<()> {
+        if self.unwrapped.is_empty() {
+            (self.unwrapped, self.turn) = (Bytes::new(), None);
+            self.reserve(self.input.memory())?;
+        }
+        Ok(())
     }
 
     fn reserve(&mut self, bytes: usize) -> io::Result<()> {
-        if self.reservation.try_resize(bytes) {
+        if self.turn.is_none() {
+            if self.reservation.try_resize(bytes) {
+                return Ok(());
+            }
+            self.turn = self.turns.clone().and_then(|turns| turns.try_acquire_owned().ok());
+        }
+        if self.turn.is_some() && bytes <= self.reservation.total().saturating_mul(TURN_FACTOR) {
+            self.reservation.try_resize(0);
             return Ok(());
         }
         if bytes >= LARGE_PIECE {

@@ -86,7 +86,8 @@ async fn register<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallRes
     let RegisterDatanodeRequestProto { mut registration } = decode_nested(request)?;
     check_cluster(call, &registration).await?;
     registration.keys = BlockAccess::of(call.backend())?.export();
-    let datanode = datanodes::registration(&registration.datanode_id, call.context.ip);
+    let version = &registration.software_version;
+    let datanode = datanodes::registration(&registration.datanode_id, call.context.ip, version);
     call.backend()
         .datanodes()
         .register(datanode, Instant::now())
