@@ -1,5 +1,6 @@
 //! Encodes changed rows, and computes how they change the checksums of the namespace.
 
+use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::backup::is_backed_up;
@@ -23,6 +24,13 @@ impl ChecksumChange {
             self.backup = self.backup.wrapping_add(hash);
         }
     }
+}
+
+/// The `append` of [`RowEncoder::replace`] for a value that is encoded already.
+#[inline]
+pub(crate) fn append_raw(value: &Bytes, out: &mut Vec<u8>) -> Result<(), RowsError> {
+    out.extend_from_slice(value);
+    Ok(())
 }
 
 /// Collects the encoded rows, and adds up the change of the checksums.

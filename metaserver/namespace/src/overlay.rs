@@ -11,7 +11,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::blocks::Blocks;
-use crate::checksum::{ChecksumChange, RowEncoder};
+use crate::checksum::{ChecksumChange, RowEncoder, append_raw};
 use crate::error::RowsError;
 use crate::inode::{Body, Dentry, DirectoryBody, EntryName, FileBody, Inode};
 use crate::keys::{self, is_covered, table};
@@ -118,6 +118,8 @@ pub(crate) struct Overlay<'a, R: ?Sized> {
     deleted_all: bool,
     /// See [`Overlay::start_bulk_load`].
     bulk_load: bool,
+    /// See [`Overlay::load`].
+    loaded: Option<RowEncoder>,
     /// See [`Overlay::size`].
     size: usize,
     /// Memory for [`dentry_key`].
@@ -135,6 +137,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             cleared: Vec::new(),
             deleted_all: false,
             bulk_load: false,
+            loaded: None,
             size: 0,
             key: Vec::new(),
         }
@@ -172,6 +175,13 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     /// this overlay afterwards.
     pub fn start_bulk_load(&mut self) {
         self.bulk_load = true;
+    }
+
+    /// Starts a bulk load with new rows that are encoded already. Only [`Overlay::finish`] sees
+    /// them, so the command must neither read nor write their keys.
+    pub fn load(&mut self, rows: RowEncoder) {
+        self.start_bulk_load();
+        self.loaded = Some(rows);
     }
 
     pub fn is_bulk_load(&self) -> bool {
@@ -384,7 +394,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
 
     /// How the changes so far change the checksums.
     pub fn checksum_change(&self) -> Result<ChecksumChange, RowsError> {
-        Ok(self.encode()?.1)
+        Ok(self.encode(None)?.1)
     }
 
     /// See [`Changes::reverted`].
@@ -401,20 +411,21 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     }
 
     /// Returns all rows that differ from the committed ones, and how they change the checksums.
-    pub fn finish(self) -> Result<(Changes, ChecksumChange), RowsError> {
-        let (mut changes, checksum) = self.encode()?;
+    pub fn finish(mut self) -> Result<(Changes, ChecksumChange), RowsError> {
+        let loaded = self.loaded.take();
+        let (mut changes, checksum) = self.encode(loaded)?;
         changes.cleared = self.cleared;
         changes.is_bulk_load = self.bulk_load;
         Ok((changes, checksum))
     }
 
     /// Returns the changed rows, inodes and entries, and how they change the checksums.
-    fn encode(&self) -> Result<(Changes, ChecksumChange), RowsError> {
+    fn encode(&self, loaded: Option<RowEncoder>) -> Result<(Changes, ChecksumChange), RowsError> {
         let mut changes = Changes::default();
         changes.inodes.reserve(self.inodes.len());
         changes.dentries.reserve(self.dentries.len());
         let rows = self.inodes.len() + self.dentries.len() + self.raw.len();
-        let mut encoder = RowEncoder::new(rows, !self.bulk_load);
+        let mut encoder = loaded.unwrap_or_else(|| RowEncoder::new(rows, !self.bulk_load));
         for (&id, slot) in self.inodes.iter().filter(|(_, slot)| slot.changed()) {
             let (before, now) = (slot.before.as_deref(), slot.now.as_deref());
             encoder.replace(&keys::head(table::INODE, id), (before, now), keys::append)?;
@@ -432,10 +443,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             changes.dentries.extend(keys::dentry_parent(key).map(|id| (id, name, slot.now)));
         }
         for (key, slot) in self.raw.iter().filter(|(_, slot)| slot.changed()) {
-            encoder.replace(key, (slot.before.as_ref(), slot.now.as_ref()), |value, out| {
-                out.extend_from_slice(value);
-                Ok(())
-            })?;
+            encoder.replace(key, (slot.before.as_ref(), slot.now.as_ref()), append_raw)?;
         }
         changes.rows = encoder.rows;
         Ok((changes, encoder.checksum))

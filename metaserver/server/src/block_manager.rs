@@ -101,7 +101,9 @@ async fn advance(
     let (settings, pool) = node.view(|view| (view.datanode_settings(), view.block_pool()))?;
     server.datanodes().configure(settings?);
     server.datanodes().forget_replaced(Instant::now());
-    let term = pool?.and(leader_term(node));
+    // The snapshot of each step would make a restore write its rows in small pieces.
+    let is_readable = node.view(|view| view.check_readable().is_ok())?;
+    let term = pool?.and(leader_term(node)).filter(|_| is_readable);
     // This drops the manager of another term before a new one starts.
     let running = manager.take().filter(|running| Some(running.term()) == term);
     let Some(term) = term else { return Ok(false) };

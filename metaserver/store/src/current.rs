@@ -12,6 +12,7 @@ use rocksdb::WriteBatch;
 use crate::change_log::{self, Extent, PendingKeys};
 use crate::damage::Damage;
 use crate::database::{self, Database};
+use crate::ingest::{self, Files};
 use crate::name_filter::NameFilter;
 use crate::options;
 use crate::pending::PendingRows;
@@ -20,6 +21,21 @@ use crate::rows::{CurrentRows, SnapshotRows, successor};
 
 /// Number of rows between two pauses.
 const ROWS_PER_STEP: usize = 512;
+
+/// Bytes of loaded rows at which they are written.
+const MAX_LOADED_BYTES: usize = 6 << 20;
+
+/// Whether a batch is a part of a base backup that suits [`ingest`]: many small rows in order.
+fn is_sorted_load(changes: &Changes) -> bool {
+    const MIN_ROWS: usize = 4096;
+    // Large values belong into blob files.
+    let is_small = |value: &[u8]| (value.len() as u64) < options::MIN_BLOB_SIZE;
+    changes.is_bulk_load
+        && changes.rows.len() >= MIN_ROWS
+        && changes.inodes.len() + changes.dentries.len() < MIN_ROWS
+        && changes.rows.iter().take(MIN_ROWS).is_sorted_by_key(|row| row.key)
+        && changes.rows.iter().all(|row| row.value.is_none_or(is_small))
+}
 
 pub(crate) struct Current {
     pub database: Arc<Database>,
@@ -32,6 +48,8 @@ pub(crate) struct Current {
     names: NameFilter,
     replies: ReplyPacks,
     changed_keys: PendingKeys,
+    /// Whether the pending rows have a sorted load, and all since then can be ingested with it.
+    is_loading: bool,
     written: Written,
 }
 
@@ -78,6 +96,7 @@ impl Current {
             replies,
             names: NameFilter::new(empty_from),
             changed_keys: PendingKeys::after(index(&meta)),
+            is_loading: false,
             written: Written { meta: meta.clone(), change_log },
             meta,
         })
@@ -100,7 +119,13 @@ impl Current {
         for row in changes.rows.iter().filter(|row| row.value.is_some()) {
             self.names.insert(row.key);
         }
+        let is_load = self.is_loading || is_sorted_load(&changes);
         self.pending.add(changes.cleared, &changes.rows);
+        // Neither deleted ranges nor the change log are ingested.
+        self.is_loading = is_load
+            && self.pending.cleared().is_empty()
+            && !changes.log_for_backup
+            && self.written.change_log.is_none();
         if let Some(settings) = changes.settings {
             self.settings = Some(settings);
         }
@@ -116,6 +141,9 @@ impl Current {
 
     /// Whether the pending changes must be written before more are added.
     pub fn is_full(&self) -> bool {
+        if self.is_loading {
+            return self.pending.bytes() >= MAX_LOADED_BYTES;
+        }
         self.pending.is_full() || self.changed_keys.is_full()
     }
 
@@ -128,6 +156,21 @@ impl Current {
             return Ok(None);
         };
         let (db, mut write) = (self.database.db(), WriteBatch::default());
+        let membership = Some(&self.meta.last_membership).filter(|m| **m != before.last_membership);
+        if self.is_loading && ingest::has_room(db) {
+            let mut meta = WriteBatch::default();
+            database::put_meta(&mut meta, last, membership)?;
+            match Files::write(db, self.pending.changes(), &meta, pause) {
+                Ok(files) => {
+                    let ingested = files.ingest(db).inspect_err(|e| self.damage.check_write(db, e));
+                    ingested.map_err(io::Error::other)?;
+                    return Ok(Some(Written { meta: self.meta.clone(), change_log: None }));
+                }
+                Err(error) => {
+                    tracing::warn!(%error, "cannot write table files; using the memtable")
+                }
+            }
+        }
         for prefix in self.pending.cleared() {
             if let Some(end) = successor(prefix) {
                 write.delete_range(prefix.as_slice(), end.as_slice());
@@ -145,8 +188,7 @@ impl Current {
         let change_log = change_log::update(db, &mut write, *change_log, &self.changed_keys)
             .inspect_err(|e| self.damage.check_read(db, e))
             .map_err(io::Error::other)?;
-        let membership = Some(&self.meta.last_membership);
-        database::put_meta(&mut write, last, membership.filter(|m| **m != before.last_membership))?;
+        database::put_meta(&mut write, last, membership)?;
         db.write_opt(write, &options::write())
             .inspect_err(|e| self.damage.check_write(db, e))
             .map_err(io::Error::other)?;
@@ -156,7 +198,7 @@ impl Current {
     /// Drops the pending rows, which [`Current::write`] has written.
     pub fn set_written(&mut self, written: Written) {
         self.changed_keys = PendingKeys::after(index(&written.meta));
-        self.written = written;
+        (self.written, self.is_loading) = (written, false);
         self.pending.clear();
     }
 }

@@ -18,6 +18,7 @@ pub mod command;
 mod current;
 mod damage;
 mod database;
+mod ingest;
 mod metrics;
 mod name_filter;
 mod old_log;

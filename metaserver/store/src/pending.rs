@@ -49,6 +49,7 @@ impl PendingRows {
             self.rows.retain(|key| !key.starts_with(&prefix));
             self.cleared.push(prefix);
         }
+        self.rows.reserve(changes.len());
         for RowChange { key, value, is_new } in changes.iter() {
             self.bytes += key.len() + value.map_or(0, <[u8]>::len);
             let row = self.rows.get_or_insert(key, || Row { value: None, is_new });
@@ -85,6 +86,11 @@ impl PendingRows {
         self.rows.len() >= MAX_ROWS || self.bytes >= MAX_BYTES || !self.cleared.is_empty()
     }
 
+    /// The bytes of all changes.
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// The prefixes to delete from the database, before [`PendingRows::changes`] are written.
     pub fn cleared(&self) -> &[Vec<u8>] {
         &self.cleared
@@ -93,9 +99,15 @@ impl PendingRows {
     /// The rows to put (`Some`) or to delete, sorted.
     pub fn changes(&self) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
         let rows = self.rows.iter().filter(|(_, row)| row.value.is_some() || !row.is_new);
-        let mut rows: Vec<_> = rows.map(|(key, row)| (sort_prefix(key), key, row)).collect();
-        rows.sort_unstable_by_key(|(prefix, key, _)| (*prefix, *key));
-        rows.into_iter().map(|(_, key, row)| (key, self.value(row)))
+        let mut sorted = Vec::with_capacity(self.rows.len());
+        sorted.extend(rows.map(|(key, row)| (sort_prefix(key), key, row)));
+        if sorted.len() > 2 * MAX_ROWS {
+            // So many rows come from a restore, and nearly all are in order. This sort uses that.
+            sorted.sort_by_key(|(prefix, key, _)| (*prefix, *key));
+        } else {
+            sorted.sort_unstable_by_key(|(prefix, key, _)| (*prefix, *key));
+        }
+        sorted.into_iter().map(|(_, key, row)| (key, self.value(row)))
     }
 
     fn is_cleared(&self, key: &[u8]) -> bool {

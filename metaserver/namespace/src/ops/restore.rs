@@ -20,6 +20,7 @@ use crate::backup::{self, BackupTotals, RestorePhase, RestoreState, UploadProgre
 use crate::batch::Batch;
 use crate::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock};
+use crate::checksum::{RowEncoder, append_raw};
 use crate::command::{RestoreAction, RestoreStep};
 use crate::error::{ErrorKind, Failure, RowsError};
 use crate::features::{BLOCK_FLOOR, CUT_BACK, LARGE_ACL_IN_INODE, ROLLING_UPGRADE};
@@ -28,7 +29,7 @@ use crate::keys::{self, table};
 use crate::reply::Reply;
 use crate::resolve::not_formed;
 use crate::rows::Rows;
-use crate::settings::{Settings, TablestoreMode};
+use crate::settings::{BackupMode, Settings};
 use crate::state::State;
 
 /// Added to the source's last known state id. So new state ids are above all that its clients have
@@ -50,11 +51,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Applies the leader's decision about an existing backup.
     pub(crate) fn admit(&mut self, next: Admission) -> Result<Reply, Failure> {
-        let uploads = |settings: &Arc<Settings>| {
-            settings.tablestore.as_ref().is_some_and(|t| t.mode == TablestoreMode::AsyncUpload)
-        };
+        let uploads =
+            |settings: &Arc<Settings>| settings.backup_mode() == Some(BackupMode::AsyncUpload);
         if !self.settings.as_ref().is_some_and(uploads) {
-            return fail(ErrorKind::Io, "The Tablestore mode is not AsyncUpload".into());
+            return fail(ErrorKind::Io, "The mode of the backup is not AsyncUpload".into());
         }
         let Some(root) = self.overlay.inode(ROOT)? else {
             return Err(not_formed().into());
@@ -74,22 +74,28 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Checks whether `next` may replace the settings: an incomplete namespace must not become
-    /// writable, and a restore needs an unused one.
+    /// writable, and a restore needs an unused one. Prepares the opening after a restore to a time.
     pub(crate) fn check_mode_change(&mut self, next: &Settings) -> Result<(), Failure> {
         let restoring = self.state.admission == Admission::Restoring;
         let restores = |settings: &Settings| {
-            settings.tablestore.as_ref().is_some_and(|t| match t.mode {
-                TablestoreMode::Recovery => true,
-                TablestoreMode::AsyncUpload => restoring,
-                TablestoreMode::Disabled => false,
+            settings.backup_mode().is_some_and(|mode| match mode {
+                BackupMode::Recovery => true,
+                BackupMode::AsyncUpload => restoring,
+                BackupMode::Disabled => false,
             })
         };
+        let leaves_target = !next.restores_to_a_time()
+            && self.settings.as_ref().is_some_and(|now| now.restores_to_a_time());
         match &self.restore_state()? {
             Some(restore) if restore.phase != RestorePhase::Finished && !restores(next) => {
-                let message = "The Tablestore mode cannot change: the restore is not complete. \
-                               Wait until it ends. If it failed, delete the cluster with its \
-                               volumes and create a new one";
+                let message = "The mode of the backup cannot change: the restore is not \
+                               complete. Wait until it ends. If it failed, delete the cluster with \
+                               its volumes and create a new one";
                 return fail(ErrorKind::Io, message.into());
+            }
+            Some(restore) if leaves_target && restore.phase == RestorePhase::Finished => {
+                // The cluster of the backup was not fenced, and may have written blocks until now.
+                self.skip_blocks(restore.started_ms)?;
             }
             None if restores(next) => {
                 let root = self.overlay.inode(ROOT)?;
@@ -114,8 +120,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let RestoreStep { number, cursor, action } = step;
         let present = self.restore_state()?;
         let mode = backup::mode(&settings, self.state.admission, present.as_ref());
-        if mode != TablestoreMode::Recovery {
-            return fail(ErrorKind::Io, "The Tablestore mode is not Recovery".into());
+        if mode != BackupMode::Recovery {
+            return fail(ErrorKind::Io, "The mode of the backup is not Recovery".into());
         }
         let (now, format) = (self.state.time_ms, self.state.format);
         let mut restore = match (present, action) {
@@ -141,6 +147,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 if restore.rows == 0 {
                     self.forget_jumps()?;
                 }
+            }
+            RestoreAction::Fresh(rows) if self.can_copy(rows) => {
+                self.copy_rows(rows)?;
+                restore.rows += rows.len() as u64;
             }
             RestoreAction::Fresh(rows) => {
                 // All rows are decoded first, so a step that fails changes nothing.
@@ -226,6 +236,38 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             .then(|| format!("{}: {}", backup::MISMATCH, differences.join(", "))))
     }
 
+    /// Whether each of the new rows comes once, and is stored with the bytes that it has.
+    fn can_copy(&self, rows: &[(Bytes, Bytes)]) -> bool {
+        !self.in_format_1
+            && self.state.format.has(LARGE_ACL_IN_INODE)
+            && rows.is_sorted_by(|(key, _), (next, _)| key < next)
+    }
+
+    /// Checks and adds new rows. Those from which nothing is derived bypass the overlay's maps.
+    fn copy_rows(&mut self, rows: &[(Bytes, Bytes)]) -> Result<(), Failure> {
+        let (mut copied, mut others) = (RowEncoder::new(rows.len(), false), Vec::new());
+        for (key, value) in rows {
+            let row = decode(self.state.format, key, Some(value)).or_else(invalid_backup)?;
+            let is_plain = match &row {
+                Row::Inode(id, Some(inode)) => {
+                    *id != ROOT && inode.file().is_none_or(|file| file.lease.is_none())
+                }
+                Row::Dentry(..) | Row::Raw => keys::is_covered(key),
+                _ => false,
+            };
+            if is_plain {
+                copied.replace(key, (None, Some(value)), append_raw)?;
+            } else {
+                others.push((row, key, value));
+            }
+        }
+        self.overlay.load(copied);
+        for (row, key, value) in others {
+            self.restore_row(row, key, Some(value), true)?;
+        }
+        Ok(())
+    }
+
     /// Puts (`Some`) or deletes a row. `fresh`: the key is new, unless it is the root's.
     fn restore_row(
         &mut self,
@@ -236,11 +278,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ) -> Result<(), RowsError> {
         match row {
             Row::Inode(id, inode) => self.restore_inode(id, inode, fresh)?,
-            Row::Dentry(parent, name, entry) => {
+            Row::Dentry(parent, entry) => {
+                let name = keys::dentry_name(key);
                 if fresh && let Some(entry) = entry {
-                    self.overlay.new_dentry(parent, &name, entry);
+                    self.overlay.new_dentry(parent, name, entry);
                 } else {
-                    self.overlay.set_dentry(parent, &name, entry)?;
+                    self.overlay.set_dentry(parent, name, entry)?;
                 }
             }
             Row::Reap(id) => {
@@ -362,7 +405,7 @@ fn new_restore(started_ms: i64) -> RestoreState {
 /// A row of the backup. Inodes and directory entries are decoded for the overlay.
 enum Row {
     Inode(u64, Option<Arc<Inode>>),
-    Dentry(u64, Vec<u8>, Option<Dentry>),
+    Dentry(u64, Option<Dentry>),
     Reap(u64),
     Raw,
 }
@@ -373,12 +416,13 @@ fn decode_all<'r>(
 ) -> Result<Vec<Row>, Failure> {
     let mut decoded = Vec::with_capacity(rows.size_hint().0);
     for (key, value) in rows {
-        match decode(format, key, value) {
-            Ok(row) => decoded.push(row),
-            Err(error) => return fail(ErrorKind::Io, format!("Invalid backup: {error}")),
-        }
+        decoded.push(decode(format, key, value).or_else(invalid_backup)?);
     }
     Ok(decoded)
+}
+
+fn invalid_backup(error: RowsError) -> Result<Row, Failure> {
+    fail(ErrorKind::Io, format!("Invalid backup: {error}"))
 }
 
 fn decode(format: Format, key: &Bytes, value: Option<&Bytes>) -> Result<Row, RowsError> {
@@ -388,7 +432,7 @@ fn decode(format: Format, key: &Bytes, value: Option<&Bytes>) -> Result<Row, Row
         _ => Err(invalid("key length")),
     };
     if let Some(value) = value {
-        keys::decode_raw(key, value)?;
+        keys::raw_body(key, value)?;
     }
     match key.first().copied() {
         Some(table::INODE) => {
@@ -411,9 +455,10 @@ fn decode(format: Format, key: &Bytes, value: Option<&Bytes>) -> Result<Row, Row
                 return Err(invalid("no name"));
             }
             let entry = value.map(|value| keys::decode_in(format, key, value)).transpose()?;
-            Ok(Row::Dentry(parent, name.to_vec(), entry))
+            Ok(Row::Dentry(parent, entry))
         }
         Some(table::REAP) => Ok(Row::Reap(id()?)),
+        Some(table::KEPT) => crate::undelete::check_row(format, key, value).map(|()| Row::Raw),
         Some(table::CONTENT) => id().map(|_| Row::Raw),
         Some(table::ACL) => {
             id()?;

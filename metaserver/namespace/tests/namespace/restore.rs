@@ -459,3 +459,21 @@ fn a_second_restore_of_a_backup_gets_higher_state_ids_than_the_first() {
     assert!(first > totals.state_id);
     assert_eq!(second - first, 1000 << 20);
 }
+
+#[test]
+fn sorted_rows_have_the_same_result_as_others_and_an_invalid_one_fails_the_whole_step() {
+    let (rows, totals) = backup(&source());
+    let [sorted, reversed] = [rows.clone(), rows.into_iter().rev().collect()].map(|rows| {
+        let settings = settings(1, TablestoreMode::Recovery, OnRecovered::StayReadOnly);
+        let mut fs = Fs::formed(Some(Format::V4), settings);
+        step(&mut fs, 0, RestoreAction::Begin { afresh: false }).unwrap();
+        let invalid = [rows.clone(), vec![(vec![0xEE].into(), vec![1].into())]].concat();
+        assert!(step(&mut fs, 1, RestoreAction::Fresh(invalid)).is_err());
+        assert_eq!(backup(&fs).0.len(), 1);
+        step(&mut fs, 1, RestoreAction::Fresh(rows)).unwrap();
+        step(&mut fs, 2, RestoreAction::Complete(totals)).unwrap();
+        assert_eq!(phase(&fs), RestorePhase::Finished);
+        fs.rows.rows.clone()
+    });
+    assert_eq!(sorted, reversed);
+}

@@ -2,6 +2,7 @@
 
 mod cached_reads;
 mod damage;
+mod loads;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, ControlFlow};
