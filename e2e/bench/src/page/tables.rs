@@ -52,10 +52,15 @@ const MEMORY: &[Line] =
 const BACKUP: &[Line] = &[
     ("backup", "create at", "steady load of creates"),
     ("backup", "largest lag", "largest lag of the backup under that load"),
+    ("backup", "requests to", "requests to the store under that load"),
     ("backup", "lag of a single write", "largest lag of a single write"),
-    ("backup", "base backup", "base backup of a million files"),
+    ("backup", "backup: additional", "additional CPU of the servers, with backup and undelete"),
+    ("backup", "base backup", "base backup of 1,482,809 files"),
     ("backup", "restore and verification", "restore and verification of them"),
     ("backup", "memory of a server during", "memory of the largest server during both"),
+    ("backup", "metactl backup verify", "`metactl backup verify` of them"),
+    ("backup", "memory of metactl", "memory of `metactl` meanwhile"),
+    ("backup", "undelete of", "`metactl undelete` of them"),
 ];
 
 const RATES_HEADER: &str = "\
@@ -63,7 +68,7 @@ const RATES_HEADER: &str = "\
 |---|--:|---|--:|--:|--:|--:|--:|--:|
 ";
 const ALONE_HEADER: &str = "| measurement | figure | spread |\n|---|--:|---|\n";
-const BACKUP_HEADER: &str = "| measurement | figure |\n|---|--:|\n";
+const BACKUP_HEADER: &str = "| measurement | Tablestore | S3 |\n|---|--:|--:|\n";
 
 pub struct Tables {
     /// The name and the text of each marked region.
@@ -94,7 +99,10 @@ impl Tables {
         let webhdfs =
             lines(WEBHDFS, &|name| Some(figure(name)? + " | " + &results.figure(name)?.note));
         let memory = lines(MEMORY, &|name| Some(figure(name)? + " |"));
-        let backup = lines(BACKUP, &figure);
+        let backup = lines(BACKUP, &|name| {
+            let cells = [figure(name), figure(&format!("S3: {name}"))];
+            (cells != [None, None]).then(|| cells.map(Option::unwrap_or_default).join(" | "))
+        });
         let regions = [
             ("machine", format!("![{}]({})\n\n{}", chart::TITLE, chart::FILE, results.machine)),
             ("namenode", format!("{RATES_HEADER}{rates}")),

@@ -28,9 +28,12 @@ pub struct Args {
     /// Uses the servers' default election timeout, instead of 200 to 400 ms.
     #[arg(long)]
     pub default_timings: bool,
-    /// Groups of rows to measure. The default is all.
+    /// Groups of rows to measure. The default is all but backup-tenfold.
     #[arg(long, value_enum, value_delimiter = ',')]
     pub only: Vec<Group>,
+    /// Stores with which the backup is measured.
+    #[arg(long, value_enum, value_delimiter = ',', default_value = "tablestore")]
+    pub store: Vec<StoreKind>,
     /// File for the JSON. The default is metafs-bench.json beside this program.
     #[arg(long)]
     pub out: Option<PathBuf>,
@@ -44,6 +47,14 @@ pub struct Args {
     /// clients have 1.
     #[arg(long, default_value_t = 1)]
     pub pipeline: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum StoreKind {
+    /// The Tablestore emulator.
+    Tablestore,
+    /// MinIO.
+    S3,
 }
 
 /// Groups of rows.
@@ -66,12 +77,14 @@ pub enum Group {
     /// Lag of the backup.
     #[value(alias = "copy-lag")]
     BackupLag,
-    /// CPU time and rate that the backup costs.
+    /// CPU time and rate that backup and undelete cost.
     #[value(alias = "copy-cost")]
     BackupCost,
-    /// Base backup and restore of a large tree.
+    /// Base backup, verification, restore and undelete of a large tree.
     #[value(alias = "copy-large")]
     BackupLarge,
+    /// Like backup-large, and again with ten times the files.
+    BackupTenfold,
 }
 
 impl Group {
@@ -152,7 +165,7 @@ impl Args {
     }
 
     pub fn includes(&self, group: Group) -> bool {
-        self.only.is_empty() || self.only.contains(&group)
+        (self.only.is_empty() && group != Group::BackupTenfold) || self.only.contains(&group)
     }
 }
 

@@ -3,7 +3,7 @@
 //! Three server processes run on loopback with real fsyncs. The program prints a table and writes
 //! JSON. It does not fail if a target is missed.
 //!
-//! - [`rows`] has the measurements, and [`backup`] those of the backup in Tablestore.
+//! - [`rows`] has the measurements, and [`backup`] those of the backup.
 //! - [`report`] prints the results.
 
 mod args;

@@ -99,6 +99,9 @@ pub fn milliseconds(us: u32) -> String {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
+    /// Precedes the names of the next rows.
+    #[serde(skip)]
+    pub prefix: &'static str,
     version: &'static str,
     machine: String,
     load_before: f64,
@@ -115,6 +118,7 @@ impl Report {
     /// Creates a report without rows. `data_dir` is the parent of the servers' volumes.
     pub fn new(args: &Args, data_dir: &Path, timings: Timings) -> anyhow::Result<Self> {
         Ok(Self {
+            prefix: "",
             version: env!("CARGO_PKG_VERSION"),
             machine: procfs::machine(),
             load_before: procfs::load_average(),
@@ -129,7 +133,8 @@ impl Report {
     }
 
     /// Adds a row, and prints it as progress.
-    pub fn add(&mut self, row: Row) {
+    pub fn add(&mut self, mut row: Row) {
+        row.name.insert_str(0, self.prefix);
         eprintln!("{}", cells(&row).join("  "));
         self.rows.push(row);
     }

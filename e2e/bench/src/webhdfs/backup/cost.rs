@@ -1,10 +1,7 @@
-//! Measures how much slower writes are with a backup.
+//! Measures how much slower writes are with a backup and undelete.
 //!
-//! Three clusters do the same creates: one without a backup, one with mode Disabled, and one that
-//! uploads. Each round alternates which one runs first.
-//!
-//! The comparison is with the first. In mode Disabled, a cluster keeps a change log, so that the
-//! upload can continue later.
+//! Two clusters do the same creates, of which every fourth overwrites a file. One has neither a
+//! backup nor undelete, and the other has both. Each round alternates which one runs first.
 
 use std::rc::Rc;
 
@@ -12,7 +9,7 @@ use anyhow::Context as _;
 use metafs_e2e::cluster::Cluster;
 use metafs_e2e::load::{Load, LoadOptions, Measurement, RequestTemplate};
 use metafs_e2e::paths;
-use metafs_namespace::settings::TablestoreMode;
+use metafs_namespace::settings::BackupMode;
 
 use super::setup::{Setup, stop, wait_for_backup, wait_until_idle};
 use crate::webhdfs::args::Scale;
@@ -23,11 +20,8 @@ use crate::webhdfs::rows;
 const IN_FLIGHT: usize = 64;
 
 /// The clusters that are compared.
-const MODES: [(&str, Option<TablestoreMode>); 3] = [
-    ("no backup", None),
-    ("mode Disabled", Some(TablestoreMode::Disabled)),
-    ("mode AsyncUpload", Some(TablestoreMode::AsyncUpload)),
-];
+const MODES: [(&str, Option<BackupMode>); 2] =
+    [("no backup", None), ("backup and undelete", Some(BackupMode::AsyncUpload))];
 
 /// The result of a run, or the median of several. CPU times are per operation, in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -38,21 +32,21 @@ struct Cost {
     servers_us: f64,
     /// CPU time of the leader, which is the only one that uploads.
     leader_us: f64,
-    /// CPU time of the Tablestore emulator.
-    emulator_us: f64,
+    /// CPU time of the store.
+    store_us: f64,
     /// CPU time of the load generator.
     generator_us: f64,
 }
 
 impl Cost {
-    /// The processes that were measured separately are the leader and the emulator.
+    /// The processes that were measured separately are the leader and the store.
     fn new(measurement: &Measurement) -> Self {
         let separate = |index| measurement.separate_cpu_us.get(index).copied().unwrap_or(0.0);
         Self {
             rate: measurement.rate,
             servers_us: measurement.server_cpu_us,
             leader_us: separate(0),
-            emulator_us: separate(1),
+            store_us: separate(1),
             generator_us: measurement.generator_cpu_us,
         }
     }
@@ -63,7 +57,7 @@ impl Cost {
             rate: of(|run| run.rate),
             servers_us: of(|run| run.servers_us),
             leader_us: of(|run| run.leader_us),
-            emulator_us: of(|run| run.emulator_us),
+            store_us: of(|run| run.store_us),
             generator_us: of(|run| run.generator_us),
         }
     }
@@ -76,7 +70,7 @@ pub(super) async fn measure(
 ) -> anyhow::Result<()> {
     let mut clusters = Vec::with_capacity(MODES.len());
     for (_, mode) in MODES {
-        clusters.push(setup.form(mode.map(|mode| setup.backup(mode))).await?);
+        clusters.push(setup.form(mode).await?);
     }
     let result = run_rounds(scale, setup, &clusters).await;
     let runs = stop(clusters, result).await?;
@@ -95,7 +89,7 @@ async fn run_rounds(
         for turn in 0..clusters.len() {
             let index = (round + turn) % clusters.len();
             runs[index].push(measure_creates(scale, setup, &clusters[index], round).await?);
-            if MODES[index].1 == Some(TablestoreMode::AsyncUpload) {
+            if MODES[index].1 == Some(BackupMode::AsyncUpload) {
                 wait_for_backup(&clusters[index]).await?;
             }
             wait_until_idle(&clusters[index]).await?;
@@ -115,32 +109,32 @@ async fn measure_creates(
     let (connections, pipeline) = rows::distribute(IN_FLIGHT, scale.pipeline);
     let root = format!("/cost-{round}");
     let load = Load {
-        template: RequestTemplate::new("PUT", "op=CREATE&data=true", addresses[0]),
+        template: RequestTemplate::new("PUT", "op=CREATE&data=true&overwrite=true", addresses[0]),
         addresses,
         connections,
         pipeline,
         paths: Rc::new(move |connection, number, out| {
-            paths::numbered_file(&root, connection, number, out);
+            paths::numbered_file(&root, connection, number - number / 4, out);
             true
         }),
         servers: &rows::pids(cluster),
     };
-    let separate = [leader, setup.emulator_pid()?];
+    let separate = [leader, setup.store.pid()?];
     let options = LoadOptions { rate: None, separate: &separate };
     Ok(Cost::new(&load.run_with(options, scale.warm_up, scale.duration).await?))
 }
 
 /// Returns the rows for the runs of [`MODES`].
 fn compare(runs: &[Vec<Cost>]) -> Vec<Row> {
-    let [without, disabled, uploading] = runs else { return Vec::new() };
+    let [without, uploading] = runs else { return Vec::new() };
     let mut rows = Vec::new();
     for ((name, mode), runs) in std::iter::zip(MODES, runs) {
-        let Cost { rate, servers_us, leader_us, emulator_us, generator_us } = Cost::median(runs);
+        let Cost { rate, servers_us, leader_us, store_us, generator_us } = Cost::median(runs);
         let mut note = format!("medians of {}; CPU of the leader {leader_us:.1} us", runs.len());
-        if mode == Some(TablestoreMode::AsyncUpload) {
-            note += &format!(", of tablestore-emulator {emulator_us:.1} us");
+        if mode == Some(BackupMode::AsyncUpload) {
+            note += &format!(", of the store {store_us:.1} us");
         }
-        let row = Row::new(format!("create, {IN_FLIGHT} in flight, {name}"), rate, "/s", None);
+        let row = Row::new(format!("create with {name}, {IN_FLIGHT} in flight"), rate, "/s", None);
         rows.push(Row {
             server_cpu_us: Some(servers_us),
             generator_cpu_us: Some(generator_us),
@@ -149,18 +143,13 @@ fn compare(runs: &[Vec<Cost>]) -> Vec<Row> {
     }
     let cpu = increase(without, uploading, |run| run.servers_us);
     let note = format!(
-        "without tablestore-emulator, as if Tablestore were elsewhere; against mode Disabled \
-         {:.1}%; of the leader alone {:.1}%, against Disabled {:.1}%",
-        increase(disabled, uploading, |run| run.servers_us),
+        "without the store, as if it were elsewhere; of the leader alone {:.1}%",
         increase(without, uploading, |run| run.leader_us),
-        increase(disabled, uploading, |run| run.leader_us),
     );
-    let goal = Some(Goal::Below(10.0));
+    let goal = Some(Goal::Below(5.0));
     rows.push(Row::new("backup: additional CPU of the servers", cpu, "%", goal).with_note(note));
-    let decrease = |before| -increase(before, uploading, |run| run.rate);
-    let name = "backup: decrease of the rate, with tablestore-emulator on the same cores";
-    let note = format!("against mode Disabled {:.1}%", decrease(disabled));
-    rows.push(Row::new(name, decrease(without), "%", None).with_note(note));
+    let name = "backup: decrease of the rate, with the store on the same cores";
+    rows.push(Row::new(name, -increase(without, uploading, |run| run.rate), "%", None));
     rows
 }
 
@@ -184,7 +173,7 @@ mod tests {
     use super::*;
 
     fn run(rate: f64, servers_us: f64) -> Cost {
-        Cost { rate, servers_us, leader_us: servers_us / 2.0, emulator_us: 1.0, generator_us: 1.0 }
+        Cost { rate, servers_us, leader_us: servers_us / 2.0, store_us: 1.0, generator_us: 1.0 }
     }
 
     #[test]
@@ -192,10 +181,10 @@ mod tests {
         // The second round is slow for all clusters.
         let without = [run(100.0, 10.0), run(10.0, 100.0), run(100.0, 10.0)];
         let uploading = [run(80.0, 11.0), run(8.0, 110.0), run(80.0, 11.0)];
-        let rows = compare(&[without.to_vec(), without.to_vec(), uploading.to_vec()]);
+        let rows = compare(&[without.to_vec(), uploading.to_vec()]);
         let values: Vec<f64> = rows.iter().map(|row| row.value.round()).collect();
-        assert_eq!(values, [100.0, 100.0, 80.0, 10.0, 20.0]);
-        assert_eq!(rows[2].server_cpu_us, Some(11.0));
+        assert_eq!(values, [100.0, 80.0, 10.0, 20.0]);
+        assert_eq!(rows[1].server_cpu_us, Some(11.0));
     }
 
     #[test]

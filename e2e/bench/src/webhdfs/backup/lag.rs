@@ -9,7 +9,7 @@ use metafs_e2e::load::{Load, LoadOptions, RequestTemplate, percentile};
 use metafs_e2e::paths;
 use metafs_e2e::wait::eventually;
 use metafs_e2e::webhdfs;
-use metafs_namespace::settings::TablestoreMode;
+use metafs_namespace::settings::BackupMode;
 
 use super::setup::{
     BACKUP_TIMEOUT, LeaderCache, Setup, check_backup, stop, wait_for_backup, wait_until_idle,
@@ -38,13 +38,13 @@ pub(super) async fn measure(
     setup: &Setup<'_>,
     report: &mut Report,
 ) -> anyhow::Result<()> {
-    let cluster = setup.form(Some(setup.backup(TablestoreMode::AsyncUpload))).await?;
+    let cluster = setup.form(Some(BackupMode::AsyncUpload)).await?;
     let result = async {
         for row in measure_under_load(scale, setup, &cluster).await? {
             report.add(row);
         }
         wait_until_idle(&cluster).await?;
-        report.add(measure_single_writes(scale.backup.single_writes, &cluster).await?);
+        report.add(measure_single_writes(scale.backup.single_writes, setup, &cluster).await?);
         Ok(())
     };
     let result = result.await;
@@ -69,10 +69,11 @@ async fn measure_under_load(
         }),
         servers: &rows::pids(cluster),
     };
-    let separate = [setup.emulator_pid()?];
+    let separate = [setup.store.pid()?];
     let options = LoadOptions { rate: Some(rate), separate: &separate };
     let mut leader = LeaderCache::new(cluster).await?;
     let (mut lags, mut unanswered) = (Vec::new(), 0);
+    let (requests_before, start) = (setup.store.requests().await?, Instant::now());
     let measurement = while_polling(load.run_with(options, scale.warm_up, duration), async || {
         // A leader that does not answer once is no reason to stop.
         let backup = leader.status().await.ok().and_then(|status| status.backup);
@@ -87,12 +88,17 @@ async fn measure_under_load(
         Ok(())
     })
     .await?;
+    let elapsed = start.elapsed().as_secs_f64();
+    let requests = setup.store.requests().await?.zip(requests_before).map(|(after, before)| {
+        let rate = (after - before) as f64 / elapsed;
+        Row::new("requests to the store meanwhile", rate, "/s", Some(Goal::Below(2.0)))
+    });
     let remaining = wait_for_backup(cluster).await?;
 
     let name = format!("create at {rate} /s for {} s, with backup", duration.as_secs());
     let mut rate_row = Row::rate(name, &measurement, Some(rate * MIN_RATE));
-    let emulator_us = measurement.separate_cpu_us.first().copied().unwrap_or(0.0);
-    rate_row.note += &format!("; CPU of tablestore-emulator {emulator_us:.1} us");
+    let store_us = measurement.separate_cpu_us.first().copied().unwrap_or(0.0);
+    rate_row.note += &format!("; CPU of the store {store_us:.1} us");
     let largest = |value: fn(&Lag) -> u64| lags.iter().map(value).max().unwrap_or(0);
     let mut note = format!(
         "{} entries at most; largest lag in each quarter of the time: {:?} ms; synced in {} of {} \
@@ -107,11 +113,12 @@ async fn measure_under_load(
     }
     let ms = largest(|lag| lag.ms) as f64;
     let seconds = remaining.as_secs_f64();
-    Ok(vec![
+    let rows = [
         rate_row,
-        Row::new("largest lag meanwhile", ms, "ms", Some(Goal::Below(5_000.0))).with_note(note),
+        Row::new("largest lag meanwhile", ms, "ms", Some(Goal::Below(2_000.0))).with_note(note),
         Row::new("time until the backup is complete", seconds, "s", Some(Goal::Below(5.0))),
-    ])
+    ];
+    Ok(rows.into_iter().chain(requests).collect())
 }
 
 /// The largest lag in each quarter of the time, in ms. Shows whether the lag grows.
@@ -122,7 +129,11 @@ fn by_quarter(lags: &[Lag]) -> Vec<u64> {
 
 /// Measures the time from the acknowledgement of a write on an idle cluster until the leader
 /// reports that it is backed up.
-async fn measure_single_writes(count: usize, cluster: &Cluster) -> anyhow::Result<Row> {
+async fn measure_single_writes(
+    count: usize,
+    setup: &Setup<'_>,
+    cluster: &Cluster,
+) -> anyhow::Result<Row> {
     let mut leader = LeaderCache::new(cluster).await?;
     let address = cluster.server(leader.index).webhdfs_address();
     let mut client = webhdfs::Client::of(address, SUPERUSER);
@@ -145,7 +156,7 @@ async fn measure_single_writes(count: usize, cluster: &Cluster) -> anyhow::Resul
     let largest = f64::from(*times.last().context("there was no write")?);
     let name = format!("lag of a single write, largest of {count}");
     let note = format!("median {} ms", percentile(&times, 50));
-    Ok(Row::new(name, largest, "ms", Some(Goal::Below(1_000.0))).with_note(note))
+    Ok(Row::new(name, largest, "ms", Some(Goal::Below(setup.store.lag_goal_ms()))).with_note(note))
 }
 
 #[cfg(test)]

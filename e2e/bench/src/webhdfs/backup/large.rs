@@ -1,4 +1,4 @@
-//! Measures the base backup and the restore of a large tree, and the memory that the servers need.
+//! Measures the base backup, the verification and the restore of a large tree, and their memory.
 
 use std::io::BufWriter;
 use std::process::Stdio;
@@ -8,16 +8,18 @@ use anyhow::{Context as _, bail, ensure};
 use metafs_admin_api::{NamespaceStats, RecoveryState};
 use metafs_e2e::cluster::Cluster;
 use metafs_e2e::procfs;
-use metafs_e2e::tablestore::restore_of;
 use metafs_e2e::tree::Tree;
 use metafs_e2e::wait::eventually;
-use metafs_namespace::settings::TablestoreMode;
+use metafs_namespace::Settings;
+use metafs_namespace::settings::BackupMode;
 
 use super::setup::{
-    LeaderCache, POLL_INTERVAL, Setup, check_backup, stop, wait_until_idle, while_polling,
+    LeaderCache, POLL_INTERVAL, Setup, check_backup, stop, wait_for_backup, wait_until_idle,
+    while_polling,
 };
+use super::undelete;
 use crate::idle::cpu_us;
-use crate::webhdfs::args::{BackupSize, Scale};
+use crate::webhdfs::args::BackupSize;
 use crate::webhdfs::report::{Goal, Report, Row};
 use crate::webhdfs::rows;
 
@@ -33,37 +35,70 @@ struct Usage {
     memory: u64,
     /// CPU time of the servers in microseconds.
     servers_us: u64,
-    /// CPU time of the Tablestore emulator in microseconds.
-    emulator_us: u64,
+    /// CPU time of the store in microseconds.
+    store_us: u64,
 }
 
 impl Usage {
     fn row(&self, name: String, inodes: u64, limit_seconds: f64) -> Row {
         let seconds = self.time.as_secs_f64();
-        let [servers, emulator] = [self.servers_us, self.emulator_us].map(|us| us as f64 / 1e6);
+        let [servers, store] = [self.servers_us, self.store_us].map(|us| us as f64 / 1e6);
         Row::new(name, seconds, "s", Some(Goal::Below(limit_seconds))).with_note(format!(
-            "{:.0} inodes/s; CPU of the servers {servers:.1} s, of tablestore-emulator \
-             {emulator:.1} s",
+            "{:.0} inodes/s; CPU of the servers {servers:.1} s, of the store \
+             {store:.1} s",
             inodes as f64 / seconds
         ))
     }
 }
 
+/// The figures that must scale with the size of the tree.
+pub(super) struct Figures {
+    restore: Usage,
+    verification: Usage,
+}
+
+fn mib(bytes: u64) -> f64 {
+    bytes as f64 / f64::from(1 << 20)
+}
+
+/// Adds the rows that compare a tree with one of ten times the files.
+pub(super) fn compare(once: &Figures, tenfold: &Figures, report: &mut Report) {
+    for (name, once, tenfold) in [
+        ("restore", &once.restore, &tenfold.restore),
+        ("verification", &once.verification, &tenfold.verification),
+    ] {
+        let time = tenfold.time.div_duration_f64(once.time);
+        let goal = Some(Goal::Below(12.0));
+        report.add(Row::new(format!("tenfold: time of the {name}"), time, "times", goal));
+        let (from, to) = (mib(once.memory), mib(tenfold.memory));
+        let row = Row::new(format!("tenfold: memory of the {name}"), to / from, "times", None);
+        report.add(row.with_note(format!("{to:.0} MiB against {from:.0}")));
+    }
+}
+
 pub(super) async fn measure(
-    scale: Scale,
+    size: BackupSize,
     setup: &Setup<'_>,
     report: &mut Report,
-) -> anyhow::Result<()> {
-    let size = scale.backup;
+) -> anyhow::Result<Figures> {
     let inodes = size.directories + size.files;
     let cluster = setup.form(None).await?;
-    let result = import_and_back_up(size, setup, &cluster, report).await;
-    let (backup, original) = stop(vec![cluster], result).await?;
+    let result = async {
+        let backup = import_and_back_up(size, setup, &cluster, report).await?;
+        report.add(undelete::measure(&cluster).await?);
+        wait_for_backup(&cluster).await?;
+        let verification = verify(setup, &cluster).await?;
+        Ok((backup, verification, cluster.wait_until_converged().await?.namespace))
+    };
+    let result = result.await;
+    let (backup, verification, original) = stop(vec![cluster], result).await?;
 
-    let settings = restore_of(setup.backup(TablestoreMode::AsyncUpload));
-    let cluster = setup.start(Some(settings)).await?;
+    let cluster = setup.start(Some(BackupMode::Recovery)).await?;
     let result = restore(inodes, setup, &cluster, report).await;
     let (restore, restored) = stop(vec![cluster], result).await?;
+    let name = format!("metactl backup verify of {inodes} inodes");
+    report.add(verification.row(name, inodes, restore.time.as_secs_f64()));
+    report.add(Row::new("memory of metactl backup verify", mib(verification.memory), "MiB", None));
     let differences = count_differences(&original, &restored) as f64;
     report.add(
         Row::new("differences after the restore", differences, "", Some(Goal::Below(1.0)))
@@ -74,7 +109,6 @@ pub(super) async fn measure(
             )),
     );
 
-    let mib = |bytes: u64| bytes as f64 / f64::from(1 << 20);
     let largest = mib(backup.memory.max(restore.memory));
     report.add(
         Row::new("memory of a server during both", largest, "MiB", Some(Goal::Below(500.0)))
@@ -85,7 +119,30 @@ pub(super) async fn measure(
                 mib(restore.memory)
             )),
     );
-    Ok(())
+    Ok(Figures { restore, verification })
+}
+
+/// Runs `metactl backup verify`. The memory in the result is that of this program.
+async fn verify(setup: &Setup<'_>, cluster: &Cluster) -> anyhow::Result<Usage> {
+    let mut command = cluster.metactl_command()?;
+    command.args(["backup", "verify", "--credentials"]).arg(cluster.server(0).credentials_dir());
+    let mut memory = 0;
+    let usage = measure_usage(setup, cluster, async {
+        let child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
+        let pid = child.id().context("metactl has ended")?;
+        let end =
+            async { Ok(tokio::time::timeout(STEP_TIMEOUT, child.wait_with_output()).await??) };
+        let output = while_polling(end, async || {
+            // The process may just have ended.
+            memory = procfs::resident(pid).unwrap_or(0).max(memory);
+            Ok(())
+        })
+        .await?;
+        ensure!(output.status.success(), "metactl: {}", String::from_utf8_lossy(&output.stderr));
+        Ok(())
+    })
+    .await?;
+    Ok(Usage { memory, ..usage })
 }
 
 async fn import_and_back_up(
@@ -93,7 +150,7 @@ async fn import_and_back_up(
     setup: &Setup<'_>,
     cluster: &Cluster,
     report: &mut Report,
-) -> anyhow::Result<(Usage, NamespaceStats)> {
+) -> anyhow::Result<Usage> {
     let inodes = size.directories + size.files;
     let start = Instant::now();
     import(size, cluster).await?;
@@ -104,7 +161,8 @@ async fn import_and_back_up(
 
     let usage = measure_usage(setup, cluster, async {
         let mut leader = LeaderCache::new(cluster).await?;
-        cluster.put_tablestore(2, setup.backup(TablestoreMode::AsyncUpload)).await?;
+        let settings = Settings { generation: 2, ..setup.settings(Some(BackupMode::AsyncUpload)) };
+        cluster.server(leader.index).admin().put_settings(&settings).await?;
         let committed = leader.status().await?.committed_index;
         eventually("the base backup", STEP_TIMEOUT, async || {
             let status = leader.status().await?;
@@ -118,7 +176,7 @@ async fn import_and_back_up(
     })
     .await?;
     report.add(usage.row(format!("base backup of {inodes} inodes"), inodes, 120.0));
-    Ok((usage, cluster.wait_until_converged().await?.namespace))
+    Ok(usage)
 }
 
 async fn restore(
@@ -150,7 +208,8 @@ async fn restore(
         Ok(())
     })
     .await?;
-    let mut row = usage.row(format!("restore and verification of {inodes} inodes"), inodes, 60.0);
+    let goal = 10.0 * (inodes / BackupSize::FULL.files).max(1) as f64;
+    let mut row = usage.row(format!("restore and verification of {inodes} inodes"), inodes, goal);
     if let Some(verification_start) = verification_start {
         let verification = usage.time.saturating_sub(verification_start - start);
         row.note += &format!("; the verification took {:.1} s", verification.as_secs_f64());
@@ -166,13 +225,13 @@ async fn measure_usage(
     work: impl Future<Output = anyhow::Result<()>>,
 ) -> anyhow::Result<Usage> {
     let servers = rows::pids(cluster);
-    let emulator = [setup.emulator_pid()?];
+    let store = [setup.store.pid()?];
     let largest = || {
         let resident = servers.iter().map(|pid| procfs::resident(*pid));
         anyhow::Ok(resident.collect::<anyhow::Result<Vec<_>>>()?.into_iter().max().unwrap_or(0))
     };
     let memory_before = largest()?;
-    let (servers_before, emulator_before) = (cpu_us(&servers)?, cpu_us(&emulator)?);
+    let (servers_before, store_before) = (cpu_us(&servers)?, cpu_us(&store)?);
     let start = Instant::now();
     let mut memory = memory_before;
     while_polling(work, async || {
@@ -185,7 +244,7 @@ async fn measure_usage(
         memory_before,
         memory: memory.max(largest()?),
         servers_us: cpu_us(&servers)? - servers_before,
-        emulator_us: cpu_us(&emulator)? - emulator_before,
+        store_us: cpu_us(&store)? - store_before,
     })
 }
 

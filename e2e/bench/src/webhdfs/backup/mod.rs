@@ -1,21 +1,23 @@
-//! The measurements of the backup in Tablestore.
+//! The measurements of the backup.
 //!
 //! - [`lag`] measures how far the backup is behind.
-//! - [`cost`] measures how much slower writes are with a backup.
-//! - [`large`] measures the base backup and the restore of a large tree.
+//! - [`cost`] measures how much slower writes are with a backup and undelete.
+//! - [`large`] measures base backup, verification, restore and [`undelete`] of a large tree.
 //!
-//! Each has its own clusters and its own Tablestore emulator, which uses the same cores.
+//! Each has its own clusters and its own [`store`], which uses the same cores.
 
 mod cost;
 mod lag;
 mod large;
 mod setup;
+mod store;
+mod undelete;
 
 use anyhow::Context as _;
 use metafs_e2e::cluster::Options;
 
 use self::setup::Setup;
-use super::args::{Args, Group, Scale};
+use super::args::{Args, BackupSize, Group, Scale, StoreKind};
 use super::report::Report;
 
 /// Measures the selected groups.
@@ -25,17 +27,25 @@ pub async fn measure(
     options: &Options,
     report: &mut Report,
 ) -> anyhow::Result<()> {
-    if args.includes(Group::BackupLag) {
-        let setup = Setup::new(options).await?;
-        lag::measure(scale, &setup, report).await.context("backup-lag")?;
-    }
-    if args.includes(Group::BackupCost) {
-        let setup = Setup::new(options).await?;
-        cost::measure(scale, &setup, report).await.context("backup-cost")?;
-    }
-    if args.includes(Group::BackupLarge) {
-        let setup = Setup::new(options).await?;
-        large::measure(scale, &setup, report).await.context("backup-large")?;
+    for &kind in &args.store {
+        report.prefix = if kind == StoreKind::S3 { "S3: " } else { "" };
+        let setup = || Setup::new(options, kind);
+        if args.includes(Group::BackupLag) {
+            lag::measure(scale, &setup().await?, report).await.context("backup-lag")?;
+        }
+        if args.includes(Group::BackupCost) {
+            cost::measure(scale, &setup().await?, report).await.context("backup-cost")?;
+        }
+        if args.includes(Group::BackupLarge) || args.includes(Group::BackupTenfold) {
+            let size = scale.backup;
+            let once =
+                large::measure(size, &setup().await?, report).await.context("backup-large")?;
+            if args.includes(Group::BackupTenfold) {
+                let size = BackupSize { files: 10 * size.files, ..size };
+                let tenfold = large::measure(size, &setup().await?, report).await;
+                large::compare(&once, &tenfold.context("backup-tenfold")?, report);
+            }
+        }
     }
     Ok(())
 }

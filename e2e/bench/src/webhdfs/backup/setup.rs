@@ -1,17 +1,19 @@
-//! What the measurements of the backup share: clusters with an emulator, and waits for them.
+//! What the measurements of the backup share: clusters with a store, and waits for them.
 
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use metafs_admin_api::{Role, Status, UploadPhase};
 use metafs_e2e::cluster::{Cluster, Options};
-use metafs_e2e::tablestore::{KEY_ID, KEY_SECRET, TablestoreEmulator};
+use metafs_e2e::tablestore::{KEY_ID, KEY_SECRET};
 use metafs_e2e::wait::eventually;
 use metafs_namespace::Settings;
-use metafs_namespace::settings::{Tablestore, TablestoreMode};
+use metafs_namespace::settings::{BackupMode, BackupSettings, Hours, UndeleteSettings};
 use tempfile::TempDir;
 
+use super::store::Store;
 use crate::idle;
+use crate::webhdfs::args::StoreKind;
 use crate::webhdfs::rows;
 
 /// Interval of the checks during a measurement.
@@ -23,36 +25,41 @@ pub const BACKUP_TIMEOUT: Duration = Duration::from_secs(120);
 /// Maximum time to wait until a cluster is idle. After it, the measurement starts all the same.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A Tablestore emulator, and the options for clusters that use it.
+/// A store, and the options for clusters that use it.
 pub struct Setup<'a> {
     pub options: &'a Options,
     // Dropped before the directory, which it uses.
-    pub emulator: TablestoreEmulator,
+    pub store: Store,
     _dir: TempDir,
 }
 
 impl<'a> Setup<'a> {
-    pub async fn new(options: &'a Options) -> anyhow::Result<Self> {
+    pub async fn new(options: &'a Options, kind: StoreKind) -> anyhow::Result<Self> {
         let dir = match &options.base_dir {
             Some(base) => TempDir::with_prefix_in("metafs-bench-", base)?,
             None => TempDir::with_prefix("metafs-bench-")?,
         };
-        let emulator = TablestoreEmulator::start(dir.path()).await?;
-        Ok(Self { options, emulator, _dir: dir })
+        let store = Store::start(kind, dir.path()).await?;
+        Ok(Self { options, store, _dir: dir })
     }
 
-    pub fn emulator_pid(&self) -> anyhow::Result<u32> {
-        self.emulator.pid().context("the Tablestore emulator has ended")
-    }
-
-    /// The settings of a backup in the emulator.
-    pub fn backup(&self, mode: TablestoreMode) -> Tablestore {
-        self.emulator.settings(mode, "bench")
+    /// The settings of a cluster. With a backup, it also has undelete and the backup's history.
+    pub fn settings(&self, mode: Option<BackupMode>) -> Settings {
+        let retention_hours = Hours::whole(24);
+        let backup = mode.map(|mode| BackupSettings {
+            takeover: mode == BackupMode::Recovery,
+            retention_hours: Some(retention_hours),
+            // The verification is measured by itself.
+            verify_interval_hours: Some(Hours::whole(0)),
+            ..self.store.settings(mode)
+        });
+        let undelete = mode.map(|_| UndeleteSettings { retention_hours });
+        Settings { backup, undelete, ..self.options.settings.clone() }
     }
 
     /// Starts servers with an access key. Does not form a cluster of them.
-    pub async fn start(&self, backup: Option<Tablestore>) -> anyhow::Result<Cluster> {
-        let settings = Settings { tablestore: backup, ..self.options.settings.clone() };
+    pub async fn start(&self, mode: Option<BackupMode>) -> anyhow::Result<Cluster> {
+        let settings = self.settings(mode);
         let cluster = Cluster::start(Options { settings, ..self.options.clone() })
             .await
             .context("the servers do not start")?;
@@ -61,13 +68,11 @@ impl<'a> Setup<'a> {
     }
 
     /// Forms a cluster. Waits until it is ready, and until its backup is complete.
-    pub async fn form(&self, backup: Option<Tablestore>) -> anyhow::Result<Cluster> {
-        let has_upload =
-            backup.as_ref().is_some_and(|backup| backup.mode == TablestoreMode::AsyncUpload);
-        let cluster = self.start(backup).await?;
+    pub async fn form(&self, mode: Option<BackupMode>) -> anyhow::Result<Cluster> {
+        let cluster = self.start(mode).await?;
         cluster.form(&[0, 1, 2]).await?;
         cluster.wait_until_ready().await?;
-        if has_upload {
+        if mode == Some(BackupMode::AsyncUpload) {
             wait_for_backup(&cluster).await?;
         }
         Ok(cluster)
