@@ -11,7 +11,11 @@ pub fn lists(all: &[DatanodeInfo]) -> Value {
         });
         Value::Object(Map::from_iter(entries)).to_string()
     };
+    let serving =
+        all.iter().filter(|node| node.is_live && node.admin_state == AdminState::InService);
+    let used = serving.map(|node| percent(node.total(|s| s.used), node.total(|s| s.capacity)));
     json!({
+        "NodeUsage": json!({"nodeUsage": spread(used.collect())}).to_string(),
         "LiveNodes": list(|node| node.is_live, live),
         "DeadNodes": list(|node| !node.is_live, dead),
         "DecomNodes": list(|node| node.admin_state == AdminState::Decommissioning, leaving),
@@ -22,6 +26,20 @@ pub fn lists(all: &[DatanodeInfo]) -> Value {
 
 pub fn percent(part: u64, whole: u64) -> f64 {
     if whole == 0 { 0.0 } else { part as f64 * 100.0 / whole as f64 }
+}
+
+/// Describes how evenly the DataNodes are filled.
+fn spread(mut percents: Vec<f64>) -> Value {
+    if percents.is_empty() {
+        percents.push(0.0);
+    }
+    percents.sort_by(f64::total_cmp);
+    let count = percents.len();
+    let mean = percents.iter().sum::<f64>() / count as f64;
+    let variance = percents.iter().map(|each| (each - mean).powi(2)).sum::<f64>() / count as f64;
+    let values = [percents[0], percents[count / 2], percents[count - 1], variance.sqrt()];
+    let [min, median, max, deviation] = values.map(|value| format!("{value:.2}%"));
+    json!({"min": min, "median": median, "max": max, "stdDev": deviation})
 }
 
 fn live(node: &DatanodeInfo) -> Value {
@@ -38,6 +56,7 @@ fn live(node: &DatanodeInfo) -> Value {
         "uuid": node.registration.uuid,
         "adminState": state_name(node.admin_state),
         "lastContact": node.silent_ms / 1000,
+        "version": &*node.registration.version,
         "capacity": capacity,
         "used": used,
         "usedSpace": used,

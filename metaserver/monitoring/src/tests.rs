@@ -38,6 +38,7 @@ fn datanode(name: &str, silent_seconds: u64, admin_state: AdminState) -> Datanod
             http_port: 2,
             https_port: 0,
             rpc_port: 3,
+            version: "3.4.2".into(),
         },
         storages: vec![StorageReport { non_dfs_used: u64::MAX, ..Default::default() }],
         transfers: 2,

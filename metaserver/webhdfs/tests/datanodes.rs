@@ -39,6 +39,7 @@ fn start_with_datanodes(names: &[&str]) -> Server {
             http_port: 9864,
             https_port: 0,
             rpc_port: 9867,
+            version: "3.4.2".into(),
         };
         datanodes.register(registration, now).unwrap();
         let (storage, capacity) = (name.into(), 1 << 30);

@@ -100,6 +100,11 @@ def test_each_server_shows_its_state_and_a_new_file():
             assert shown["NameNodeStatus"]["State"] == state
             expected = {"tag.HAState": state, "FilesTotal": 3, "BlocksTotal": 1, "MissingBlocks": 0}
             assert {name: shown["FSNamesystem"].get(name) for name in expected} == expected
+            # Exporters fail without these.
+            usage = json.loads(shown["NameNodeInfo"]["NodeUsage"])["nodeUsage"]
+            assert usage == dict.fromkeys(("min", "median", "max", "stdDev"), "0.00%")
+            [datanode] = json.loads(shown["NameNodeInfo"]["LiveNodes"]).values()
+            assert re.fullmatch(r"3\.\d+\.\d+", datanode["version"])
 
     eventually(upload)
     eventually(check)

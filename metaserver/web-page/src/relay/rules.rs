@@ -101,6 +101,7 @@ mod tests {
             http_port: 9864,
             https_port: 0,
             rpc_port: 9867,
+            version: "3.4.2".into(),
         };
         let follow = |location| address_of(&datanode, split_location(location)?.0);
         for known in ["http://dn.invalid:9864/webhdfs/v1/f", "http://127.0.0.9:9864/webhdfs/v1/f"] {
