@@ -56,7 +56,14 @@ export function exactTime(ms) {
   return local.toJSON()?.replace(/T(..:..:..).*/, " $1") ?? String(ms);
 }
 
-/** The same without seconds. @param {number} ms */
+/** The same with its offset, as `targetTime` accepts it. @param {number} ms */
+export function zonedTime(ms) {
+  const minutes = -new Date(ms).getTimezoneOffset();
+  const offset = new Date(Math.abs(minutes) * 60000).toJSON()?.slice(11, 16);
+  return `${exactTime(ms)} ${minutes < 0 ? "-" : "+"}${offset}`;
+}
+
+/** The local time without seconds. @param {number} ms */
 export const time = (ms) => exactTime(ms).replace(/:..$/, "");
 
 /** Writes a mode as `ls -l` does. @param {number} bits */

@@ -1,7 +1,7 @@
 // The cards of the overview about the backup, a restore, and undelete.
 
 import { h } from "../lib/dom.js";
-import { bytes, count, counted, duration, exactTime, time } from "../lib/format.js";
+import { bytes, count, counted, duration, time, zonedTime } from "../lib/format.js";
 import { badge, card, facts, note, progress } from "../lib/widgets.js";
 
 /** @import { BackupStatus, BackupVerification, Progress, RecoveryStatus } from "../lib/types.js" */
@@ -28,8 +28,8 @@ function rows(label, { percent, rowsDone, rowsTotal, etaSeconds }) {
 const place = ({ location, window }) => [
   // A leader of version 0.1.0 has only this store.
   ["Store", location || "Tablestore"],
-  !!window && ["Restorable from", exactTime(Math.min(window.earliestMs + 999, window.latestMs))],
-  !!window && ["Restorable until", exactTime(window.latestMs)],
+  !!window && ["Restorable from", zonedTime(Math.min(window.earliestMs + 999, window.latestMs))],
+  !!window && ["Restorable until", zonedTime(window.latestMs)],
 ];
 
 /** @param {BackupVerification} verification */
@@ -77,15 +77,15 @@ export function restoreCard(restore, isReadOnly) {
   const { state, source, targetTimeMs, recoveredTimeMs, blocks, problem } = restore;
   const level = state === "Failed" ? "critical" : state === "Finished" ? "good" : "notice";
   const next = blocks
-    ? "Check the files. The mode AsyncUpload then opens the cluster."
+    ? "Check the files before you open the cluster with another mode."
     : "Lost blocks are counted when the DataNodes have reported.";
   return card(
     "Restore",
     badge(level, state),
     facts(
       !!source && ["Source", source.name],
-      !!targetTimeMs && ["Target time", exactTime(targetTimeMs)],
-      !!recoveredTimeMs && ["State of", exactTime(recoveredTimeMs)],
+      !!targetTimeMs && ["Target time", zonedTime(targetTimeMs)],
+      !!recoveredTimeMs && ["State of", zonedTime(recoveredTimeMs)],
       !!blocks && ["Files with lost blocks", count(blocks.filesWithLostBlocks)],
       !!blocks && ["Files that will lose appends", count(blocks.filesToCutBack)],
       !!blocks && ["Newer blocks without a file", count(blocks.orphanedBlocks)],

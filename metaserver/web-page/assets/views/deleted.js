@@ -60,13 +60,17 @@ function row(tree) {
 const figures = (kept) =>
   div(
     "figures",
-    figure("Kept data", bytes(kept.bytes), `${bytes(kept.spaceBytes)} with replicas`),
+    figure("All kept data", bytes(kept.bytes), `${bytes(kept.spaceBytes)} with replicas`),
     figure(
-      "Files",
+      "All kept files",
       count(kept.files),
       `and ${counted(kept.directories, "directory", "directories")}`,
     ),
-    figure("Deletions", count(kept.deletions), !!kept.oldestMs && `since ${time(kept.oldestMs)}`),
+    figure(
+      "All deletions",
+      count(kept.deletions),
+      !!kept.oldestMs && `since ${time(kept.oldestMs)}`,
+    ),
     kept.retentionMs > 0
       ? figure("Retention", duration(kept.retentionMs / 1000), "after each deletion")
       : figure("Retention", "Off", "New deletions are not kept"),
@@ -104,9 +108,11 @@ export async function deleted({ root, path, query, signal }) {
     const off = div("empty", icon("restore"), h("b", {}, "Undelete is off."), how);
     return fill(root, div("title", heading), div("card", off));
   }
+  // A release by time covers all paths and users, so it is not offered above a part of them.
+  const showsAll = kept.deletions > 0 && path === "/" && !user;
   fill(
     root,
-    div("title", heading, kept.deletions > 0 && button("trash", "Release older…", releaseOlder)),
+    div("title", heading, showsAll && button("trash", "Release older…", releaseOlder)),
     figures(kept),
     card(
       "Deletions",
