@@ -19,10 +19,10 @@ pub struct Azurite {
 }
 
 impl Azurite {
-    /// Starts it with the container `backups`, and writes `accountKey` and `sasToken` into `dir`.
+    /// Starts it with the container `backups`, and writes `accountKey` into `dir`.
     pub async fn start(dir: &Path) -> anyhow::Result<Self> {
         let address = SocketAddr::new(addresses::pick(1)?[0], 10_000);
-        let (key, token) = (BASE64_STANDARD.encode(KEY), sas_token());
+        let (key, token) = (BASE64_STANDARD.encode(KEY), sas_token(None));
         let mut command = Command::new(daemon::install("azurite").await?);
         command.args(["--disableTelemetry", "--inMemoryPersistence", "--skipApiVersionCheck"]);
         command.args(["--blobHost", &address.ip().to_string()]).current_dir(dir);
@@ -34,7 +34,6 @@ impl Azurite {
         daemon::run(Command::new("curl").args(["-fsS", "--noproxy", "*", "-XPUT", &container]))
             .await?;
         std::fs::write(dir.join("accountKey"), key)?;
-        std::fs::write(dir.join("sasToken"), token)?;
         Ok(Self { endpoint, _process: process })
     }
 
@@ -48,11 +47,18 @@ impl Azurite {
     }
 }
 
-/// A shared access signature for all blobs of the account.
-fn sas_token() -> String {
-    let (rights, end, version) = ("rwdlc", "2999-01-01T00:00:00Z", "2019-12-12");
-    let text = format!("{ACCOUNT}\n{rights}\nb\nsco\n\n{end}\n\n\n{version}\n");
+/// A shared access signature for a container, or else for the account. Azurite needs the first for
+/// batches of deletions, and the second to create a container.
+pub fn sas_token(container: Option<&str>) -> String {
+    let (rights, end, version) = ("rwdl", "2999-01-01T00:00:00Z", "2019-12-12");
+    let (scope, text) = match container {
+        Some(name) => {
+            let path = format!("/blob/{ACCOUNT}/{name}");
+            ("sr=c", format!("{rights}\n\n{end}\n{path}\n\n\n\n{version}\nc\n\n\n\n\n\n"))
+        }
+        None => ("ss=b&srt=sco", format!("{ACCOUNT}\n{rights}\nb\nsco\n\n{end}\n\n\n{version}\n")),
+    };
     let signature = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, KEY), text.as_bytes());
     let signature = BASE64_STANDARD.encode(signature).replace('+', "%2B").replace('=', "%3D");
-    format!("sv={version}&ss=b&srt=sco&sp={rights}&se={end}&sig={signature}")
+    format!("sv={version}&{scope}&sp={rights}&se={end}&sig={signature}")
 }

@@ -15,7 +15,7 @@ use metafs_e2e::minio::Minio;
 use metafs_e2e::wait::eventually;
 use metafs_namespace::settings::{DirectoryLocation, Location};
 
-use super::azurite::Azurite;
+use super::azurite::{Azurite, sas_token};
 
 fn row(tag: i64, length: usize) -> Row {
     Row { tag, value: vec![7; length].into() }
@@ -106,9 +106,13 @@ async fn a_bucket_keeps_lists_and_deletes_backups() -> anyhow::Result<()> {
     if std::env::var_os("METAFS_FULL").is_some() {
         let dir = tempfile::tempdir()?;
         let azurite = Azurite::start(dir.path()).await?;
+        let container = |name: &str| {
+            std::fs::write(dir.path().join("sasToken"), sas_token(Some(name))).expect("a token");
+            azurite.location_of(name)
+        };
         for credential in ["accountKey", "sasToken"] {
             println!("Azure with {credential}");
-            check_store(&|name| azurite.location_of(name), dir.path()).await?;
+            check_store(&container, dir.path()).await?;
             std::fs::remove_file(dir.path().join(credential))?;
         }
     }
