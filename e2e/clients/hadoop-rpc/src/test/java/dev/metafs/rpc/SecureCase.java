@@ -69,6 +69,8 @@ public abstract class SecureCase {
 
   FileSystem client(UserGroupInformation user, String scheme) throws Exception {
     URI uri = URI.create(scheme + "://" + Servers.NAMESERVICE);
+    // Clients of one context share their connections for contents, whatever their protection.
+    conf.set("dfs.client.context", UUID.randomUUID().toString());
     FileSystem client = as(user, () -> FileSystem.newInstance(uri, new Configuration(conf)));
     clients.add(client);
     return client;

@@ -91,6 +91,7 @@ public class SecureRefusalsTest extends SecureCase {
   @Test
   public void aWeakerProtectionOfDataTransfer() throws Exception {
     Path inline = writeInline();
+    reads(client(Kerberos.user("alice")), inline);
     conf.setInt("dfs.client.max.block.acquire.failures", 0);
     for (String protection : List.of("", "integrity")) {
       conf.set("dfs.data.transfer.protection", protection);
