@@ -62,6 +62,8 @@ async fn a_tree_a_version_and_a_file_of_an_emptied_trash_are_found_and_come_back
             ("--since 2026-03-01_14:30", "ambiguous"),
             ("--since 1h_ago --until 2h_ago", "later than"),
             ("restore tree", "must start with a slash"),
+            ("restore /tree --to other", "must start with a slash"),
+            ("restore 3 --user ann", "need a path"),
             ("restore /never", "no kept deletion"),
             ("restore 0", "is not kept"),
             ("restore 3 --path /tree/x", "does not contain"),
@@ -79,6 +81,13 @@ async fn a_tree_a_version_and_a_file_of_an_emptied_trash_are_found_and_come_back
             says(cluster, line, "is back").await?;
             ensure!(client.open(path).await? == content.as_bytes(), "{line}");
         }
+        // The trash's copy of a parent is newer than the deletion of the real directory.
+        client.create(&format!("{checkpoint}/tree/stale"), b"", false).await?;
+        for path in ["/tree", checkpoint] {
+            client.delete(path).await?;
+        }
+        fails(cluster, "restore /tree", "also in a trash").await?;
+        says(cluster, "restore 6 --path /tree", "1 file, 7 B").await?;
         eventually("the audit log", TIMEOUT, async || {
             let log = std::fs::read_to_string(cluster.server(0).log_file())?;
             let is_meant =
@@ -113,6 +122,7 @@ async fn many_deletions_come_back_at_once_and_a_release_takes_only_what_it_names
         for line in ["release --all --path /tree/f", "--until 1h_ago release --all"] {
             says(cluster, line, "Released 0").await?;
         }
+        says(cluster, "release --all --path /tree/f", "still kept in 1 larger").await?;
         says(cluster, "release --all --path /tmp", "Released 1").await?;
         says(cluster, "release 2", "Released 1").await?;
         ensure!(listed(cluster, "").await? == ["/data/7"]);

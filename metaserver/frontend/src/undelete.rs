@@ -2,7 +2,7 @@
 //!
 //! Nothing here checks permissions: only superusers may get the results.
 
-use metafs_namespace::undelete::{Kept, KeptFilter, KeptTotals, Release, Undelete};
+use metafs_namespace::undelete::{Kept, KeptFilter, KeptTotals, Release, Undelete, before_trash};
 use metafs_namespace::{ErrorKind, Failure, FsError, Mutation, Reply, RowsError, path};
 use metafs_types::{
     DeletedTree, DeletionSearch, Deletions, ReleaseRequest, Released, UndeleteRequest,
@@ -99,6 +99,7 @@ fn describe(Kept { id, deletion, expires_ms, path, owner, usage, .. }: Kept) -> 
     DeletedTree {
         id,
         part_of: Some(deletion.path).filter(|whole| *whole != path),
+        // In the trash, it would soon be deleted again.
         target: before_trash(&path).unwrap_or(&path).to_owned(),
         path,
         cause: deletion.cause,
@@ -110,25 +111,5 @@ fn describe(Kept { id, deletion, expires_ms, path, owner, usage, .. }: Kept) -> 
         directories: usage.directories,
         bytes: usage.length,
         space_bytes: usage.space,
-    }
-}
-
-/// Returns where a path in a trash came from. In the trash, it would soon be deleted again.
-fn before_trash(path: &str) -> Option<&str> {
-    let (_user, rest) = path.strip_prefix("/user/")?.split_once('/')?;
-    let in_trash = rest.strip_prefix(".Trash/")?;
-    Some(&in_trash[in_trash.find('/')?..])
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_path_inside_a_checkpoint_comes_from_elsewhere() {
-        assert_eq!(before_trash("/user/ann/.Trash/260301120000/a/b"), Some("/a/b"));
-        for path in ["/user/ann/.Trash/Current", "/user/ann/x/.Trash/Current/a", "/a/b"] {
-            assert_eq!(before_trash(path), None, "{path}");
-        }
     }
 }

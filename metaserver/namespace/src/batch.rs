@@ -351,11 +351,19 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         }
         let (first, restore_started) = (self.settings.is_none(), self.restore_state()?.is_some());
         self.state.admission = self.state.admission.with(settings, first, restore_started);
-        self.settings = Some(Arc::new(settings.clone()));
+        let former = self.settings.replace(Arc::new(settings.clone()));
         self.settings_changed = true;
         // Clients could not renew leases if the namespace was read-only until now. Besides, a
         // shorter limit must not end leases at once.
         self.state.leases_restarted_ms = self.state.time_ms;
-        Ok(Reply::Done)
+        let record = |batch: &mut Self| {
+            batch.record_retention(former.as_deref())?;
+            Ok(Reply::Done)
+        };
+        match self.housekeeping(record) {
+            // The rows must stay those of the backup or the export. The settings apply anyway.
+            Err(Failure::Fs(_)) => Ok(Reply::Done),
+            other => other,
+        }
     }
 }

@@ -56,7 +56,7 @@ pub struct KeptTotals {
     pub last_id: u64,
     /// No deletion up to this id is kept. Scans start after it, and so skip the removed rows.
     pub released_id: u64,
-    /// The retention at the latest deletion, ms.
+    /// The last retention that was set while something was kept, ms.
     pub last_retention_ms: i64,
 }
 
@@ -91,7 +91,7 @@ pub struct Undelete {
     /// The new path, which must not exist; `None`: the former one.
     pub target: Option<String>,
     /// Whether missing parents are created. Those that the kept tree has get their former owner,
-    /// group, mode and ACL. Others belong to the caller, with mode 755.
+    /// group, mode and ACL. Others belong to the caller, with mode 700.
     pub create_parents: bool,
 }
 
@@ -118,8 +118,8 @@ pub enum Release {
 /// Selects deletions. All conditions must hold.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KeptFilter {
-    /// Trees at or below this normal path, and trees that contain it. A checkpoint of a trash also
-    /// contains the paths that its files had before they were moved there.
+    /// Trees at or below this normal path, and trees that contain it. What was in a trash is also
+    /// found by its path [`before_trash`].
     pub path: Option<String>,
     /// The user who deleted.
     pub user: Option<String>,
@@ -150,6 +150,18 @@ pub struct KeptPage {
     pub entries: Vec<Kept>,
     /// The cursor of the next page; `None`: this is the last one.
     pub next: Option<u64>,
+}
+
+/// Returns the rest of a path after `/user/NAME/.Trash`. It is empty for the trash itself.
+pub(crate) fn within_trash(path: &str) -> Option<&str> {
+    let (_user, rest) = path.strip_prefix("/user/")?.split_once('/')?;
+    rest.strip_prefix(".Trash").filter(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// Returns where a path inside a checkpoint of a trash came from.
+pub fn before_trash(path: &str) -> Option<&str> {
+    let rest = within_trash(path)?.strip_prefix('/')?;
+    Some(&rest[rest.find('/')?..])
 }
 
 /// Checks a row of [`keys::table::KEPT`] that comes from an import or a backup.

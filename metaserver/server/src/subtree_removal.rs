@@ -113,7 +113,11 @@ pub async fn remove(
             biased;
             () = cancelled.cancelled() => Err(interrupted().into()),
             permit = limiter.acquire(&removal.caller.user) => {
-                let result = run(&server, &node, &removal, &cancelled).await;
+                let propose = |op| async { Ok(server.propose(op).await?.reply?) };
+                let walk = |check| {
+                    check_on_thread(node.clone(), check, removal.path.clone(), cancelled.clone())
+                };
+                let result = run(&removal, propose, walk).await;
                 drop(permit);
                 result
             }
@@ -127,25 +131,28 @@ fn interrupted() -> FsError {
     FsError::new(ErrorKind::Retriable, "The removal of a large tree was interrupted; retry")
 }
 
-async fn run(
-    server: &ServerState,
-    node: &Arc<Replica>,
+async fn run<P, W>(
     removal: &Removal,
-    cancelled: &CancellationToken,
-) -> Result<Reply, RemovalError> {
+    propose: impl Fn(Op) -> P,
+    walk: impl Fn(u64) -> W,
+) -> Result<Reply, RemovalError>
+where
+    P: Future<Output = Result<Reply, RemovalError>>,
+    W: Future<Output = Result<SubtreeVerdict, Failure>>,
+{
     let Removal { caller, mutation, call, path } = removal;
     let mut checked = None;
     for _ in 0..MAX_ATTEMPTS {
         let (caller, mutation) = (caller.clone(), mutation.clone());
         let op = Op::RemoveSubtree { check: checked, call: *call, caller, mutation };
-        let check = match server.propose(op).await?.reply? {
+        let check = match propose(op).await? {
             Reply::SubtreeCheckRequired { check: Some(check) } => check,
             reply => return Ok(reply),
         };
-        let verdict = check_on_thread(node.clone(), check, path.clone(), cancelled.clone()).await;
+        let verdict = walk(check).await;
         if !matches!(verdict, Ok(SubtreeVerdict::Allowed)) {
             // If this fails, the check ends when it is too old.
-            let _ = server.propose(Op::EndSubtreeCheck { check }).await;
+            let _ = propose(Op::EndSubtreeCheck { check }).await;
         }
         match verdict {
             Ok(SubtreeVerdict::Allowed) => checked = Some(check),
@@ -205,9 +212,69 @@ async fn check_on_thread(
 
 #[cfg(test)]
 mod tests {
+    use std::cell::{Cell, RefCell};
+    use std::future::ready;
+
     use futures::FutureExt as _;
+    use metafs_namespace::subtree::MAX_ENTRIES_IN_APPLY;
+    use metafs_namespace::{Batch, Command, MemoryRows, Settings};
 
     use super::*;
+
+    fn apply(rows: &mut MemoryRows, op: Op) -> Result<Reply, RemovalError> {
+        let mut batch = Batch::new(&*rows).unwrap();
+        let reply = batch.apply(&Command { time_ms: 0, op }).unwrap();
+        let changes = batch.finish().unwrap();
+        rows.apply(changes);
+        Ok(reply?)
+    }
+
+    /// Ann removes a large tree of another user, which is elsewhere during the first walk.
+    async fn remove_returning_tree(permission: u16) -> Result<Reply, RemovalError> {
+        let (rows, settings) = (RefCell::new(MemoryRows::default()), Settings::default());
+        let propose = |op| apply(&mut rows.borrow_mut(), op);
+        let change = |mutation| propose(Op::Client(settings.caller("hdfs"), mutation)).unwrap();
+        let rename = |src: &str, dst: &str| {
+            change(Mutation::Rename {
+                src: src.into(),
+                dst: dst.into(),
+                mode: RenameMode::NoReplace,
+            })
+        };
+        propose(Op::SetSettings(Box::default())).unwrap();
+        for number in 0..=MAX_ENTRIES_IN_APPLY {
+            let path = format!("/a/tree/{number}/x");
+            change(Mutation::Mkdirs {
+                path,
+                permission: 0o777,
+                unmasked: None,
+                create_parent: true,
+            });
+        }
+        change(Mutation::SetPermission { path: "/a/tree/99".into(), permission });
+        let (path, is_first) = ("/a/tree", Cell::new(true));
+        let walk = |check| {
+            let moved = is_first.take().then(|| rename(path, "/away"));
+            let verdict = check_subtree(&*rows.borrow(), check, path, &mut || true);
+            if moved.is_some() {
+                rename("/away", path);
+            }
+            ready(verdict)
+        };
+        let mutation = Mutation::Delete { path: path.into(), recursive: true };
+        let removal =
+            Removal { caller: settings.caller("ann"), mutation, call: None, path: path.into() };
+        let result = run(&removal, |op| ready(propose(op)), walk).await;
+        assert!(!is_first.get(), "the tree needs a walk");
+        result
+    }
+
+    #[tokio::test]
+    async fn a_tree_that_was_elsewhere_during_its_walk_is_walked_again() {
+        assert_eq!(remove_returning_tree(0o777).await.unwrap(), Reply::Bool(true));
+        let denied = remove_returning_tree(0o755).await.unwrap_err();
+        assert!(denied.to_string().contains("Permission denied: user=ann"), "{denied}");
+    }
 
     #[tokio::test]
     async fn a_user_has_one_walk_at_a_time_and_others_are_not_delayed() {

@@ -32,7 +32,7 @@ impl Options {
             self.all || wanted == DeletionSearch::default(),
             "an id releases a whole deletion; --path, --user, --since and --until need --all"
         );
-        let mut count = 0;
+        let (mut count, mut parts) = (0, 0);
         let mut release = async |request| {
             let released = leader.release_deletions(request).await;
             let released = released.with_context(|| format!("stopped after releasing {count}"))?;
@@ -55,9 +55,15 @@ impl Options {
             }
             if tree.part_of.is_none() {
                 release(ReleaseRequest::Id(tree.id)).await?;
+            } else {
+                parts += 1;
             }
         }
-        let text = format!("Released {}.\n", counted(count, "deletion"));
-        output.show(&json!({"deletions": count}), text)
+        let mut text = format!("Released {}.\n", counted(count, "deletion"));
+        if parts > 0 {
+            let larger = counted(parts, "larger deletion");
+            text += &format!("The path is still kept in {larger}. An id releases all of one.\n");
+        }
+        output.show(&json!({"deletions": count, "keptInLarger": parts}), text)
     }
 }

@@ -7,7 +7,7 @@ use metafs_admin_api::{
 };
 use serde_json::json;
 
-use super::search::{Search, set_path};
+use super::search::{Search, absolute, set_path};
 use super::text::{self, counted, visible};
 use crate::output::Output;
 use crate::progress::Progress;
@@ -20,7 +20,7 @@ pub(super) struct Options {
     /// Bring it back under this path instead, which must not exist.
     #[arg(long, value_name = "PATH", conflicts_with = "all")]
     to: Option<String>,
-    /// Create the missing directories above it.
+    /// Create the missing directories above it. Those that were not deleted with it get mode 700.
     #[arg(short, long)]
     parents: bool,
     /// Bring back all deletions that match, as after `rm -r /data/*`. This needs `--since`.
@@ -37,6 +37,7 @@ impl Options {
         output: Output,
     ) -> anyhow::Result<String> {
         let Self { what, to, parents: create_parents, all } = self;
+        let to = to.map(absolute).transpose()?;
         let id = what.as_deref().and_then(|what| what.parse().ok());
         set_path(&mut wanted, what.filter(|_| id.is_none()))?;
         if all {
@@ -44,6 +45,11 @@ impl Options {
             ensure!(wanted.since_ms.is_some(), "--all needs --since, such as --since '1h ago'");
             return restore_all(leader, wanted, create_parents, progress, output).await;
         }
+        ensure!(
+            id.is_none()
+                || (wanted.user.is_none() && wanted.since_ms.or(wanted.until_ms).is_none()),
+            "an id names one deletion; --user, --since and --until need a path"
+        );
         let request = match (id, wanted.path.clone()) {
             (Some(id), path) => UndeleteRequest { id, path, target: to, create_parents },
             (None, Some(given)) => {
@@ -58,7 +64,15 @@ impl Options {
             }
             None => error.into(),
         })?;
-        output.show(&tree, text::restored(&tree))
+        output.show(&tree, text::restored(&tree) + parents_note(create_parents))
+    }
+}
+
+fn parents_note(create_parents: bool) -> &'static str {
+    if create_parents {
+        "Check the owners and modes of new parents: they may be private.\n"
+    } else {
+        ""
     }
 }
 
@@ -76,6 +90,9 @@ async fn latest(
     let (mut search, mut below) = (Search::new(leader, wanted), 0);
     while let Some(tree) = search.next().await? {
         if tree.path == path || tree.target == path {
+            if tree.path != path && tree.directories > 0 {
+                check_only_in_trash(search, &tree).await?;
+            }
             return Ok(tree);
         }
         below += 1;
@@ -83,6 +100,20 @@ async fn latest(
     ensure!(below > 0, "no kept deletion of {path} matches");
     let below = counted(below, "deletion");
     bail!("{path} itself is not kept, but {below} below it; add --all --since TIME for these")
+}
+
+/// A trash also has a directory for each parent of a file in it. Such a one must not hide the
+/// deletion of the real directory.
+async fn check_only_in_trash(mut older: Search<'_>, trashed: &DeletedTree) -> anyhow::Result<()> {
+    while let Some(tree) = older.next().await? {
+        ensure!(
+            tree.path != trashed.target,
+            "{} was deleted, and was also in a trash. Choose with `restore ID --path PATH`:\n{}",
+            visible(&trashed.target),
+            text::list(&[trashed.clone(), tree]).trim_end()
+        );
+    }
+    Ok(())
 }
 
 /// The newest comes first. So a directory is back before what was deleted from it earlier.
@@ -112,5 +143,6 @@ async fn restore_all(
     let done = format!("{} with {}", counted(deletions, "deletion"), counted(files, "file"));
     ensure!(refused == 0, "brought back {done}, but not {refused} more");
     ensure!(deletions > 0, "no kept deletion matches");
-    output.show(&json!({"deletions": deletions, "files": files}), format!("Brought back {done}.\n"))
+    let text = format!("Brought back {done}.\n{}", parents_note(create_parents));
+    output.show(&json!({"deletions": deletions, "files": files}), text)
 }

@@ -7,6 +7,7 @@ use metafs_namespace::path;
 use metafs_types::moment;
 
 #[derive(Args, Debug)]
+#[command(next_help_heading = "Filters")]
 pub(super) struct Filter {
     /// Only what was at or below this path. It is also found inside a deleted directory.
     #[arg(long, global = true)]
@@ -38,9 +39,13 @@ impl Filter {
 pub(super) fn set_path(wanted: &mut DeletionSearch, given: Option<String>) -> anyhow::Result<()> {
     let Some(given) = given else { return Ok(()) };
     ensure!(wanted.path.is_none(), "give the path only once");
-    ensure!(given.starts_with('/'), "the path {given:?} must start with a slash");
-    wanted.path = Some(path::normalize(given)?);
+    wanted.path = Some(absolute(given)?);
     Ok(())
+}
+
+pub(super) fn absolute(given: String) -> anyhow::Result<String> {
+    ensure!(given.starts_with('/'), "the path {given:?} must start with a slash");
+    Ok(path::normalize(given)?)
 }
 
 /// The matching deletions, newest first. Those after its first request are not included.

@@ -10,6 +10,7 @@ use crate::keys::{self, table};
 use crate::permission::check_superuser;
 use crate::reply::Reply;
 use crate::rows::Rows;
+use crate::settings::Settings;
 use crate::undelete::{
     Deletion, DeletionCause, KEPT_PARENT, KeptTotals, Release, TEMPORARY_PREFIX,
 };
@@ -46,6 +47,19 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.overlay.new_raw(&keys::deletion(totals.last_id), keys::encode(&deletion)?);
         self.overlay.edit(inode.id)?.parent = KEPT_PARENT;
         self.take_from_writer(inode)
+    }
+
+    /// Stores the retention after a change of the settings, for later ones that have none.
+    pub(crate) fn record_retention(&mut self, former: Option<&Settings>) -> Result<(), RowsError> {
+        let totals = kept_trees::totals(self)?;
+        if totals.deletions == 0 {
+            return Ok(());
+        }
+        // They differ after an import or a restore.
+        let last_retention_ms = totals.last_retention_ms.max(totals.retention_ms(former));
+        let retention_ms =
+            KeptTotals { last_retention_ms, ..totals }.retention_ms(self.settings.as_deref());
+        self.edit_kept_totals(|totals| totals.last_retention_ms = retention_ms).map(drop)
     }
 
     /// Takes the files that are in kept trees from their writers, who can no longer close them.

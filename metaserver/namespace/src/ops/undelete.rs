@@ -17,7 +17,8 @@ use crate::rows::Rows;
 use crate::undelete::Undelete;
 use crate::usage::{Delta, verify_quota, verify_total};
 
-const PARENT_MODE: Mode = (0o755, None);
+/// A parent whose former rights are unknown may have been all that protected the tree.
+const PARENT_MODE: Mode = (0o700, None);
 
 /// Checks that `inode` can get the path `to`. Returns the number of missing parents.
 fn verify_target(

@@ -4,31 +4,35 @@ use super::View;
 use crate::blocks::RECOVERY_HOLDER;
 use crate::error::{Failure, RowsError};
 use crate::keys::{self, table};
-use crate::resolve::Committed;
+use crate::resolve::{Committed, Tree};
 use crate::rows::Rows;
-use crate::undelete::{Deletion, Kept, KeptFilter, KeptPage, KeptTotals};
+use crate::undelete::{
+    Deletion, Kept, KeptFilter, KeptPage, KeptTotals, before_trash, within_trash,
+};
 use crate::{kept_trees, path};
 
 /// Rows can only be scanned forwards. So a listing steps backwards by so many ids at a time.
+/// Their keys differ only in the last byte.
 const WINDOW: u64 = 256;
 /// A page ends after about so many scanned rows, because writes wait for it.
 const MAX_COST: u64 = 16 * 1024;
 /// Looking up an inode takes about as long as scanning so many rows.
 const LOOKUP_COST: u64 = 8;
+/// Limit of the checkpoints that are searched in a trash that was deleted as a whole.
+const MAX_CHECKPOINTS: usize = 1024;
 
-/// The former path of what `filter` asks for in a deletion. The tree may not have that path.
-fn wanted_path(filter: &KeptFilter, deletion: &Deletion) -> Option<String> {
-    if filter.user.as_ref().is_some_and(|user| *user != deletion.user) {
-        return None;
-    }
-    let (wanted, top) = (filter.path.as_deref().unwrap_or("/"), deletion.path.as_str());
-    if path::starts_with(top, wanted) {
-        Some(top.to_owned())
-    } else if path::starts_with(wanted, top) {
-        Some(wanted.to_owned())
-    } else {
-        path::parent(top)?.ends_with("/.Trash").then(|| format!("{top}{wanted}"))
-    }
+/// The former path of what is at or below `wanted` in the tree `top`, which may not have that path.
+fn wanted_path(wanted: &str, top: &str) -> Option<String> {
+    let seen_at = |place: &str| {
+        if path::starts_with(place, wanted) {
+            return Some(top.to_owned());
+        }
+        path::starts_with(wanted, place).then(|| format!("{top}{}", &wanted[place.len()..]))
+    };
+    seen_at(top).or_else(|| {
+        within_trash(top).filter(|rest| !rest.is_empty())?;
+        seen_at(before_trash(top).unwrap_or_default())
+    })
 }
 
 impl<R: Rows + ?Sized> View<'_, R> {
@@ -50,7 +54,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
             return Ok(None);
         };
         let path = path.unwrap_or(&deletion.path).to_owned();
-        Ok(self.describe(&self.kept_totals()?, id, deletion, path)?)
+        Ok(self.describe(&self.kept_totals()?, id, &deletion, path)?)
     }
 
     /// Lists up to `limit` deletions, newest first, with bounded work. `cursor` comes from the page
@@ -76,15 +80,20 @@ impl<R: Rows + ?Sized> View<'_, R> {
         }
         let (mut entries, mut cost) = (Vec::new(), 0);
         while first < end && cost < MAX_COST {
-            let start = end.saturating_sub(WINDOW).max(first);
+            let start = ((end - 1) / WINDOW * WINDOW).max(first);
             for (id, deletion) in self.deletions(start, end, usize::MAX)?.into_iter().rev() {
-                let Some(path) = wanted_path(filter, &deletion) else { continue };
-                if entries.len() >= limit.max(1) || cost >= MAX_COST {
+                let paths = self.wanted_paths(filter, &deletion)?;
+                if !paths.is_empty() && (entries.len() >= limit.max(1) || cost >= MAX_COST) {
                     return Ok(KeptPage { entries, next: Some(id + 1) });
                 }
-                let levels = path::components(&path[deletion.path.len()..]).count() as u64;
-                cost += LOOKUP_COST * (1 + levels);
-                entries.extend(self.describe(&totals, id, deletion, path)?);
+                for path in paths {
+                    let levels = path::components(&path[deletion.path.len()..]).count() as u64;
+                    cost += LOOKUP_COST * (1 + levels);
+                    if let Some(kept) = self.describe(&totals, id, &deletion, path)? {
+                        entries.push(kept);
+                        break;
+                    }
+                }
             }
             cost += WINDOW;
             end = start;
@@ -151,6 +160,26 @@ impl<R: Rows + ?Sized> View<'_, R> {
         open.into_iter().filter_map(if_kept).collect()
     }
 
+    /// The paths at which a deletion may have what `filter` asks for, the newest first.
+    fn wanted_paths(
+        &self,
+        filter: &KeptFilter,
+        deletion: &Deletion,
+    ) -> Result<Vec<String>, RowsError> {
+        if filter.user.as_ref().is_some_and(|user| *user != deletion.user) {
+            return Ok(Vec::new());
+        }
+        let (wanted, top) = (filter.path.as_deref().unwrap_or("/"), deletion.path.as_str());
+        let path = wanted_path(wanted, top);
+        if path.is_some() || within_trash(top) != Some("") {
+            return Ok(Vec::from_iter(path));
+        }
+        // Their names are times, which `Current` follows.
+        let checkpoints = Committed(self.rows).entries(deletion.inode, b"", MAX_CHECKPOINTS)?;
+        let names = checkpoints.iter().rev().map(|(name, _)| String::from_utf8_lossy(name));
+        Ok(names.map(|name| format!("{top}/{name}{wanted}")).collect())
+    }
+
     fn expiry_ms(&self, totals: &KeptTotals, deleted_ms: i64) -> i64 {
         deleted_ms.saturating_add(totals.retention_ms(self.settings.as_deref()))
     }
@@ -159,14 +188,14 @@ impl<R: Rows + ?Sized> View<'_, R> {
         &self,
         totals: &KeptTotals,
         id: u64,
-        deletion: Deletion,
+        deletion: &Deletion,
         path: String,
     ) -> Result<Option<Kept>, RowsError> {
-        let part = kept_trees::find(&mut Committed(self.rows), &deletion, &path)?;
+        let part = kept_trees::find(&mut Committed(self.rows), deletion, &path)?;
         Ok(part.map(|part| Kept {
             id,
             expires_ms: self.expiry_ms(totals, deletion.time_ms),
-            deletion,
+            deletion: deletion.clone(),
             path,
             kind: part.inode.kind(),
             owner: part.inode.owner.to_string(),
@@ -194,7 +223,10 @@ impl<R: Rows + ?Sized> View<'_, R> {
         limit: usize,
     ) -> Result<Vec<(u64, Deletion)>, RowsError> {
         let mut found = Vec::new();
-        self.scan_while(&[table::KEPT], &keys::deletion(start), |key, value| {
+        // Only the prefix keeps the store from passing all removed rows after the range.
+        let (first, last) = (keys::deletion(start), keys::deletion(end - 1));
+        let shared = first.iter().zip(&last).take_while(|(a, b)| a == b).count();
+        self.scan_while(&first[..shared], &first, |key, value| {
             let Some(id) = keys::trailing_id(key).filter(|id| *id < end) else { return Ok(false) };
             found.push((id, keys::decode(key, value)?));
             Ok(found.len() < limit)

@@ -40,6 +40,13 @@ fn recorded_commands_have_the_recorded_results_in_each_format() {
 }
 
 #[test]
+fn commands_about_kept_trees_have_the_recorded_results() {
+    let history =
+        crate::undelete::history().map(|command| metafs_format::encode(&command).unwrap());
+    assert_eq!(digest(Format::V4, &[history.collect()]), 2700524232174789022);
+}
+
+#[test]
 fn commands_about_tokens_have_the_recorded_results() {
     let history = crate::tokens::history().map(|command| metafs_format::encode(&command).unwrap());
     assert_eq!(digest(Format::V4, &[history.collect()]), 13779179459298756790);

@@ -1,12 +1,19 @@
 //! Tests how deleted trees are kept, listed, brought back and released.
 
+use std::cell::Cell;
+use std::ops::{Bound, ControlFlow};
+
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::{BlockOp, CreateOptions, IfExists, QuotaChange, RenameMode};
 use metafs_namespace::inode::{ROOT, Usage};
 use metafs_namespace::keys::{self, table};
 use metafs_namespace::settings::{Hours, UndeleteSettings};
-use metafs_namespace::undelete::{DeletionCause, Kept, KeptFilter, Release, Undelete};
-use metafs_namespace::{Batch, Command, ErrorKind, Format, Mutation, Op, Reply, Settings, survey};
+use metafs_namespace::undelete::{
+    DeletionCause, Kept, KeptFilter, Release, Undelete, before_trash,
+};
+use metafs_namespace::{
+    Batch, Command, ErrorKind, Format, Mutation, Op, Reply, Rows, RowsError, Settings, View, survey,
+};
 use proptest::prelude::*;
 
 use crate::blocks::{self, added};
@@ -25,6 +32,10 @@ fn keeping_with(settings: Settings) -> Fs {
     let mut fs = Fs::formed(Some(Format::V4), Settings { undelete: retention(1), ..settings });
     fs.apply(Op::CreateBlockPool(Box::new(block_pool()))).unwrap();
     fs
+}
+
+fn set_retention(fs: &mut Fs, undelete: Option<UndeleteSettings>) {
+    fs.apply(Op::SetSettings(Box::new(Settings { undelete, ..fs.settings.clone() }))).unwrap();
 }
 
 fn keeping() -> Fs {
@@ -170,6 +181,25 @@ fn a_part_comes_back_below_parents_with_their_former_rights() {
 }
 
 #[test]
+fn a_parent_whose_rights_are_unknown_exposes_nothing() {
+    let mut fs = keeping();
+    // The default ACL grants all to the user "0".
+    fs.must(modify_acl("/", default_entries(1, 1)));
+    fs.must(put("/private/f", "secret"));
+    fs.must(chmod("/private", 0o700));
+    fs.must(delete("/private/f", false));
+    fs.must(delete("/private", false));
+    fs.must(undelete_part(1, "/private/f"));
+    let may_read = |fs: &Fs| {
+        let read = |user| fs.view().read(&fs.settings.caller(user), "/private/f", 0, None).is_ok();
+        ["eve", "0"].map(read)
+    };
+    assert_eq!(may_read(&fs), [false; 2]);
+    fs.must(chmod("/private", 0o755));
+    assert_eq!(may_read(&fs), [true; 2]);
+}
+
+#[test]
 fn a_refused_undelete_or_release_changes_nothing() {
     use ErrorKind::*;
     let mut fs = with_tree();
@@ -228,6 +258,72 @@ fn a_listing_finds_trees_by_path_user_and_time() {
 }
 
 #[test]
+fn only_a_path_inside_a_checkpoint_comes_from_elsewhere() {
+    assert_eq!(before_trash("/user/ann/.Trash/260301120000/a/b"), Some("/a/b"));
+    for path in [
+        "/user/ann/.Trash/Current",
+        "/user/ann/x/.Trash/Current/a",
+        "/user/ann/.Trash2/a/b",
+        "/a/b",
+    ] {
+        assert_eq!(before_trash(path), None, "{path}");
+    }
+}
+
+#[test]
+fn a_file_is_found_by_its_first_path_however_the_trash_was_emptied() {
+    let trash = |rest: &str| format!("/user/ann/.Trash{rest}");
+    for deleted in ["", "/260102", "/260102/a", "/260102/a/f"] {
+        let mut fs = keeping();
+        for file in ["/260101/a/f", "/260102/a/f", "/Current/b"] {
+            fs.must(put(&trash(file), ""));
+        }
+        fs.must(delete(&trash(deleted), true));
+        let paths = Vec::from_iter(list(&fs, &at("/a/f")).into_iter().map(|kept| kept.path));
+        assert_eq!(paths, [trash("/260102/a/f")], "{deleted}");
+        assert_eq!(["/a", "/ab", "/a/g"].map(|path| list(&fs, &at(path)).len()), [1, 0, 0]);
+    }
+}
+
+/// Counts the removed rows that scans pass, as those of RocksDB do until a compaction.
+struct Tombstones<'a> {
+    before: &'a dyn Rows,
+    now: &'a dyn Rows,
+    passed: Cell<usize>,
+}
+
+impl Rows for Tombstones<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<bytes::Bytes>, RowsError> {
+        self.now.get(key)
+    }
+
+    fn scan(
+        &self,
+        prefix: &[u8],
+        from: Bound<&[u8]>,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<(), RowsError> {
+        self.before.scan(prefix, from, &mut |key, _| {
+            let value = self.get(key).unwrap();
+            self.passed.set(self.passed.get() + usize::from(value.is_none()));
+            value.map_or(ControlFlow::Continue(()), |value| visit(key, &value))
+        })
+    }
+}
+
+#[test]
+fn a_listing_passes_each_released_deletion_once() {
+    let mut fs = keeping();
+    delete_many(&mut fs, 2001);
+    let (before, hdfs) = (fs.rows.clone(), fs.hdfs());
+    let release = |id| Op::Client(hdfs.clone(), Mutation::Release(Release::One(id)));
+    fs.apply_all((2..=2001).map(release));
+    let rows = Tombstones { before: &before, now: &fs.rows, passed: Cell::new(0) };
+    let page = View::new(&rows).unwrap().list_kept(&at("/"), None, 9).unwrap();
+    assert_eq!((page.entries.len(), rows.passed.get()), (1, 2000));
+}
+
+#[test]
 fn many_deletions_are_listed_and_released_in_bounded_steps() {
     let mut fs = keeping();
     delete_many(&mut fs, 600);
@@ -253,7 +349,7 @@ fn a_tree_expires_with_the_present_retention_and_not_early_without_one() {
         let mut fs = with_tree();
         fs.must(delete("/t", true));
         let due = fs.now + hours * HOUR_MS;
-        fs.apply(Op::SetSettings(Box::new(Settings { undelete, ..fs.settings.clone() }))).unwrap();
+        set_retention(&mut fs, undelete);
         assert_eq!(fs.view().next_kept_expiry_ms().unwrap(), Some(due));
         for (now, left) in [(due - 1, 1), (due, 0)] {
             fs.now = now;
@@ -263,6 +359,31 @@ fn a_tree_expires_with_the_present_retention_and_not_early_without_one() {
         check_all(&mut fs);
         assert_eq!((tree_rows(&fs), fs.view().next_kept_expiry_ms().unwrap()), (vec![], None));
     }
+}
+
+#[test]
+fn a_raised_retention_outlasts_its_setting() {
+    let mut source = with_tree();
+    source.must(delete("/t", true));
+    let due = Some(source.now + 720 * HOUR_MS);
+    let mut imported = Fs::of_format_4();
+    set_retention(&mut imported, retention(720));
+    imported.import(&source);
+    set_retention(&mut source, retention(720));
+    for mut fs in [restore::restored(&source), imported, source] {
+        set_retention(&mut fs, None);
+        assert_eq!(fs.view().next_kept_expiry_ms().unwrap(), due);
+    }
+}
+
+#[test]
+fn a_new_retention_changes_no_row_of_a_running_restore() {
+    let mut source = with_tree();
+    source.must(delete("/t", true));
+    let mut fs = restore::loaded(&source);
+    set_retention(&mut fs, retention(720));
+    assert_eq!(fs.view().settings().unwrap().undelete, retention(720));
+    assert_eq!(fs.view().kept_totals().unwrap(), source.view().kept_totals().unwrap());
 }
 
 #[test]
@@ -326,6 +447,27 @@ fn format_3_refuses_the_setting_and_the_commands() {
         let error = fs.apply(op).unwrap_err();
         assert!(error.message.starts_with("undelete needs format"), "{error}");
     }
+}
+
+/// Commands whose results `rules.rs` records. They are ten minutes apart.
+pub fn history() -> impl Iterator<Item = Command> {
+    let set = |undelete| Op::SetSettings(Box::new(Settings { undelete, ..Settings::default() }));
+    let client = |mutation| Op::Client(Settings::default().caller("hdfs"), mutation);
+    let mutations = [
+        put("/p/t/a/f", "1"),
+        put("/g", "2"),
+        rename("/g", "/p/t/a/f", RenameMode::Overwrite),
+        Mutation::Create { path: "/p/t/open".into(), options: options(), holder: "c".into() },
+        delete("/p/t", true),
+        delete("/p", false),
+        undelete_part(2, "/p/t/a/f"),
+        undelete(2),
+        Mutation::Release(Release::One(3)),
+    ];
+    let close = Op::CloseKept { files: Vec::from_iter(ROOT..ROOT + 9) };
+    let end = [Op::ExpireKept, close, set(retention(9)), set(None), Op::ExpireKept];
+    let ops = [set(retention(1))].into_iter().chain(mutations.map(client)).chain(end);
+    ops.zip(0..).map(|(op, step)| Command { time_ms: step * 600_000, op })
 }
 
 /// Chooses an operation on what is kept.

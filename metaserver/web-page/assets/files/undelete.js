@@ -20,7 +20,8 @@ const summary = (tree) =>
   );
 
 /** @param {HTMLElement} box */
-const parentsLabel = (box) => h("label", { class: "check" }, box, "Create missing parents");
+const parentsLabel = (box) =>
+  h("label", { class: "check" }, box, "Create missing parents (private, if their mode is lost)");
 
 /** @param {DeletedTree} tree */
 export async function undelete(tree) {
