@@ -7,6 +7,10 @@ use tokio_rustls::rustls::pki_types::UnixTime;
 use tokio_rustls::rustls::{self, CertificateError};
 use x509_parser::time::ASN1Time;
 
+/// The keys that the provider of rustls supports.
+pub(crate) const KEY_TYPES: &str =
+    "RSA with 2048, 3072 or 4096 bits, ECDSA with P-256 or P-384, or Ed25519";
+
 /// Why a certificate cannot be used or issued. No message has a part of a private key.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Error {
@@ -62,6 +66,14 @@ fn of_certificate(error: &CertificateError) -> Error {
         }
         InvalidPurposeContext { required, .. } => {
             format!("the certificate does not allow {required}")
+        }
+        UnsupportedSignatureAlgorithmContext { .. } => format!(
+            "the certificate has an unsupported signature: its authorities need {KEY_TYPES}, and \
+             no SHA-1"
+        ),
+        // rustls does not export the type of this cause.
+        Other(cause) if cause.to_string() == "CaUsedAsEndEntity" => {
+            "the certificate is that of an authority (isCA): use one that it has signed".into()
         }
         error => format!("the certificate is invalid: {error}"),
     })

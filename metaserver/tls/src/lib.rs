@@ -7,6 +7,8 @@
 //! Several clusters may share an authority. So a peer belongs to the cluster only if its
 //! certificate is also valid for one of the cluster's names. See `docs/adr/0062-tls.md`.
 
+#[cfg(test)]
+mod cert_manager_tests;
 mod description;
 mod endpoint;
 mod error;

@@ -15,7 +15,7 @@ use tokio_rustls::rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::{self, RootCertStore};
 
-use crate::error::Error;
+use crate::error::{Error, KEY_TYPES};
 
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
@@ -90,7 +90,11 @@ impl Parsed {
         let key = PrivateKeyDer::from_pem_slice(pem.key.as_bytes()).map_err(|_| {
             Error::Invalid("the key file has no private key in PEM without a password".into())
         })?;
-        let own = Arc::new(CertifiedKey::from_der(chain, key, &PROVIDER)?);
+        let key = PROVIDER.key_provider.load_private_key(key).map_err(|_| {
+            Error::Invalid(format!("the private key is damaged or unsupported: use {KEY_TYPES}"))
+        })?;
+        let own = Arc::new(CertifiedKey::new(chain, key));
+        own.keys_match()?;
         let mut roots = RootCertStore::empty();
         for authority in certificates(&pem.authorities, "the CA file")? {
             let damaged = |error| Error::Invalid(format!("the CA file is damaged: {error}"));

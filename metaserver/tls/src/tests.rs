@@ -7,7 +7,7 @@ use tokio::net::{TcpListener, TcpStream};
 use crate::*;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
-const HOST: &str = "a.lake.test";
+pub const HOST: &str = "a.lake.test";
 
 fn authority() -> Issued {
     issue_authority("lake", SystemTime::now(), DAY * 30).unwrap()
@@ -22,7 +22,7 @@ fn pem(ca: &Issued, host: &str) -> Pem {
     pem_at(ca, host, Usage::Member, SystemTime::now())
 }
 
-fn tls(pem: &Pem) -> Tls {
+pub fn tls(pem: &Pem) -> Tls {
     Tls::new(pem, &[HOST.into(), "peer.test".into()], Mode::Require).unwrap()
 }
 
@@ -33,7 +33,7 @@ async fn sockets() -> (TcpStream, TcpStream) {
 }
 
 /// Returns the binding or the error, of the client and of the server.
-async fn handshake(client: &Tls, server: &Tls) -> [Result<Vec<u8>, String>; 2] {
+pub async fn handshake(client: &Tls, server: &Tls) -> [Result<Vec<u8>, String>; 2] {
     let (a, b) = sockets().await;
     let connecting = async { client.connect_member(a, "127.0.0.1").await?.binding() };
     let (a, b) = tokio::join!(connecting, async { server.accept_member(b).await?.binding() });
