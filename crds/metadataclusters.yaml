@@ -1754,7 +1754,7 @@ spec:
                     pattern: ^[^\s/:]+$
                     type: string
                   users:
-                    description: Users and their groups. A user that is not listed is in one group, which has the user's name.
+                    description: Users and their groups. A user that is not listed is in one group, which has the user's name, unless spec.security.ldap is set.
                     items:
                       description: A user and its groups.
                       properties:
@@ -2760,7 +2760,7 @@ spec:
                     - principal
                     type: object
                   ldap:
-                    description: An LDAP server with the groups of users. They add to those in spec.permissions.
+                    description: An LDAP server with the groups of users. They add to those in spec.permissions. A user who is not listed there no longer has the group of their own name.
                     properties:
                       baseDn:
                         description: Where users are searched.

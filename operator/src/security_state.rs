@@ -15,6 +15,8 @@ pub struct SecurityState {
     pub stage: TlsStage,
     /// The authorities that clients must trust, in PEM.
     pub authorities: String,
+    /// The accepted spec or an existing pod is without a KDC, and relies on the NetworkPolicies.
+    pub needs_policies: bool,
     /// Why the declared security is not accepted.
     pub problem: Option<Problem>,
     /// A change that waits until the pods have their new files.

@@ -26,7 +26,7 @@ pub struct Permissions {
     pub supergroup: String,
 
     /// Users and their groups. A user that is not listed is in one group, which has the user's
-    /// name.
+    /// name, unless spec.security.ldap is set.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 2000))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]

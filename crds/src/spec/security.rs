@@ -76,7 +76,8 @@ pub struct Security {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub block_tokens: Option<BlockTokens>,
 
-    /// An LDAP server with the groups of users. They add to those in spec.permissions.
+    /// An LDAP server with the groups of users. They add to those in spec.permissions. A user who
+    /// is not listed there no longer has the group of their own name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ldap: Option<Ldap>,
 }

@@ -109,8 +109,13 @@ pub async fn apply(
     let client = &applier.client;
     let mut applied = AppliedObjects::default();
     applied.record(applier.ensure(upgrade_record).await)?;
+    let policy = apply_policy(applier, cluster, &cluster.name, network_policy.as_ref()).await;
+    let is_exposed = policy.is_err() && cluster.security.spec.is_without_kdc();
+    applied.record(policy)?;
+    // A container that restarts reads the new configuration, also in a pod of the former template.
+    let config = if is_exposed { Ok(()) } else { applier.ensure(config).await };
     // No pod may run with an account or a configuration that others made.
-    let pod_objects = [applier.ensure(service_account).await, applier.ensure(config).await];
+    let pod_objects = [applier.ensure(service_account).await, config];
     let has_foreign =
         pod_objects.iter().any(|result| matches!(result, Err(Error::ForeignObject { .. })));
     pod_objects.into_iter().try_for_each(|result| applied.record(result))?;
@@ -118,11 +123,10 @@ pub async fn apply(
     for service in [members, client_service, active, observers] {
         applied.record(applier.ensure(service).await)?;
     }
-    applied.record(apply_policy(applier, cluster, &cluster.name, network_policy.as_ref()).await)?;
     applied.record(applier.ensure(disruption_budget).await)?;
     applied.resize_error = resize::resize_claims(client, cluster, fetched).await?;
     apply_credentials(applier, cluster, fetched, &mut applied).await?;
-    if has_foreign {
+    if has_foreign || is_exposed {
         applied.voter_set.clone_from(&fetched.voter_set);
         applied.read_replica_set.clone_from(&fetched.read_replica_set);
         return Ok(applied);

@@ -16,10 +16,10 @@ use super::metadata::metadata;
 use crate::names;
 use crate::validate::ValidatedCluster;
 
-/// Builds the NetworkPolicy. Returns `None` if `spec.access.networkPolicy` is false.
+/// Builds the NetworkPolicy. Returns `None` if the cluster neither wants nor needs one.
 pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
     let Access { network_policy, clients, monitoring } = &cluster.access;
-    if !network_policy {
+    if !network_policy && !cluster.security.needs_policies {
         return None;
     }
     let members = pods_with(names::cluster_selector(&cluster.name));

@@ -28,6 +28,10 @@ pub const FILES_VERSION: &str = "metafs.dev/security-files";
 pub const SECURITY_HASH: &str = "metafs.dev/security-hash";
 /// Pod annotation with a hash of how servers and DataNodes authenticate, if they do.
 pub const AUTHENTICATION: &str = "metafs.dev/authentication";
+/// Annotation of a pod with ports that only its NetworkPolicy protects.
+pub const WITHOUT_KDC: &str = "metafs.dev/without-kdc";
+/// Pod annotation with the name of the file that has the server's password for LDAP.
+pub const LDAP_PASSWORD_FILE: &str = "metafs.dev/ldap-password-file";
 /// Pod annotation with the server's [`crate::security_state::TlsStage`].
 pub const TLS_STAGE: &str = "metafs.dev/tls";
 /// Annotation of a Secret whose key or authority changes in steps, with the time of the last one.

@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::jiff::Timestamp;
 use k8s_openapi::jiff::fmt::rfc2822::DateTimeParser;
 use kube::ResourceExt;
-use metafs_admin_api::{ClusterKey, SecurityProblem, SecurityReason};
+use metafs_admin_api::{ClusterKey, Credentials, SecurityProblem, SecurityReason};
 
 use super::admin::{AdminClients, STATUS_TIMEOUT};
 use crate::build::security::pods::{authentication, server_hash};
@@ -89,7 +89,7 @@ fn clock_skew(http_date: &[u8], now: Timestamp) -> Option<SecurityProblem> {
     })
 }
 
-/// Whether a change of the key or the authority has taken a step that each ready server has loaded.
+/// Whether a change of the key or the authority has taken a step that the servers have loaded.
 pub async fn is_step_delivered(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> bool {
     let mut secrets = fetched.secret.iter().chain(fetched.security.values());
     if !secrets.any(|secret| secret.annotations().contains_key(names::LAST_STEP)) {
@@ -102,22 +102,70 @@ pub async fn is_step_delivered(cluster: &ValidatedCluster, fetched: &FetchedObje
     let pem = fetched.server_pem(&cluster.name);
     let (chain, authorities) = (fingerprints(&pem.certificate), fingerprints(&pem.authorities));
     let admin = &AdminClients::new(cluster, fetched);
-    let answers = join_all(fetched.ready_pods().map(|pod| async move {
-        admin.client(&pod.name_any(), STATUS_TIMEOUT).ok()??.credentials().await.ok()
-    }));
-    answers.await.into_iter().all(|loaded| {
-        loaded.is_some_and(|loaded| {
-            let mut tls = loaded.tls.iter();
-            loaded.keys == keys
-                && !loaded.resealing
-                && tls.all(|tls| chain.contains(&tls.certificate) && tls.authorities == authorities)
-        })
+    let is_current = &|loaded: Credentials| {
+        let mut tls = loaded.tls.iter();
+        loaded.keys == keys
+            && !loaded.resealing
+            && tls.all(|tls| chain.contains(&tls.certificate) && tls.authorities == authorities)
+    };
+    all_have_loaded(fetched, |pod| async move {
+        admin.client(&pod, STATUS_TIMEOUT).ok()??.credentials().await.ok().map(is_current)
     })
+    .await
+}
+
+/// `ask` returns whether the server in a pod has the present files, or `None` without an answer.
+///
+/// A server that is not ready may be needed for the next quorum, so its answer counts too. It may
+/// be silent, because it reads the present files when it starts. But one server must confirm them.
+async fn all_have_loaded<F: Future<Output = Option<bool>>>(
+    fetched: &FetchedObjects,
+    ask: impl Fn(String) -> F,
+) -> bool {
+    let ready: Vec<String> = fetched.ready_pods().map(ResourceExt::name_any).collect();
+    let staying = fetched.pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none());
+    let others: Vec<String> =
+        staying.map(ResourceExt::name_any).filter(|pod| !ready.contains(pod)).collect();
+    let answers = join_all([ready.clone(), others].concat().into_iter().map(ask)).await;
+    answers.contains(&Some(true))
+        && !answers.contains(&Some(false))
+        && !answers[..ready.len()].contains(&None)
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+
+    #[tokio::test]
+    async fn a_step_is_delivered_if_a_server_confirms_it_and_none_may_lack_it() {
+        let (new, old, silent) = (Some(true), Some(false), None);
+        for (servers, expected) in [
+            ([("ready", new), ("ready", new)], true),
+            ([("ready", new), ("ready", old)], false),
+            ([("ready", new), ("ready", silent)], false),
+            ([("unready", silent), ("ready", new)], true),
+            ([("unready", old), ("ready", new)], false),
+            ([("deleted", old), ("ready", new)], true),
+            ([("unready", silent), ("unready", silent)], false),
+            ([("unready", new), ("unready", old)], false),
+            ([("unready", new), ("unready", new)], true),
+        ] {
+            let pods = servers.iter().enumerate().map(|(number, (state, _))| {
+                let deleted = (*state == "deleted").then_some("2026-01-01T00:00:00Z");
+                let ready = if *state == "ready" { "True" } else { "False" };
+                let pod = json!({
+                    "metadata": { "name": number.to_string(), "deletionTimestamp": deleted },
+                    "status": { "conditions": [{ "type": "Ready", "status": ready }] },
+                });
+                serde_json::from_value(pod).unwrap()
+            });
+            let fetched = FetchedObjects { pods: pods.collect(), ..FetchedObjects::default() };
+            let ask = |pod: String| async move { servers[pod.parse::<usize>().unwrap()].1 };
+            assert_eq!(all_have_loaded(&fetched, ask).await, expected, "{servers:?}");
+        }
+    }
 
     #[test]
     fn a_clock_is_reported_if_it_differs_by_more_than_kerberos_tolerates() {

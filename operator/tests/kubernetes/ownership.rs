@@ -5,7 +5,7 @@ use std::fmt::Debug;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{
-    PersistentVolume, PersistentVolumeClaim, Secret, Service, ServiceAccount,
+    ConfigMap, PersistentVolume, PersistentVolumeClaim, Secret, Service, ServiceAccount,
 };
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::ResourceExt;
@@ -71,6 +71,23 @@ async fn foreign_service_is_kept_and_named_in_the_condition() {
     .await;
     harness.api::<Service>().delete("demo", &params).await.unwrap();
     harness.ready("demo").await;
+    harness.finish(vec![operator]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an API server"]
+async fn no_server_without_a_kdc_starts_without_its_network_policy() {
+    let harness = Harness::new().await;
+    let operator = harness.operator("one").await;
+    let policy = json!({ "metadata": { "name": "demo" }, "spec": { "podSelector": {} } });
+    create::<NetworkPolicy>(&harness, policy).await;
+    let mut secure = json!(spec(1));
+    secure["security"] = json!({ "serviceAccounts": {} });
+    harness.create("demo", serde_json::from_value(secure).unwrap()).await;
+    let message = conflict_message(&harness, "demo").await;
+    assert!(message.contains("NetworkPolicy demo exists"), "{message}");
+    assert!(harness.api::<StatefulSet>().get_opt("demo").await.unwrap().is_none());
+    assert!(harness.api::<ConfigMap>().get_opt("demo-config").await.unwrap().is_none());
     harness.finish(vec![operator]).await;
 }
 

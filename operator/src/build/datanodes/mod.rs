@@ -24,7 +24,7 @@ pub struct DataNodeObjects {
     pub config: ConfigMap,
     /// DNS names of the pods.
     pub service: Service,
-    /// `None` if `spec.access.networkPolicy` is false.
+    /// `None` if the cluster neither wants nor needs one.
     pub network_policy: Option<NetworkPolicy>,
     /// Lets a node drain evict one DataNode at a time.
     pub disruption_budget: PodDisruptionBudget,
@@ -35,6 +35,7 @@ pub struct DataNodeObjects {
 pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Option<DataNodeObjects> {
     let spec = &cluster.datanodes.as_ref()?.spec;
     let selector = || names::selector(&cluster.name);
+    let has_policy = cluster.access.network_policy || cluster.security.needs_policies;
     Some(DataNodeObjects {
         config: config_map::build(cluster, spec, pods),
         service: services::headless(
@@ -42,7 +43,7 @@ pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Option<DataNodeOb
             selector(),
             &cluster.security.datanode_ports(),
         ),
-        network_policy: cluster.access.network_policy.then(|| network_policy(cluster)),
+        network_policy: has_policy.then(|| network_policy(cluster)),
         disruption_budget: pdb::one_at_a_time(datanode_metadata(cluster), selector()),
         stateful_set: stateful_set(cluster, spec, pods.datanodes),
     })
@@ -75,7 +76,7 @@ fn network_policy(cluster: &ValidatedCluster) -> NetworkPolicy {
     let own = [selector.clone(), crate::names::cluster_selector(&cluster.name)].map(pods_with);
     let ports = numbers(&cluster.security.datanode_ports());
     // Without Kerberos, a DataNode believes the user name in each call except for data transfer.
-    let is_without_kdc = cluster.security.spec.is_without_kdc();
+    let is_without_kdc = cluster.security.needs_policies;
     let for_clients = if is_without_kdc { vec![names::DATA_PORT] } else { ports.clone() };
     let rules = [allow(Some(&own), &ports), allow(cluster.access.clients.as_deref(), &for_clients)];
     ingress_policy(datanode_metadata(cluster), selector, rules)

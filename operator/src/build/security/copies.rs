@@ -1,10 +1,12 @@
 //! Checks and copies the user's files for Kerberos and LDAP.
 
+use kube::ResourceExt;
 use metafs_admin_api::SecurityReason;
 use metafs_crds::{Kerberos, Ldap, SecretValue};
 
 use super::keytab;
 use super::secrets::{Files, Inputs, Secrets};
+use super::server_config::ldap_password_file;
 use crate::build::pod_counts::PodCounts;
 use crate::names::datanodes::HostNames;
 use crate::names::{self, files};
@@ -47,10 +49,15 @@ pub fn kerberos(
 }
 
 pub fn ldap(inputs: Inputs<'_>, spec: Option<&Ldap>, target: &mut Files) -> Result<(), Problem> {
-    let Ldap { ca_secret, bind_password_secret, .. } = spec.cloned().unwrap_or_default();
+    let spec = spec.cloned().unwrap_or_default();
+    let password = ldap_password_file(&spec);
+    let pods = inputs.fetched.pods.iter();
+    let used = pods.filter_map(|pod| pod.annotations().get(names::LDAP_PASSWORD_FILE));
+    let used: Vec<&String> = used.chain([&password]).collect();
+    target.retain(|file| !file.starts_with(files::LDAP_PASSWORD) || used.contains(&file));
     for (file, secret, default_key) in [
-        (files::LDAP_AUTHORITIES, ca_secret, "ca.crt"),
-        (files::LDAP_PASSWORD, bind_password_secret, "password"),
+        (files::LDAP_AUTHORITIES, spec.ca_secret, "ca.crt"),
+        (password.as_str(), spec.bind_password_secret, "password"),
     ] {
         target.set(file, secret.map(|secret| read(inputs, &secret, default_key)).transpose()?);
     }

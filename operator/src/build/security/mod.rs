@@ -40,7 +40,7 @@ pub struct Plan {
     pub key_patch: Option<Value>,
 }
 
-/// `delivered`: each ready server has loaded what the Secrets have now.
+/// `delivered`: the servers have loaded what the Secrets have now.
 ///
 /// # Errors
 /// The declared security has a problem, and there is no former one that can stay in force.
@@ -69,7 +69,10 @@ pub fn plan(
     }
     let key = cluster_key::next(inputs, spec.cluster_key_generation.unwrap_or_default());
     let of_authority = secrets.last_step.map(|_| Change::Authority);
+    let mut pods = fetched.pods.iter().chain(&fetched.datanodes.pods);
     let state = SecurityState {
+        needs_policies: spec.is_without_kdc()
+            || pods.any(|pod| pod.annotations().contains_key(names::WITHOUT_KDC)),
         stage: stage(inputs, &spec),
         authorities: secrets.servers.pem().authorities,
         change: key.is_changing.then_some(Change::ClusterKey).or(of_authority),

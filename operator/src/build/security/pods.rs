@@ -32,7 +32,10 @@ pub fn secure_server(cluster: &ValidatedCluster, mut template: PodTemplateSpec) 
     let Some(hash) = server_hash(cluster) else { return template };
     let spec = &cluster.security.spec;
     let stage = cluster.security.stage.name();
-    annotate(&mut template, spec, hash).insert(names::TLS_STAGE.into(), stage.into());
+    let annotations = annotate(&mut template, spec, hash);
+    annotations.insert(names::TLS_STAGE.into(), stage.into());
+    let file = spec.ldap.as_ref().map(server_config::ldap_password_file);
+    annotations.extend(file.map(|file| (names::LDAP_PASSWORD_FILE.into(), file)));
     let pod = template.spec.get_or_insert_default();
     // With LDAP alone, there may be no file.
     mount_files(pod, names::server_files(&cluster.name), !cluster.security.has_tls());
@@ -72,6 +75,7 @@ fn annotate<'a>(
     let annotations = template.metadata.get_or_insert_default().annotations.get_or_insert_default();
     annotations.insert(names::SECURITY_HASH.into(), hash);
     annotations.extend(authentication(spec).map(|value| (names::AUTHENTICATION.into(), value)));
+    annotations.extend(spec.is_without_kdc().then(|| (names::WITHOUT_KDC.into(), "true".into())));
     annotations
 }
 

@@ -63,6 +63,10 @@ impl Files {
         };
     }
 
+    pub fn retain(&mut self, keeps: impl Fn(&String) -> bool) {
+        self.0.retain(|name, _| keeps(name));
+    }
+
     pub fn pem(&self) -> Pem {
         files::pem(&self.0)
     }

@@ -3,6 +3,7 @@
 use metafs_crds::{Kerberos, Ldap, Security};
 use serde_json::{Value, json};
 
+use crate::build::hash::hash;
 use crate::names::datanodes::HostNames;
 use crate::names::files::{self, path};
 use crate::security_state::{Problem, TlsStage};
@@ -70,13 +71,19 @@ fn kerberos(cluster: &ValidatedCluster, spec: &Kerberos) -> Value {
     section
 }
 
+/// Each account has its own file. So a server that has not restarted yet keeps its password, and
+/// does not send the new one to the former address.
+pub fn ldap_password_file(spec: &Ldap) -> String {
+    format!("{}-{}", files::LDAP_PASSWORD, hash(&json!([spec.url, spec.bind_dn]).to_string()))
+}
+
 fn ldap(spec: &Ldap) -> Value {
     let mut section = json!(Ldap { ca_secret: None, bind_password_secret: None, ..spec.clone() });
     if spec.ca_secret.is_some() {
         section["caFile"] = json!(path(files::LDAP_AUTHORITIES));
     }
     if spec.bind_password_secret.is_some() {
-        section["bindPasswordFile"] = json!(path(files::LDAP_PASSWORD));
+        section["bindPasswordFile"] = json!(path(&ldap_password_file(spec)));
     }
     section
 }

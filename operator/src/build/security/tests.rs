@@ -322,17 +322,49 @@ fn without_a_kdc_clients_reach_only_the_ports_that_check_tokens() {
 }
 
 #[test]
-fn the_password_for_ldap_is_a_file_of_the_servers() {
-    let mut world = World::new(json!({ "security": { "ldap": {
-        "url": "ldap://ldap", "baseDn": "dc=a", "bindDn": "cn=b", "cacheSeconds": 7,
-        "bindPasswordSecret": { "name": "ldap" },
-    }}}));
-    world.put_secret("ldap", &[("password", b"sesame")]);
+fn the_policies_stay_until_no_pod_is_without_a_kdc() {
+    let mut world =
+        World::running(json!({ "dataNodes": {}, "security": { "serviceAccounts": {} } }));
+    let mut spec = kerberos("nn/demo@R");
+    spec["access"] = json!({ "networkPolicy": false });
+    world.declare(spec);
+    let policies = |world: &mut World| {
+        world.reconcile();
+        let Objects { network_policy, datanodes, .. } = world.objects();
+        [network_policy, datanodes.unwrap().network_policy].iter().flatten().count()
+    };
+    assert_eq!(policies(&mut world), 2, "the keytab is missing");
+    world.fetched.security.extend(with_kerberos().fetched.security.remove_entry("keys"));
+    assert_eq!((policies(&mut world), world.cluster.security.problem.clone()), (2, None));
+    world.start_pods();
+    assert_eq!(policies(&mut world), 0);
+}
+
+#[test]
+fn each_server_has_the_password_of_its_own_account_in_ldap() {
+    let spec = |account: &str| {
+        json!({ "security": { "ldap": {
+            "url": "ldap://ldap", "baseDn": "dc=a", "bindDn": format!("cn={account}"),
+            "cacheSeconds": 7, "bindPasswordSecret": { "name": "ldap", "key": account },
+        }}})
+    };
+    let password = |world: &World, yaml: &str| {
+        let (_, rest) = yaml.split_once("bindPasswordFile: /etc/metafs/security/").unwrap();
+        let files = world.fetched.security["demo-server-files"].data.as_ref().unwrap();
+        files.get(rest.lines().next().unwrap()).map(|content| content.0.clone())
+    };
+    let mut world = World::new(spec("old"));
+    world.put_secret("ldap", &[("old", b"sesame"), ("new", b"barley")]);
     world.reconcile();
-    let text = world.server_yaml();
-    assert!(text.contains("bindPasswordFile: /etc/metafs/security/ldap-password"), "{text}");
-    let files = world.fetched.security["demo-server-files"].data.as_ref().unwrap();
-    assert_eq!(files["ldap-password"].0, b"sesame");
+    world.start_pods();
+    let old = world.server_yaml();
+    world.declare(spec("new"));
+    world.reconcile();
+    assert_eq!(password(&world, &old).unwrap(), b"sesame");
+    assert_eq!(password(&world, &world.server_yaml()).unwrap(), b"barley");
+    world.start_pods();
+    world.reconcile();
+    assert_eq!(password(&world, &old), None);
 }
 
 #[test]
