@@ -6,7 +6,8 @@ use super::condition::ConditionValue;
 use crate::convert::sentence;
 use crate::decide::{Decision, Reason};
 use crate::status::backup::conditions::{
-    BACKUP_EXISTS, SETTINGS_REFUSED, TARGET_TIME_REFUSED, closed, refused_target, restore_limit,
+    BACKUP_EXISTS, RestoreLimit, SETTINGS_REFUSED, TARGET_TIME_REFUSED, closed, refused_target,
+    restore_limit,
 };
 use crate::validate::ValidatedCluster;
 use crate::view::backup::{ReportedBackup, is_running};
@@ -115,7 +116,13 @@ impl Summary {
             }
             sentences.push(closed.message);
         }
-        sentences.extend(restore_limit(reported).map(|limit| limit.message().to_owned()));
+        let limit = restore_limit(reported);
+        if reason == Reason::Ready && limit == Some(RestoreLimit::Failed) {
+            // Ready is about the servers, as during the restore.
+            let message = RestoreLimit::Failed.message().to_owned();
+            return Self { ready: all_ready, ..Self::stalled("RecoveryFailed", message) };
+        }
+        sentences.extend(limit.map(|limit| limit.message().to_owned()));
         let sentences: Vec<String> = sentences.into_iter().map(sentence).collect();
         Self {
             reason: reason.as_str().into(),

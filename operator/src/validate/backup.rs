@@ -125,10 +125,16 @@ impl ValidatedBackup {
         })
     }
 
-    /// Whether a new cluster restores an existing backup.
+    /// The store and the prefix, as `status.backup.location` shows them.
+    pub fn place(&self) -> String {
+        format!("{}/{}", self.location, self.settings.prefix)
+    }
+
+    /// Whether a restore may replace a cluster whose volumes are all gone.
     pub fn restores_backup(&self) -> bool {
-        self.settings.mode == TablestoreMode::AsyncUpload
-            && self.settings.existing_backup == ExistingBackup::Restore
+        let is_asked = self.settings.existing_backup == ExistingBackup::Restore;
+        (is_asked && self.settings.mode != TablestoreMode::Disabled)
+            || self.settings.restores_to_a_time()
     }
 
     /// Whether missing credentials are an error.
@@ -272,6 +278,25 @@ mod tests {
         let restored = restore(Some("mine")).unwrap().settings.existing_backup;
         assert_eq!(restored, ExistingBackup::Restore);
         assert!(restore(None).unwrap_err().to_string().contains("tablePrefix"));
+    }
+
+    #[test]
+    fn lost_volumes_are_replaced_only_if_the_spec_asks_for_a_restore() {
+        for (mode, existing, time, expected) in [
+            ("AsyncUpload", "Restore", None, true),
+            ("Recovery", "Restore", None, true),
+            ("Recovery", "Refuse", Some("2h ago"), true),
+            ("Recovery", "Refuse", None, false),
+            ("AsyncUpload", "Refuse", Some("2h ago"), false),
+            ("Disabled", "Restore", Some("2h ago"), false),
+        ] {
+            let spec = json!({ "backup": {
+                "mode": mode, "existingBackup": existing, "targetTime": time,
+                "s3": { "bucket": "b" }, "prefix": "p", "podIdentity": {},
+            }});
+            let backup = valid(serde_json::from_value(spec.clone()).unwrap()).backup.unwrap();
+            assert_eq!(backup.restores_backup(), expected, "{spec}");
+        }
     }
 
     #[test]

@@ -97,6 +97,7 @@ fn recovering(state: RecoveryState) -> BackupStatus {
             started_ms: Some(1_700_000_001_000),
             finished_ms: None,
             target_time_ms: None,
+            target_applied_before: false,
             blocks: None,
         }),
     }

@@ -16,6 +16,7 @@ use metafs_namespace::settings::TablestoreMode;
 
 use super::verification;
 use crate::backup_form::BackupForm;
+use crate::convert::sentence;
 use crate::status::condition::ConditionValue;
 use crate::validate::backup::ValidatedBackup;
 use crate::view::backup::{ReportedBackup, is_far_behind, persistent};
@@ -63,7 +64,10 @@ pub fn conditions(
         (condition::RECOVERED, recovered(reported, inputs)),
         (condition::READ_ONLY, read_only(reported, inputs)),
         (condition::REMOTE_FENCED, fenced(reported, inputs)),
-        (condition::BACKUP_VERIFIED, verification::condition(reported, inputs.previous)),
+        (
+            condition::BACKUP_VERIFIED,
+            verification::condition(inputs.backup, reported, inputs.previous),
+        ),
     ]
 }
 
@@ -279,10 +283,13 @@ fn uploading(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
 }
 
 fn recovered(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
+    if let Some(unaccepted) = unaccepted_target(reported, inputs) {
+        return unaccepted;
+    }
     let Some(recovery) = reported.recovery() else { return no_recovery(reported, inputs) };
     let RecoveryStatus { state, problem: report, source, .. } = recovery;
     let (reason, message) = match state {
-        RecoveryState::Finished => return finished(),
+        RecoveryState::Finished => return finished(reported),
         RecoveryState::Failed => match report {
             Some(report) => return problem(report, inputs.backup),
             None => ("Failed", "The restore failed. See the leader's log for the cause."),
@@ -304,12 +311,38 @@ fn recovered(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
     ConditionValue::new(false, reason, message)
 }
 
+/// The condition Recovered until the leader has accepted the target time. A new resource may have
+/// the kept volumes of a former one, whose restore says nothing about this time.
+fn unaccepted_target(
+    reported: &ReportedBackup<'_>,
+    inputs: ConditionInputs<'_>,
+) -> Option<ConditionValue> {
+    let is_accepted = reported.settings_applied || was_recovered(inputs.previous);
+    if is_accepted || !inputs.backup.settings.restores_to_a_time() {
+        return None;
+    }
+    match inputs.settings_error {
+        Some(error) => {
+            let message = format!(
+                "{} A targetTime needs new PersistentVolumeClaims for the servers, and those of a \
+                 deleted MetadataCluster stay by default.",
+                sentence(error)
+            );
+            Some(ConditionValue::new(false, SETTINGS_REFUSED, message))
+        }
+        None if reported.recovery()?.state == RecoveryState::Finished => {
+            no_report(reported, inputs)
+        }
+        None => None,
+    }
+}
+
 /// The condition Recovered while no server reports a restore.
 fn no_recovery(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
     let is_declared = inputs.backup.settings.mode == TablestoreMode::Recovery;
     match (reported.leader, reported.replicated) {
         // A finished restore stays finished, even while no server answers.
-        (None, _) if was_recovered(inputs.previous) => finished(),
+        (None, _) if was_recovered(inputs.previous) => finished(reported),
         (None, _) => no_leader(),
         (Some(_), _) if !is_declared => {
             let message = "This cluster was not restored from a backup.";
@@ -320,8 +353,20 @@ fn no_recovery(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Co
     }
 }
 
-fn finished() -> ConditionValue {
-    ConditionValue::new(true, "Finished", "FINISH: The namespace is identical to the backup.")
+fn finished(reported: &ReportedBackup<'_>) -> ConditionValue {
+    let message =
+        format!("FINISH: The namespace is identical to the backup.{}", skipped_target(reported));
+    ConditionValue::new(true, "Finished", message)
+}
+
+/// Says that the restore did not go back to the target time, after a space.
+fn skipped_target(reported: &ReportedBackup<'_>) -> &'static str {
+    if reported.recovery().is_some_and(|recovery| recovery.target_applied_before) {
+        " The targetTime was applied before, so this is the latest state. To go back again, write \
+         the time in another way in a new cluster."
+    } else {
+        ""
+    }
 }
 
 fn waiting(inputs: ConditionInputs<'_>, source: Option<&BackupOwner>) -> ConditionValue {
@@ -355,8 +400,9 @@ fn read_only(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
             let blocks = backup.recovery.as_ref().and_then(|recovery| recovery.blocks);
             let message = format!(
                 "The restore has finished. Writes fail with error 25021 until {}.mode is \
-                 AsyncUpload or Disabled.{}",
+                 AsyncUpload or Disabled.{}{}",
                 inputs.backup.form,
+                skipped_target(reported),
                 cost_of_opening(blocks, inputs)
             );
             return ConditionValue::new(true, "RecoveryFinished", message);

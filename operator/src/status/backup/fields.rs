@@ -72,7 +72,7 @@ fn last_values(
     previous: Option<&MetadataClusterStatus>,
 ) -> BackupStatus {
     let prefix = declared.settings.prefix.clone();
-    let location = format!("{}/{prefix}", declared.location);
+    let location = declared.place();
     let last = previous.and_then(|previous| match &previous.backup {
         Some(last) => (last.location == location).then(|| last.clone()),
         None => {
@@ -149,6 +149,7 @@ pub fn recovery(
         started_ms,
         finished_ms,
         target_time_ms: _,
+        target_applied_before: _,
         blocks: _,
     } = recovery;
     let state = convert::recovery_state(*state);

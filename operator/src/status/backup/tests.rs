@@ -97,6 +97,7 @@ fn recovering(state: RecoveryState) -> BackupStatus {
             started_ms: Some(1),
             finished_ms: None,
             target_time_ms: None,
+            target_applied_before: false,
             blocks: None,
         }),
     }
@@ -231,6 +232,12 @@ fn every_problem_has_its_reason() {
         let status = status_of(&reporting(failed), spec(TablestoreMode::Recovery), None, 100);
         assert_eq!(state_of(&status, "Recovered"), ("False", problem_reason(kind)));
         assert_eq!(state_of(&status, "ReadOnly"), ("True", "RecoveryFailed"));
+        let (ready, reason) = match kind {
+            Problem::TargetTimeRefused => ("False", "TargetTimeRefused"),
+            _ => ("True", "RecoveryFailed"),
+        };
+        assert_eq!(state_of(&status, "Stalled"), ("True", reason));
+        assert_eq!(state_of(&status, "Ready").0, ready);
         let recovery = status.recovery.unwrap();
         assert_eq!(recovery.state, metafs_crds::RecoveryState::Failed);
         assert_eq!(recovery.reason.as_deref(), Some(problem_reason(kind)));
@@ -621,4 +628,52 @@ fn a_refused_target_stalls_and_a_reached_one_shows_what_opening_costs() {
         "filesWithLostBlocks": 5, "filesToCutBack": 6, "orphanedBlocks": 7, "reportedDataNodes": 2,
     });
     assert_eq!(json!(status.backup.unwrap().restored), expected);
+}
+
+#[test]
+fn a_verification_does_not_vouch_for_another_place_or_owner() {
+    let verification =
+        Some(BackupVerification { last_success_ms: Some(5000), ..Default::default() });
+    let mut intact =
+        with_s3(BackupStatus { verification, ..uploading(UploadPhase::Tailing) }, None);
+    for phase in [UploadPhase::Fenced, UploadPhase::WaitingForOwner, UploadPhase::BackupExists] {
+        let status = with_s3(uploading(phase), Some(&intact));
+        assert_eq!(state_of(&status, "BackupVerified"), ("Unknown", "NotUploading"), "{phase:?}");
+    }
+    intact.backup.as_mut().unwrap().location = "s3://former/p".into();
+    let moved = with_s3(uploading(UploadPhase::Starting), Some(&intact));
+    assert_eq!(state_of(&moved, "BackupVerified"), ("Unknown", "NotReported"));
+}
+
+#[test]
+fn an_earlier_restore_on_kept_volumes_does_not_count_for_a_target_time() {
+    let mut spec = spec(TablestoreMode::Recovery);
+    spec.tablestore_times.target_time = Some("2h ago".into());
+    let cluster = valid(spec);
+    let mut view = reporting(recovering(RecoveryState::Finished)).view();
+    crate::decide::tests::upgrade::servers(&mut view)
+        .for_each(|server| server.format_version = Format::V4);
+    let reached = status(&cluster, &view, &decide(&view), &Blockers::default(), None, now());
+    view.settings_generation += 1;
+    for (previous, error, expected) in [
+        (None, None, ("Unknown", "SettingsPending")),
+        (None, Some("The cluster has been used"), ("False", "SettingsRefused")),
+        (Some(&reached), None, ("True", "Finished")),
+    ] {
+        let blockers = Blockers { settings_error: error.map(Into::into), ..Blockers::default() };
+        let status = status(&cluster, &view, &decide(&view), &blockers, previous, now());
+        assert_eq!(state_of(&status, "Recovered"), expected);
+    }
+}
+
+#[test]
+fn a_target_that_was_applied_before_is_named_as_skipped() {
+    for is_skipped in [false, true] {
+        let mut backup = recovering(RecoveryState::Finished);
+        backup.recovery.as_mut().unwrap().target_applied_before = is_skipped;
+        let status = with_s3(backup, None);
+        for type_ in ["Recovered", "ReadOnly"] {
+            assert_eq!(condition_of(&status, type_).message.contains("latest state"), is_skipped);
+        }
+    }
 }

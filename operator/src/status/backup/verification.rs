@@ -1,10 +1,11 @@
 //! The condition BackupVerified.
 
-use metafs_admin_api::BackupVerification;
+use metafs_admin_api::{BackupVerification, UploadPhase};
 use metafs_crds::{MetadataClusterStatus, TablestoreMode, condition};
 
 use crate::convert::sentence;
 use crate::status::condition::ConditionValue;
+use crate::validate::backup::ValidatedBackup;
 use crate::view::backup::{ReportedBackup, persistent};
 
 pub const VERIFIED: &str = "Verified";
@@ -12,16 +13,24 @@ pub const DAMAGED: &str = "Damaged";
 
 /// Returns the condition. Its value outlasts an election, as the result does.
 pub fn condition(
+    declared: &ValidatedBackup,
     reported: &ReportedBackup<'_>,
     previous: Option<&MetadataClusterStatus>,
 ) -> ConditionValue {
-    if reported.replicated.is_some_and(|backup| backup.mode != TablestoreMode::AsyncUpload) {
+    use UploadPhase::{BackupExists, Fenced, WaitingForOwner};
+    let phase = reported.upload().map(|upload| upload.phase);
+    if matches!(phase, Some(BackupExists | Fenced | WaitingForOwner))
+        || reported.replicated.is_some_and(|backup| backup.mode != TablestoreMode::AsyncUpload)
+    {
         let message = "Only a cluster that uploads verifies its backup.";
         return ConditionValue::unknown("NotUploading", message);
     }
     let Some(BackupVerification { interval_ms, last_success_ms, damage, problem, .. }) =
         reported.verification()
     else {
+        let previous = previous.filter(|previous| {
+            previous.backup.as_ref().is_none_or(|last| last.location == declared.place())
+        });
         let last = ConditionValue::last(previous, condition::BACKUP_VERIFIED);
         let result = last.filter(|last| [VERIFIED, DAMAGED].contains(&last.reason.as_str()));
         return result.unwrap_or_else(|| {
@@ -30,8 +39,7 @@ pub fn condition(
     };
     if let Some(damage) = damage {
         let message = format!(
-            "The backup is damaged: {} The leader writes a new base backup if the latest state is \
-             affected, and verifies again.",
+            "The backup is damaged: {} The leader writes a new base backup, and verifies again.",
             sentence(&damage.message)
         );
         return ConditionValue::new(false, DAMAGED, message);
