@@ -26,3 +26,12 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- $monitor := .Values.podMonitor | default dict -}}
 {{- if and $monitor.enabled (dig "dataNodes" true $monitor) }}true{{ end -}}
 {{- end -}}
+
+{{/*
+Takes an expression that only the leader has, and a time. The result names no pod, and keeps its
+last value for that time. So a failover neither ends an alert nor restarts its wait.
+*/}}
+{{- define "metafs-operator.ofLeader" -}}
+{{- $value := printf "max without (pod, instance) (%s)" (first .) -}}
+{{ $value }} or last_over_time(({{ $value }})[{{ last . }}:30s])
+{{- end }}

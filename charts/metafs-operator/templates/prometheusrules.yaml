@@ -131,13 +131,13 @@ spec:
     - name: metafs-tablestore
       rules:
         - alert: MetafsNotSynced
-          expr: metafs_upload_synced == 0
+          expr: ({{ include "metafs-operator.ofLeader" (list `1 - metafs_upload_synced` "2m") }}) == 1
           for: {{ .Values.prometheusRules.notSyncedFor }}
           labels:
             severity: warning
           annotations:
             summary: The backup is not up to date
-            description: {{ printf "{{ $labels.pod }} in {{ $labels.namespace }}: the backup has been behind for %s. A restore would lose the newest changes." .Values.prometheusRules.notSyncedFor | quote }}
+            description: {{ printf "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: the backup has been behind for %s. A restore would lose the newest changes." .Values.prometheusRules.notSyncedFor | quote }}
             runbook_url: {{ printf "%s/not-synced.md" $runbooks | quote }}
         # Only the leader has these metrics. The range bridges a failover, which would restart the hour.
         - alert: MetafsBackupNotVerified
@@ -189,97 +189,97 @@ spec:
             summary: The store holds a backup that is not replaced
             description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the backup does not start, because another cluster has one with this prefix. A new cluster serves no client meanwhile." | quote }}
             runbook_url: {{ printf "%s/backup-exists.md" $runbooks | quote }}
-    # Only the leader has metafs_blocks_*. So "and metafs_blocks_missing" selects the leader.
+    # Only the leader has metafs_blocks_*, and a new one only after it has checked all blocks.
     - name: metafs-datanodes
       rules:
         - alert: MetafsBlocksMissing
-          expr: metafs_blocks_missing > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_blocks_missing` "10m") }}) > 0
           for: 5m
           labels:
             severity: critical
           annotations:
             summary: Blocks are missing
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} blocks have no replica on a live DataNode, so their files cannot be read." | quote }}
+            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks have no replica on a live DataNode, so their files cannot be read." | quote }}
             runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
         - alert: MetafsBlocksCorrupt
-          expr: metafs_blocks_corrupt > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_blocks_corrupt` "10m") }}) > 0
           for: 30m
           labels:
             severity: warning
           annotations:
             summary: Replicas are damaged
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} blocks have a damaged replica." | quote }}
+            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks have a damaged replica." | quote }}
             runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
         - alert: MetafsBlocksUnderReplicated
-          expr: metafs_blocks_under_replicated > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_blocks_under_replicated` "10m") }}) > 0
           for: 1h
           labels:
             severity: warning
           annotations:
             summary: Blocks have too few replicas
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} blocks are under-replicated." | quote }}
+            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks are under-replicated." | quote }}
             runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
         - alert: MetafsDecommissionSlow
-          expr: metafs_datanodes{state="decommissioning"} > 0 and ignoring (state) metafs_blocks_missing
+          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_datanodes{state="decommissioning"} and ignoring (state) metafs_raft_is_leader == 1` "2m") }}) > 0
           for: 6h
           labels:
             severity: warning
           annotations:
             summary: Decommissioning does not end
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} DataNodes are still decommissioning." | quote }}
+            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} DataNodes are still decommissioning." | quote }}
             runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
         - alert: MetafsDataNodeDead
-          expr: metafs_datanodes{state="dead"} > 0 and ignoring (state) metafs_blocks_missing
+          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_datanodes{state="dead"} and ignoring (state) metafs_raft_is_leader == 1` "2m") }}) > 0
           for: 5m
           labels:
             severity: warning
           annotations:
             summary: A DataNode is dead
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} DataNodes send no heartbeats." | quote }}
+            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} DataNodes send no heartbeats." | quote }}
             runbook_url: {{ printf "%s/datanode-dead.md" $runbooks | quote }}
         - alert: MetafsDataNodeDiskFailed
-          expr: metafs_datanodes_failed_volumes > 0 and metafs_blocks_missing
+          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_datanodes_failed_volumes and metafs_raft_is_leader == 1` "2m") }}) > 0
           for: 5m
           labels:
             severity: warning
           annotations:
             summary: A disk of a DataNode has failed
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} disks of running DataNodes have failed." | quote }}
+            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} disks of running DataNodes have failed." | quote }}
             runbook_url: {{ printf "%s/datanode-dead.md" $runbooks | quote }}
         - alert: MetafsDataNodesFull
-          expr: metafs_datanodes_remaining_bytes < 0.15 * metafs_datanodes_capacity_bytes and metafs_blocks_missing
+          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_datanodes_remaining_bytes / metafs_datanodes_capacity_bytes and metafs_raft_is_leader == 1` "2m") }}) < 0.15
           for: 10m
           labels:
             severity: warning
           annotations:
             summary: The DataNodes are nearly full
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: less than 15% of the space on the DataNodes is free." | quote }}
+            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: less than 15% of the space on the DataNodes is free." | quote }}
             runbook_url: {{ printf "%s/datanodes-full.md" $runbooks | quote }}
         - alert: MetafsDeletingAheadOfBackup
-          expr: metafs_blocks_deleting_ahead_of_backup == 1
+          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_blocks_deleting_ahead_of_backup` "10m") }}) == 1
           for: 1m
           labels:
             severity: critical
           annotations:
             summary: Blocks of the backup are deleted
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the backup lags and the DataNodes are nearly full. A restore would bring back removed files without their data." | quote }}
+            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: the backup lags and the DataNodes are nearly full. A restore would bring back removed files without their data." | quote }}
             runbook_url: {{ printf "%s/datanodes-full.md" $runbooks | quote }}
         - alert: MetafsOrphanedBlocks
-          expr: metafs_blocks_orphaned > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_blocks_orphaned` "10m") }}) > 0
           for: 1h
           labels:
             severity: info
           annotations:
             summary: A restore left blocks without files
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the former cluster wrote {{ $value }} blocks after its last backup." | quote }}
+            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: the former cluster wrote {{ $value }} blocks after its last backup." | quote }}
             runbook_url: {{ printf "%s/unknown-blocks.md" $runbooks | quote }}
         - alert: MetafsBlocksFromFuture
-          expr: metafs_blocks_from_future > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_blocks_from_future` "10m") }}) > 0
           for: 5m
           labels:
             severity: critical
           annotations:
             summary: Blocks are newer than the namespace
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: {{ $value }} blocks are newer than the namespace, so no replica is deleted." | quote }}
+            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks are newer than the namespace, so no replica is deleted." | quote }}
             runbook_url: {{ printf "%s/unknown-blocks.md" $runbooks | quote }}
 {{- end }}

@@ -82,14 +82,22 @@ CASES = [
     (KEEPS, {}),
     (KEEPS | {"datanodes_remaining_bytes": 19}, {"KeptSpaceNeeded": 5}),
     (KEEPS | {"volume_free_bytes": 19e9}, {"KeptSpaceNeeded": 5, "DiskFillingUp": 10}),
-    # Only a server that has checked the blocks reports DataNodes.
-    ({'datanodes{state="dead"}': 1, "blocks_missing": None}, {}),
+    # Only the leader reports DataNodes, also before it has checked the blocks.
+    ({'datanodes{state="dead"}': 1, "raft_is_leader": 0}, {"NoLeader": 2}),
+    ({'datanodes{state="dead"}': 1, "blocks_missing": None}, {"DataNodeDead": 5}),
+    ({"datanodes_capacity_bytes": 0, "datanodes_remaining_bytes": 0}, {}),
+    # Another pod leads after a gap, and finds the same problem, or none.
+    ({"blocks_missing": "1+0x2 stale _", "blocks_missing@1": "_x9 1+0"}, {"BlocksMissing": 5}),
+    ({"blocks_missing": "1+0x2 stale _", "blocks_missing@1": "_x4 0+0"}, {}),
+    ({"upload_synced": "0+0x4 stale _", "upload_synced@1": "_x6 0+0"}, {"NotSynced": 10}),
 ]
 
 
 def series(metric, value, namespace, end, cluster="demo"):
+    metric, _, ordinal = metric.partition("@")
+    pod = f"{cluster}-{ordinal or 0}"
     name, _, own = metric.rstrip("}").partition("{")
-    labels = f'metafs_component="server",metafs_cluster="{cluster}",pod="{cluster}-0",{own}'
+    labels = f'metafs_component="server",metafs_cluster="{cluster}",pod="{pod}",{own}'
     if name.startswith("operator"):
         labels = f'metafs_component="operator",name="{cluster}"'
     name = name if name == "up" else f"metafs_{name}"
