@@ -28,10 +28,15 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 
 {{/*
-Takes an expression that only the leader has, and a time. The result names no pod, and keeps its
-last value for that time. So a failover neither ends an alert nor restarts its wait.
+Takes the chart, an expression that only the leader has, and a time. The result names no pod, and
+keeps its last value for that time. So a failover neither ends an alert nor restarts its wait. That
+needs the PodMonitor's label for the cluster. Without it, alerts have the labels of 0.1.0.
 */}}
 {{- define "metafs-operator.ofLeader" -}}
-{{- $value := printf "max without (pod, instance) (%s)" (first .) -}}
+{{- if ((first .).Values.podMonitor | default dict).enabled -}}
+{{- $value := printf "max without (pod, instance) (%s)" (index . 1) -}}
 {{ $value }} or last_over_time(({{ $value }})[{{ last . }}:30s])
+{{- else -}}
+{{ index . 1 }}
+{{- end -}}
 {{- end }}

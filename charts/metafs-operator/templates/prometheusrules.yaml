@@ -131,13 +131,13 @@ spec:
     - name: metafs-tablestore
       rules:
         - alert: MetafsNotSynced
-          expr: ({{ include "metafs-operator.ofLeader" (list `1 - metafs_upload_synced` "2m") }}) == 1
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `1 - metafs_upload_synced` "2m") }}) == 1
           for: {{ .Values.prometheusRules.notSyncedFor }}
           labels:
             severity: warning
           annotations:
             summary: The backup is not up to date
-            description: {{ printf "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: the backup has been behind for %s. A restore would lose the newest changes." .Values.prometheusRules.notSyncedFor | quote }}
+            description: {{ printf "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: the backup has been behind for %s. A restore would lose the newest changes." .Values.prometheusRules.notSyncedFor | quote }}
             runbook_url: {{ printf "%s/not-synced.md" $runbooks | quote }}
         # Only the leader has these metrics. The range bridges a failover, which would restart the hour.
         - alert: MetafsBackupNotVerified
@@ -193,93 +193,93 @@ spec:
     - name: metafs-datanodes
       rules:
         - alert: MetafsBlocksMissing
-          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_blocks_missing` "10m") }}) > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_blocks_missing` "10m") }}) > 0
           for: 5m
           labels:
             severity: critical
           annotations:
             summary: Blocks are missing
-            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks have no replica on a live DataNode, so their files cannot be read." | quote }}
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks have no replica on a live DataNode, so their files cannot be read." | quote }}
             runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
         - alert: MetafsBlocksCorrupt
-          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_blocks_corrupt` "10m") }}) > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_blocks_corrupt` "10m") }}) > 0
           for: 30m
           labels:
             severity: warning
           annotations:
             summary: Replicas are damaged
-            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks have a damaged replica." | quote }}
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks have a damaged replica." | quote }}
             runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
         - alert: MetafsBlocksUnderReplicated
-          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_blocks_under_replicated` "10m") }}) > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_blocks_under_replicated` "10m") }}) > 0
           for: 1h
           labels:
             severity: warning
           annotations:
             summary: Blocks have too few replicas
-            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks are under-replicated." | quote }}
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks are under-replicated." | quote }}
             runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
         - alert: MetafsDecommissionSlow
-          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_datanodes{state="decommissioning"} and ignoring (state) metafs_raft_is_leader == 1` "2m") }}) > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_datanodes{state="decommissioning"} and ignoring (state) metafs_raft_is_leader == 1` "2m") }}) > 0
           for: 6h
           labels:
             severity: warning
           annotations:
             summary: Decommissioning does not end
-            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} DataNodes are still decommissioning." | quote }}
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} DataNodes are still decommissioning." | quote }}
             runbook_url: {{ printf "%s/blocks.md" $runbooks | quote }}
         - alert: MetafsDataNodeDead
-          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_datanodes{state="dead"} and ignoring (state) metafs_raft_is_leader == 1` "2m") }}) > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_datanodes{state="dead"} and ignoring (state) metafs_raft_is_leader == 1` "2m") }}) > 0
           for: 5m
           labels:
             severity: warning
           annotations:
             summary: A DataNode is dead
-            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} DataNodes send no heartbeats." | quote }}
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} DataNodes send no heartbeats." | quote }}
             runbook_url: {{ printf "%s/datanode-dead.md" $runbooks | quote }}
         - alert: MetafsDataNodeDiskFailed
-          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_datanodes_failed_volumes and metafs_raft_is_leader == 1` "2m") }}) > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_datanodes_failed_volumes and metafs_raft_is_leader == 1` "2m") }}) > 0
           for: 5m
           labels:
             severity: warning
           annotations:
             summary: A disk of a DataNode has failed
-            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} disks of running DataNodes have failed." | quote }}
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} disks of running DataNodes have failed." | quote }}
             runbook_url: {{ printf "%s/datanode-dead.md" $runbooks | quote }}
         - alert: MetafsDataNodesFull
-          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_datanodes_remaining_bytes / metafs_datanodes_capacity_bytes and metafs_raft_is_leader == 1` "2m") }}) < 0.15
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_datanodes_remaining_bytes / metafs_datanodes_capacity_bytes and metafs_raft_is_leader == 1` "2m") }}) < 0.15
           for: 10m
           labels:
             severity: warning
           annotations:
             summary: The DataNodes are nearly full
-            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: less than 15% of the space on the DataNodes is free." | quote }}
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: less than 15% of the space on the DataNodes is free." | quote }}
             runbook_url: {{ printf "%s/datanodes-full.md" $runbooks | quote }}
         - alert: MetafsDeletingAheadOfBackup
-          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_blocks_deleting_ahead_of_backup` "10m") }}) == 1
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_blocks_deleting_ahead_of_backup` "10m") }}) == 1
           for: 1m
           labels:
             severity: critical
           annotations:
             summary: Blocks of the backup are deleted
-            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: the backup lags and the DataNodes are nearly full. A restore would bring back removed files without their data." | quote }}
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: the backup lags and the DataNodes are nearly full. A restore would bring back removed files without their data." | quote }}
             runbook_url: {{ printf "%s/datanodes-full.md" $runbooks | quote }}
         - alert: MetafsOrphanedBlocks
-          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_blocks_orphaned` "10m") }}) > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_blocks_orphaned` "10m") }}) > 0
           for: 1h
           labels:
             severity: info
           annotations:
             summary: A restore left blocks without files
-            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: the former cluster wrote {{ $value }} blocks after its last backup." | quote }}
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: the former cluster wrote {{ $value }} blocks after its last backup." | quote }}
             runbook_url: {{ printf "%s/unknown-blocks.md" $runbooks | quote }}
         - alert: MetafsBlocksFromFuture
-          expr: ({{ include "metafs-operator.ofLeader" (list `metafs_blocks_from_future` "10m") }}) > 0
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_blocks_from_future` "10m") }}) > 0
           for: 5m
           labels:
             severity: critical
           annotations:
             summary: Blocks are newer than the namespace
-            description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks are newer than the namespace, so no replica is deleted." | quote }}
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks are newer than the namespace, so no replica is deleted." | quote }}
             runbook_url: {{ printf "%s/unknown-blocks.md" $runbooks | quote }}
 {{- end }}

@@ -136,3 +136,9 @@ def test_each_alert_has_a_case_and_a_runbook():
     for name, rule in ALERTS.items():
         assert (REPO / rule["annotations"]["runbook_url"]).is_file()
         assert f"| {name} | {rule['labels']['severity']} |" in index
+
+
+def test_without_the_pod_monitor_alerts_keep_the_label_of_their_pod():
+    groups = chart("prometheusRules.enabled=true")["PrometheusRule"][0]["spec"]["groups"]
+    rules = {rule["alert"]: rule["expr"] for group in groups for rule in group["rules"]}
+    assert rules["MetafsBlocksMissing"] == "(metafs_blocks_missing) > 0"
