@@ -8,7 +8,7 @@ use metafs_e2e::security;
 use metafs_e2e::wait::eventually;
 
 /// Each route, and the status that a user gets for a directory of another user.
-const ROUTES: [(&str, &str, u16); 26] = [
+const ROUTES: [(&str, &str, u16); 28] = [
     ("GET", "/webhdfs/v1/closed", 200),
     ("OPTIONS", "/webhdfs/v1/", 200),
     ("GET", "/fsck", 200),
@@ -34,6 +34,8 @@ const ROUTES: [(&str, &str, u16); 26] = [
     ("POST", "/ui/api/undelete", 403),
     ("POST", "/ui/api/release", 403),
     ("GET", "/ui/api/content", 403),
+    ("POST", "/ui/api/content", 403),
+    ("GET", "/ui/api/operation", 403),
     ("POST", "/ui/api/operation", 403),
 ];
 const PUBLIC: [&str; 3] = ["/", "/ui/main.js", "/isActive"];
@@ -43,13 +45,18 @@ const NEGOTIATE: [&str; 3] = ["--negotiate", "-u", ":"];
 fn each_route_of_the_page_and_of_monitoring_is_in_the_table() {
     let page = include_str!("../../../metaserver/web-page/src/routes.rs").lines();
     let page = page.filter(|line| line.starts_with("        (\""));
-    let page = page.filter_map(|line| line.split_once("\") =>")?.0.rsplit('"').next());
+    let page = page.filter_map(|line| line.split_once("\") =>")?.0.split_once(", \""));
+    let page = page.flat_map(|(methods, name)| {
+        methods.split('"').skip(1).step_by(2).map(move |method| (method, format!("/ui/api/{name}")))
+    });
     let monitoring = include_str!("../../../metaserver/monitoring/src/lib.rs").split(".route(");
     let monitoring = monitoring.skip(1).filter_map(|rest| rest.split('"').nth(1));
-    let found = page.map(|name| format!("/ui/api/{name}")).chain(monitoring.map(String::from));
+    let found = page.chain(monitoring.map(|path| ("GET", path.to_owned())));
     let mut unlisted = BTreeSet::from_iter(found);
     assert!(unlisted.len() >= 17, "{unlisted:?}");
-    unlisted.retain(|path| !PUBLIC.contains(&&**path) && !ROUTES.iter().any(|row| row.1 == path));
+    unlisted.retain(|(method, path)| {
+        !PUBLIC.contains(&&**path) && !ROUTES.iter().any(|row| row.0 == *method && row.1 == path)
+    });
     assert_eq!(unlisted, BTreeSet::new());
 }
 

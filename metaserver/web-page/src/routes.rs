@@ -132,7 +132,7 @@ async fn api(page: &Page, name: &str, request: Request) -> Result<Response, FsEr
         ("POST", "undelete") => change("undelete").undelete(parse(&head.uri)?).await,
         ("POST", "release") => change("releaseDeleted").release(parse(&head.uri)?).await,
         ("GET", "content") => relay.download(target, parse(&head.uri)?).await,
-        ("POST", "content") => relay.upload(target, body).await,
+        ("POST", "content") => relay.upload(target, parse(&head.uri)?, body).await,
         ("GET" | "POST", "operation") => {
             relay.operate(target, &head.method, parse(&head.uri)?).await
         }

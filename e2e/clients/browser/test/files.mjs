@@ -144,6 +144,8 @@ await test("a replacement keeps mode and ACL, and asks again about a changed fil
   await write(path, "theirs", { "user.name": "ann" });
   await press("Replace");
   await sees("written during the upload", dialog);
+  const copy = (await names(HOME)).find((name) => name.endsWith("._COPYING_"));
+  assert.equal((await status(`${HOME}/${copy}`)).permission, "600");
   await press("Cancel", dialog);
   await eventually(async () => assert.deepEqual(await names(HOME), ["a.png", "big", "empty"]));
   await holds("theirs");

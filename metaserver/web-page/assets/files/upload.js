@@ -40,7 +40,8 @@ async function uploadOne(file, parent, user, signal, report) {
   if (existing && !(await mayReplace(destination, existing, as))) return false;
   // Hadoop's jobs ignore names that start with a dot.
   const path = join(parent, `.${crypto.getRandomValues(new BigUint64Array(1))}._COPYING_`);
-  const target = url("content", { path, ...as });
+  // A replacement gets the mode of the present file only when it is complete.
+  const target = url("content", { path, private: existing && "true", ...as });
   const discard = () =>
     change("DELETE", path, as).catch((error) => {
       if (is(error, "Standby", "Retriable")) complain(`${visible(path)} may be left behind.`);

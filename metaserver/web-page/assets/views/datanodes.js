@@ -159,7 +159,9 @@ export async function datanodes({ root, query, signal }) {
     ]);
     all = newest;
     const racks = new Set(all.map((datanode) => datanode.rack)).size;
-    const replicas = sum(all.map((datanode) => (datanode.live ? datanode.replicas : 0)));
+    const live = all.filter((datanode) => datanode.live);
+    const replicas = sum(live.map((datanode) => datanode.replicas));
+    const stored = sum(live.flatMap((datanode) => datanode.disks.map((disk) => disk.used)));
     update(
       figures,
       figure(
@@ -167,7 +169,7 @@ export async function datanodes({ root, query, signal }) {
         count(storage.live),
         `${count(storage.dead)} dead · ${counted(racks, "rack")}`,
       ),
-      figure("Stored", bytes(storage.used), `in ${counted(replicas, "replica")}`),
+      figure("Stored", bytes(stored), `in ${counted(replicas, "replica")}`),
       blocksFigure(storage),
       capacityFigure(storage),
     );

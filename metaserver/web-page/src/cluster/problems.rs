@@ -80,9 +80,13 @@ pub(super) fn assess(facts: &Facts<'_>) -> Health {
     }
     let Problems(mut problems) = found;
     problems.sort_by_key(|problem| problem.level);
+    let restore = facts.backup.and_then(|backup| Some(backup.recovery.as_ref()?.state));
     let sentence = match (leader, problems.len()) {
         _ if facts.is_outside => "This server waits to become a member of a cluster.".to_owned(),
         (None, _) => "The cluster has no leader, so clients must wait.".to_owned(),
+        _ if restore.is_some_and(|state| state != RecoveryState::Finished) => {
+            "The cluster is not restored, so it serves no client.".to_owned()
+        }
         (Some(leader), 0) => format!("The cluster is healthy, and {} leads.", leader.name),
         (Some(_), 1) => "The cluster runs, but one thing needs attention.".to_owned(),
         (Some(_), count) => format!("The cluster runs, but {count} things need attention."),

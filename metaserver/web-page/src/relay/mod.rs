@@ -52,6 +52,13 @@ pub(crate) struct Download {
     image: bool,
 }
 
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Upload {
+    /// Only its owner may read the file.
+    private: bool,
+}
+
 #[derive(Deserialize)]
 struct Redirect {
     #[serde(rename = "Location")]
@@ -162,11 +169,16 @@ impl Relay {
     }
 
     /// Creates or overwrites a file.
-    pub async fn upload(&self, target: Target<'_>, body: Body) -> Result<Response, FsError> {
+    pub async fn upload(
+        &self,
+        target: Target<'_>,
+        options: Upload,
+        body: Body,
+    ) -> Result<Response, FsError> {
         let length = body.size_hint().exact();
         let length = length.ok_or_else(|| invalid("An upload needs the header Content-Length."))?;
         let mut body = Some(body);
-        let result = self.create(target, length, &mut body).await;
+        let result = self.create(target, options, length, &mut body).await;
         upload::discard(body.unwrap_or_default()).await;
         result
     }
@@ -174,11 +186,13 @@ impl Relay {
     async fn create(
         &self,
         target: Target<'_>,
+        Upload { private }: Upload,
         length: u64,
         body: &mut Option<Body>,
     ) -> Result<Response, FsError> {
         let permit = admit(&self.transfers).await?;
         let url = target.url(&[("op", "CREATE"), ("overwrite", "true")]);
+        let url = if private { url + "&permission=600" } else { url };
         let located = match length <= self.host.settings()?.inline_limit.into() {
             true => Located::At(self.leader(target.visitor).await?, url + "&data=true"),
             false => self.locate(target.visitor, Method::PUT, &url).await?,
