@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use metafs_settings_file::text;
 use metafs_tablestore::{Client, Config, ConfigError, RetryPolicy, SignatureVersion};
 
 use crate::credentials::MountedCredentials;
@@ -17,7 +18,7 @@ pub fn tablestore_client(
     region: Option<&str>,
     credentials: Option<PathBuf>,
 ) -> Result<Client, ConfigError> {
-    let authority = credentials.as_ref().and_then(|dir| std::fs::read(dir.join("ca.crt")).ok());
+    let authority = credentials.as_ref().and_then(|dir| text::read(&dir.join("ca.crt")).ok());
     let mut config = Config::new(endpoint, instance, MountedCredentials::new(credentials));
     config.http.root_certificates.extend(authority.map(Into::into));
     // The callers retry, and report the error meanwhile.

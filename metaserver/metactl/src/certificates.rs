@@ -58,7 +58,8 @@ pub fn run(Args { mut hosts, dir, days }: Args) -> anyhow::Result<String> {
 
 fn read(dir: &Path, name: &str) -> anyhow::Result<String> {
     let path = dir.join(name);
-    fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))
+    metafs_settings_file::text::read(&path)
+        .with_context(|| format!("cannot read {}", path.display()))
 }
 
 /// Replaces each file in one step, because a server may read it at any time.
@@ -91,6 +92,7 @@ mod tests {
         let files = || ["ca.crt", "tls.key"].map(|name| read(dir.path(), name).unwrap());
         run_in(dir.path(), &["*.lake.test", "::1"]).unwrap();
         let before = files();
+        fs::write(dir.path().join("ca.crt"), format!("\u{feff}{}", before[0])).unwrap();
         assert!(run_in(dir.path(), &[]).unwrap().contains("for *.lake.test, ::1, valid"));
         assert!(files()[0] == before[0] && files()[1] != before[1]);
         for key in ["ca.key", "tls.key"] {

@@ -88,5 +88,7 @@ impl ApiServer {
 }
 
 async fn read(file: &Path) -> anyhow::Result<String> {
-    tokio::fs::read_to_string(file).await.with_context(|| format!("cannot read {}", file.display()))
+    let text =
+        tokio::fs::read(file).await.and_then(|bytes| metafs_settings_file::text::decode(&bytes));
+    text.with_context(|| format!("cannot read {}", file.display()))
 }
