@@ -336,6 +336,11 @@ async fn version(cluster: Option<ClusterClient>, output: Output) -> anyhow::Resu
 
 async fn checksum(cluster: &ClusterClient, output: Output) -> anyhow::Result<String> {
     let servers = cluster.all_servers().await?;
+    for server in &servers {
+        if let Err(error) = &server.status {
+            eprintln!("warning: {} is left out: {error}", server.name);
+        }
+    }
     let statuses = || servers.iter().filter_map(|server| server.status.as_ref().ok());
     match output {
         Output::Json => pretty(

@@ -63,6 +63,7 @@ fn namesystem(facts: &Facts) -> Attributes {
         "StaleDataNodes": stale(facts),
         "MissingBlocks": blocks.map(|blocks| blocks.missing),
         "MissingReplOneBlocks": risks.map(|risks| risks.missing_unreplicated),
+        "HighestPriorityLowRedundancyReplicatedBlocks": risks.map(|risks| risks.last_replica),
         "CorruptBlocks": blocks.map(|blocks| blocks.corrupt),
     });
     vec![own, shared(facts), replicated_blocks(facts)]
