@@ -191,7 +191,7 @@ impl BackupSize {
         rate: 5_000.0,
         lag_duration: Duration::from_secs(60),
         single_writes: 10,
-        rounds: 5,
+        rounds: 11,
         directories: 1_596,
         files: 1_482_809,
     };

@@ -19,7 +19,7 @@ pub struct Args {
     /// Number of rounds. Each starts the systems again. The results are medians.
     #[arg(long, default_value_t = 3)]
     pub rounds: u32,
-    /// Number of turns that the systems take in each round, except for throughput and large.
+    /// Number of turns that the systems take in each round; half for throughput, one for large.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     pub turns: u32,
     /// Seconds for which each rate is measured.

@@ -110,8 +110,12 @@ impl Comparison {
     /// A group that fails leaves no samples, and does not stop the other groups.
     async fn measure(&mut self, targets: &[Target], group: Group) {
         let before = self.report.clone();
-        let turns =
-            if matches!(group, Group::Throughput | Group::Large) { 1 } else { self.args.turns };
+        let turns = match group {
+            Group::Large => 1,
+            // Each turn starts a JVM for each operation.
+            Group::Throughput => (self.args.turns / 2).max(1),
+            _ => self.args.turns,
+        };
         let result = self.take_turns(targets, turns, async |turn| turn.measure(group).await).await;
         if let Err(error) = result {
             eprintln!("{group:?} FAILED: {error:#}");
