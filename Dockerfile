@@ -32,7 +32,8 @@ COPY . /
 FROM ${BINARIES} AS binaries
 
 FROM debian:bookworm-slim AS minimal-root
-RUN apt-get update && apt-get install -y --no-install-recommends libgssapi-krb5-2
+RUN ls /usr/lib/*/libgssapi_krb5.so.2 2>/dev/null \
+    || { apt-get update && apt-get install -y --no-install-recommends libgssapi-krb5-2; }
 COPY metaserver/dist/minimal-root /
 RUN bash /minimal-root /minimal
 

@@ -37,6 +37,8 @@ start_apiserver() {
     --requestheader-username-headers=X-Remote-User --requestheader-group-headers=X-Remote-Group \
     --requestheader-extra-headers-prefix=X-Remote-Extra- \
     --proxy-client-cert-file="$PKI/front-proxy.crt" --proxy-client-key-file="$PKI/front-proxy.key" \
+    ${METAFS_MUTATING_POLICIES:+--feature-gates=MutatingAdmissionPolicy=true} \
+    ${METAFS_MUTATING_POLICIES:+--runtime-config=admissionregistration.k8s.io/v1beta1=true} \
     --default-not-ready-toleration-seconds=20 --default-unreachable-toleration-seconds=20
   wait_for 60 kube-apiserver kubectl --kubeconfig "$ADMIN_KUBECONFIG" get --raw /readyz
   check_alive kube-apiserver

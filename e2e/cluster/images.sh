@@ -130,31 +130,35 @@ tag_image() {
 }
 
 # build_image IMAGE NAME DOCKERFILE PROGRAM...: builds the image with the project's Dockerfile and
-# .dockerignore, from the programs that build_programs compiled.
+# .dockerignore, from the programs that build_programs compiled. IMAGE_BASE may set its BASE.
 build_image() {
   local image=$1 name=$2 dockerfile=$3 program
   local archive=$IMAGES/$name.tar context=$CACHE/image-context-$name
   shift 3
   rm -rf "$context"
   mkdir -p "$context/prebuilt"
-  cp "$REPO/.dockerignore" "$context/"
+  (cd "$REPO" && cp --parents .dockerignore metaserver/dist/minimal-root "$context/")
   for program in "$@"; do
     strip -o "$context/prebuilt/$program" "$BINARIES/$program"
   done
-  (cd "$context/prebuilt" && sha256sum "$@" && sha256sum <"$dockerfile") >"$context/digest"
+  (cd "$context/prebuilt" && sha256sum "$@" ../metaserver/dist/* - <"$dockerfile") >"$context/digest"
+  echo "${IMAGE_BASE:-}" >>"$context/digest"
   if [[ -f $archive ]] && cmp -s "$context/digest" "$IMAGES/$name.digest"; then
     echo "the image is up to date"
     return 0
   fi
   run_buildah bud --quiet --isolation chroot --pull-never "$(policy)" \
-    --build-arg BINARIES=prebuilt -f "$dockerfile" -t "$image" "$context"
+    --build-arg BINARIES=prebuilt ${IMAGE_BASE:+"--build-arg=BASE=$IMAGE_BASE"} \
+    -f "$dockerfile" -t "$image" "$context"
   save_image "$image" "$archive"
   mv "$context/digest" "$IMAGES/$name.digest"
   rm -rf "$context"
   remove_dangling
 }
 
+# The long forms of the tests use the base of releases, the others that of a plain `docker build`.
 build_project_image() {
+  local IMAGE_BASE=${METAFS_FULL:+minimal}
   build_image "$PROJECT_IMAGE" metafs "$REPO/Dockerfile" "${PROGRAMS[@]}"
 }
 build_tablestore_image() {
