@@ -119,7 +119,16 @@ async fn a_backup_is_exported_as_before_a_mistake_and_the_leader_repairs_damage(
         })
         .await?;
         ensure!(list[0]["prefix"] == "a/b" && list[0]["window"]["latestMs"].is_i64(), "{list}");
-        succeeds(cluster, &format!("delete {}", before.cluster_id.context("no id")?)).await?;
+        let named = succeeds(cluster, &format!("list --store {location}")).await?;
+        ensure!(named[0]["backup"] == list[0]["backup"], "{named}");
+
+        // Neither damage nor an interruption keeps a backup from being deleted.
+        let delete = format!("delete {}", before.cluster_id.context("no id")?);
+        std::fs::remove_dir_all(bucket.path().join("a/b/journal"))?;
+        succeeds(cluster, &delete).await?;
+        std::fs::write(bucket.path().join("a/b/meta/0-deleted"), "")?;
+        succeeds(cluster, &delete).await?;
+        ensure!(metafs_e2e::volume::files(bucket.path())?.is_empty());
         fails(cluster, "verify", "there is no complete backup").await
     })
     .await;

@@ -28,6 +28,15 @@ impl AnyStore {
             Self::Objects(objects) => Box::pin(objects.destroy(deleted)),
         }
     }
+
+    /// Completes a [`Self::destroy`] that was interrupted. Returns whether there was one.
+    pub fn finish_deletion<'a>(&'a self, deleted: &'a (dyn Fn(u64) + Sync)) -> Reply<'a, bool> {
+        match self {
+            // A table is deleted in one step.
+            Self::Table(_) => Box::pin(async { Ok(false) }),
+            Self::Objects(objects) => Box::pin(objects.finish_deletion(deleted)),
+        }
+    }
 }
 
 #[expect(refining_impl_trait, reason = "callers need not compile a boxed future again")]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use metafs_backup::{StoreError, StoreErrorKind};
 use metafs_namespace::settings::{AzureLocation, GcsLocation, Location, S3Location};
 use object_store::ObjectStore;
-use object_store::aws::AmazonS3Builder;
+use object_store::aws::{AmazonS3Builder, Checksum};
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::client::HttpConnector;
 use object_store::gcp::GoogleCloudStorageBuilder;
@@ -68,9 +68,13 @@ fn s3(at: &S3Location, endpoint: String, secrets: &Secrets, http: impl HttpConne
         .with_http_connector(http)
         .with_bucket_name(&at.bucket)
         .with_region(region(at))
-        .with_endpoint(endpoint)
+        .with_endpoint(&endpoint)
         .with_config(object_store::aws::AmazonS3ConfigKey::StsEndpoint, aws_url("sts", at))
         .with_virtual_hosted_style_request(at.virtual_hosted_style);
+    // With Object Lock, AWS refuses writes without it. Some other stores refuse those with it.
+    if endpoint.contains(".amazonaws.com") {
+        builder = builder.with_checksum_algorithm(Checksum::SHA256);
+    }
     for (name, value) in &secrets.options {
         builder = builder.with_config(name.parse()?, value);
     }
@@ -180,6 +184,7 @@ mod tests {
         let keys = [("accessKeyId", "i"), ("accessKeySecret", "s"), ("securityToken", "t")];
         let request = first_request(Location::S3(s3), &keys).await;
         assert_request(&request, "https://b.s3.cn-north-1.amazonaws.com.cn/o", "if-none-match");
+        assert!(request.contains("x-amz-checksum-sha256"), "{request}");
 
         let azure =
             AzureLocation { account: "a".into(), container: "c".into(), ..Default::default() };

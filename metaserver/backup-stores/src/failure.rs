@@ -48,6 +48,22 @@ impl Failure {
         Self { meaning, message: parts.join(": ") }
     }
 
+    /// Checks a successful response to a request with this `query`.
+    ///
+    /// `object_store` takes any XML or HTML for an empty listing, which would mean "no backup".
+    pub fn of_success(host: &str, query: &str, body: &[u8]) -> Option<Self> {
+        query.split('&').find(|pair| ["list-type=2", "comp=list"].contains(pair))?;
+        let body = String::from_utf8_lossy(body);
+        let is_listing =
+            ["ListBucketResult", "<KeyCount>", "<Blobs"].iter().any(|tag| body.contains(tag));
+        (!is_listing).then(|| Self {
+            meaning: Meaning::Error(Rejected),
+            message: format!(
+                "{host} sent no list of objects: check the endpoint, and virtualHostedStyle"
+            ),
+        })
+    }
+
     /// Finds the failure of the transport in an error of `object_store`.
     pub fn of(error: &object_store::Error) -> Self {
         causes(error).find_map(|cause| cause.downcast_ref::<Self>()).cloned().unwrap_or_else(|| {

@@ -86,6 +86,7 @@ impl Transport {
     async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, Failure> {
         let (head, body) = request.into_parts();
         let host = head.uri.authority().map(ToString::to_string).unwrap_or_default();
+        let query = head.uri.query().unwrap_or_default().to_owned();
         let creates = CONDITIONS.iter().any(|name| head.headers.contains_key(*name));
         // A URL can have a token in its query.
         let failed = |error: reqwest::Error| no_response(&host, &error.without_url());
@@ -95,7 +96,10 @@ impl Transport {
         let body = Limited::new(body, MAX_RESPONSE).collect().await;
         let body = body.map_err(|error| no_response(&host, &*error))?.to_bytes();
         if head.status.is_success() {
-            return Ok(HttpResponse::from_parts(head, body.into()));
+            return match Failure::of_success(&host, &query, &body) {
+                Some(failure) => Err(failure),
+                None => Ok(HttpResponse::from_parts(head, body.into())),
+            };
         }
         Err(Failure::of_response(&host, head.status, &String::from_utf8_lossy(&body), creates))
     }
@@ -136,6 +140,33 @@ mod tests {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
     use super::*;
+
+    #[tokio::test]
+    async fn only_a_list_of_objects_passes_as_a_listing() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let transport = Transport::new(None).unwrap();
+        for (query, body, passes) in [
+            ("delimiter=%2F&list-type=2", "<html><body>Sign in</body></html>", false),
+            ("list-type=2", "<ListAllMyBucketsResult><Buckets/></ListAllMyBucketsResult>", false),
+            ("list-type=2", "<ListBucketResult><Name>b</Name></ListBucketResult>", true),
+            ("comp=list", "<EnumerationResults><Containers/></EnumerationResults>", false),
+            ("comp=list", "<EnumerationResults><Blobs /></EnumerationResults>", true),
+        ] {
+            let answer = async {
+                let (mut socket, _) = listener.accept().await.unwrap();
+                assert!(socket.read(&mut [0; 1024]).await.unwrap() > 0);
+                let response = format!("HTTP/1.0 200 OK\r\n\r\n{body}");
+                socket.write_all(response.as_bytes()).await.unwrap();
+            };
+            let url = format!("http://{}/b?{query}", listener.local_addr().unwrap());
+            let request = http::Request::get(url).body(Bytes::new().into()).unwrap();
+            assert_eq!(
+                tokio::join!(transport.exchange(request), answer).0.is_ok(),
+                passes,
+                "{body}"
+            );
+        }
+    }
 
     #[tokio::test]
     async fn a_broken_connection_is_tried_once_more_and_its_error_hides_the_query() {

@@ -41,11 +41,23 @@ pub async fn inspect<S: Store>(
     store: &S,
     retrier: &Retrier,
 ) -> Result<Option<Contents>, DamagedRow> {
-    if !table_exists(store, retrier).await {
-        return Ok(None);
-    }
-    let Some(meta) = read_meta(store, retrier).await? else { return Ok(None) };
+    let Some(meta) = find_meta(store, retrier).await? else { return Ok(None) };
     contents(store, retrier, &meta).await.map(Some)
+}
+
+/// Like [`inspect`], but all totals are 0. It reads no journal, so it works for a damaged backup.
+///
+/// # Errors
+/// If the metadata row is damaged.
+pub async fn outline<S: Store>(
+    store: &S,
+    retrier: &Retrier,
+) -> Result<Option<Contents>, DamagedRow> {
+    Ok(find_meta(store, retrier).await?.as_ref().map(outline_of))
+}
+
+async fn find_meta<S: Store>(store: &S, retrier: &Retrier) -> Result<Option<Meta>, DamagedRow> {
+    if table_exists(store, retrier).await { read_meta(store, retrier).await } else { Ok(None) }
 }
 
 pub async fn table_exists<S: Store>(store: &S, retrier: &Retrier) -> bool {
@@ -76,21 +88,26 @@ pub async fn contents<S: Store>(
         }
         (None, None) => None,
     };
-    let mut replaced = Vec::new();
-    for old in &meta.replaced {
+    let mut contents = Contents { backup, ..outline_of(meta) };
+    for (old, (backup, _)) in meta.replaced.iter().zip(&mut contents.replaced) {
         // It may be kept because it is damaged. That must not hide the complete one.
-        let described = describe(store, retrier, &old.base, &old.chain).await;
-        let backup = described.unwrap_or_else(|_| without_totals(&old.base, &old.chain));
-        replaced.push((backup, old.age_ms));
+        if let Ok(described) = describe(store, retrier, &old.base, &old.chain).await {
+            *backup = described;
+        }
     }
-    Ok(Contents {
+    Ok(contents)
+}
+
+fn outline_of(meta: &Meta) -> Contents {
+    let replaced = meta.replaced.iter();
+    Contents {
         owner: meta.owner.cluster.clone(),
         activity: meta.owner.activity,
         heartbeat: (meta.revision, meta.owner.nonce),
-        backup,
-        replaced,
+        backup: meta.backup().map(|(base, chain)| without_totals(base, chain)),
+        replaced: replaced.map(|old| (without_totals(&old.base, &old.chain), old.age_ms)).collect(),
         applied_target: meta.history.applied_target.as_ref().map(|target| target.text.clone()),
-    })
+    }
 }
 
 /// Summarises a backup.

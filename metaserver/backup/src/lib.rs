@@ -40,7 +40,7 @@ pub mod verify;
 pub use client::tablestore_client;
 pub use credentials::read_credential;
 pub use frame::{DamagedRow, Position, Totals};
-pub use inspect::{Backup, Contents, inspect};
+pub use inspect::{Backup, Contents, inspect, outline};
 pub use manage::{ManageError, delete_replaced, reinstate};
 pub use meta::{Activity, Cluster, Owner, Target};
 pub use owner::foreign_table;

@@ -49,7 +49,9 @@ fn no_answer(timeout: Duration) -> StoreError {
     StoreErrorKind::Unreachable.error(format!("the store did not answer within {timeout:?}"))
 }
 
-/// The network between this process and the store. Clones share it.
+/// One direction of the network between this process and the store. Clones share it.
+///
+/// Reads and writes have one each, so that the journal never waits behind a verification.
 #[derive(Clone, Debug, Default)]
 pub struct Link {
     last_slow: Arc<parking_lot::Mutex<Option<Instant>>>,

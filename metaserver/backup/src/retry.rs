@@ -87,7 +87,8 @@ impl Retrier {
         self.table_gone.notified().await;
     }
 
-    fn record_success(&self) {
+    /// Ends the outage. An operation of many requests calls it when it makes progress.
+    pub fn record_success(&self) {
         let mut outage = self.outage.lock();
         if outage.take().is_some() {
             tracing::info!("backup store error resolved");

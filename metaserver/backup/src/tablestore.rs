@@ -31,13 +31,19 @@ const VALUE: &str = "value";
 pub struct TablestoreStore {
     client: Client,
     table: String,
-    link: Link,
+    reads: Link,
+    writes: Link,
 }
 
 impl TablestoreStore {
     /// The backups under `prefix`.
     pub fn new(client: Client, prefix: &str) -> Self {
-        Self { client, table: format!("{prefix}{SUFFIX}"), link: Link::default() }
+        Self {
+            client,
+            table: format!("{prefix}{SUFFIX}"),
+            reads: Link::default(),
+            writes: Link::default(),
+        }
     }
 
     /// The prefix of a table that may hold backups; `None`: its name has another form.
@@ -185,7 +191,7 @@ impl Store for TablestoreStore {
         let request = async move {
             client.get_row(table.as_str(), &primary_key(key), &ReadOptions::default()).await
         };
-        let got = self.link.transfer(key.area, request).await?;
+        let got = self.reads.transfer(key.area, request).await?;
         // A missing value, or one of another type, is found when the row is decoded.
         Ok(got.row.map(|row| Row {
             tag: read_tag(&row),
@@ -207,7 +213,7 @@ impl Store for TablestoreStore {
                     .only_if(Filter::column(TAG, Comparator::Equal, tag)),
             };
         let client = self.client.clone();
-        self.link.transfer(key.area, async move { client.write_row(&write).await }).await?;
+        self.writes.transfer(key.area, async move { client.write_row(&write).await }).await?;
         Ok(())
     }
 

@@ -6,6 +6,8 @@
 mod history;
 #[path = "sim/object_scenarios.rs"]
 mod object_scenarios;
+#[path = "sim/object_uploads.rs"]
+mod object_uploads;
 #[path = "sim/objects.rs"]
 mod objects;
 #[path = "sim/scenarios.rs"]

@@ -183,6 +183,7 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
         started_ms,
         finished_ms,
         target_time_ms,
+        target_applied_before,
         blocks,
     } = recovery;
     let mut out = format!("Recovery: {}, {}\n", state_name(*state), format_progress(progress));
@@ -195,6 +196,12 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
     if let (Some(target), Some(time)) = (target_time_ms, recovered_time_ms) {
         let (target, time) = (moment::show(*target), moment::show(*time));
         let _ = writeln!(out, "Target: {target}, restored as of {time}");
+    }
+    if *target_applied_before {
+        out.push_str(
+            "Target: applied before, so this is the latest state. To go back again, write the \
+             time in another way in a new cluster\n",
+        );
     }
     if let Some(blocks) = blocks {
         let _ = writeln!(out, "DataNodes that have reported: {}", blocks.reported_datanodes);

@@ -1,9 +1,9 @@
 //! Runs `metactl export` and `metactl import`.
 
-use std::fs::Permissions;
+use std::fs::{OpenOptions, TryLockError};
 use std::io::{self, IsTerminal as _};
 use std::os::fd::AsFd;
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
@@ -34,6 +34,19 @@ fn imported(done: u64, total: u64) -> String {
     }
 }
 
+/// Opens the incomplete file of an export, and empties what a killed one has left there.
+fn claim(part: &Path) -> io::Result<std::fs::File> {
+    let file = OpenOptions::new().write(true).create(true).truncate(false).open(part)?;
+    // Some file systems have no locks. And the former holder may just have renamed the file.
+    if matches!(file.try_lock(), Err(TryLockError::WouldBlock))
+        || part.symlink_metadata()?.ino() != file.metadata()?.ino()
+    {
+        let message = format!("{} is in use by another export, or is a link", part.display());
+        return Err(io::Error::other(message));
+    }
+    file.set_len(0).map(|()| file)
+}
+
 /// Where an export goes. A file gets its name only when it is complete.
 pub struct Destination {
     /// The incomplete file and its later name; `None`: standard output.
@@ -53,10 +66,10 @@ impl Destination {
             bail!("{} already exists", path.display());
         }
         let part = tempfile::Builder::new()
-            .prefix("export-")
+            .prefix(path.file_name().unwrap_or_default())
+            .rand_bytes(0)
             .suffix(".part")
-            .permissions(Permissions::from_mode(0o666))
-            .tempfile_in(path.parent().unwrap_or(path))
+            .make_in(path.parent().unwrap_or(path), claim)
             .with_context(|| format!("cannot write {}", path.display()))?;
         let out = part.as_file().try_clone()?;
         Ok((Self { file: Some((part, path.to_owned())) }, out))
@@ -120,4 +133,25 @@ pub async fn import(cluster: &ClusterClient, file: &Path) -> anyhow::Result<Stri
         "imported {} directories and {} files\n",
         status.namespace.directories, status.namespace.files
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write as _;
+
+    use super::*;
+
+    #[test]
+    fn an_export_replaces_the_part_of_a_killed_one_but_not_of_a_running_one() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("a.export");
+        std::fs::write(dir.path().join("a.export.part"), "of a killed export").unwrap();
+        let (destination, mut out) = Destination::create(&path).unwrap();
+        out.write_all(b"new").unwrap();
+        let error = format!("{:#}", Destination::create(&path).err().unwrap());
+        assert!(error.contains("another export"), "{error}");
+        destination.finish("").unwrap();
+        assert_eq!(std::fs::read(path).unwrap(), b"new");
+        assert_eq!(dir.path().read_dir().unwrap().count(), 1);
+    }
 }

@@ -148,5 +148,11 @@ async fn each_problem_of_access_is_named_and_new_files_end_it() -> anyhow::Resul
     let read = eventually("read access", TIMEOUT, async || Ok(store.get(Key::META).await?)).await?;
     assert_eq!(read, row(1, 1));
     fails(store.put(Key::META, row(2, 1), Expect::Tag(1)).await, NoPermission, "cannot write")?;
-    fails(store.delete(vec![Key::base(1, 1)]).await, NoPermission, "cannot delete")
+    fails(store.delete(vec![Key::base(1, 1)]).await, NoPermission, "cannot delete")?;
+
+    let actions = ["s3:GetObject", "s3:ListBucket", "s3:PutObject"];
+    minio.write_limited_credentials(dir.path(), &actions).await?;
+    let store = Stores::connect(&minio.location(), Some(dir.path().into()))?.open("p");
+    fails(store.destroy(&|_| ()).await, NoPermission, "cannot delete")?;
+    Ok(store.put(Key::META, row(2, 1), Expect::Tag(1)).await?)
 }

@@ -11,6 +11,8 @@ mod table;
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -28,6 +30,9 @@ use crate::store::{Area, Expect, Key, OperationError, Row, Store, StoreErrorKind
 /// Time between two probes. An administrator can replace or reconfigure the store at any time.
 const PROBE_INTERVAL: Duration = Duration::from_secs(3600);
 
+/// Probes that a refused store must pass in a row. Callers retry, so it would pass one by luck.
+const PROBES_AFTER_FAILURE: u32 = 50;
+
 /// No seal has more bytes, and hardly any commit row so few.
 const MAX_SEAL: u64 = 56;
 
@@ -39,12 +44,15 @@ pub struct ObjectBackup {
     kept_revisions: i64,
     /// When the store passed the probe; `None`: the next write must check the store first.
     probed: Arc<Mutex<Option<Instant>>>,
+    /// What is left of [`PROBES_AFTER_FAILURE`].
+    owed_probes: Arc<AtomicU32>,
 }
 
 impl ObjectBackup {
     pub fn new(objects: Arc<dyn Objects>, prefix: &str, random: Random) -> Self {
         let prefix = Prefix::new(objects, prefix);
-        Self { prefix, random, kept_revisions: revisions::KEPT, probed: Arc::default() }
+        let (probed, owed_probes) = Default::default();
+        Self { prefix, random, kept_revisions: revisions::KEPT, probed, owed_probes }
     }
 
     /// Keeps another number of revisions of the metadata row. All clients must agree on it.
@@ -57,14 +65,28 @@ impl ObjectBackup {
     /// # Errors
     /// If objects may be left. Another call continues.
     pub async fn destroy(&self, deleted: &(dyn Fn(u64) + Sync)) -> Result<(), OperationError> {
-        table::destroy(&self.prefix, deleted).await
+        table::destroy(&self.prefix, self.random.nonce() as u64, deleted).await
+    }
+
+    /// Completes a [`Self::destroy`] that was interrupted. Returns whether there was one.
+    ///
+    /// # Errors
+    /// If objects may be left.
+    pub async fn finish_deletion(
+        &self,
+        deleted: &(dyn Fn(u64) + Sync),
+    ) -> Result<bool, OperationError> {
+        table::finish_deletion(&self.prefix, deleted).await
     }
 
     /// Probes the store, unless it has passed within `interval`.
     async fn probe(&self, interval: Duration) -> Result<(), OperationError> {
-        if self.probed.lock().is_none_or(|at| at.elapsed() >= interval) {
+        while self.probed.lock().is_none_or(|at| at.elapsed() >= interval) {
             probe::probe(&self.prefix, self.random.nonce() as u64).await?;
-            *self.probed.lock() = Some(Instant::now());
+            if self.owed_probes.fetch_update(Relaxed, Relaxed, |owed| owed.checked_sub(1)).is_err()
+            {
+                *self.probed.lock() = Some(Instant::now());
+            }
         }
         Ok(())
     }
@@ -96,6 +118,9 @@ impl ObjectBackup {
         if let OperationError::Store(error) = error
             && matches!(error.kind, ForeignTable | NoBucket | NoTable | Unsafe)
         {
+            if error.kind == Unsafe {
+                self.owed_probes.store(PROBES_AFTER_FAILURE, Relaxed);
+            }
             *self.probed.lock() = None;
         }
     }
@@ -135,7 +160,14 @@ impl Store for ObjectBackup {
     }
 
     async fn put(&self, key: Key, row: Row, expect: Expect) -> Result<(), OperationError> {
-        self.write(key, row, expect).await.inspect_err(|error| self.stop_writes_after(error))
+        let Err(error) = self.write(key, row, expect).await else { return Ok(()) };
+        self.stop_writes_after(&error);
+        if let (OperationError::Store(error), Expect::Tag(known)) = (&error, expect)
+            && error.kind == StoreErrorKind::ForeignTable
+        {
+            table::restore_marker(&self.prefix, known).await?;
+        }
+        Err(error)
     }
 
     async fn delete(&self, keys: Vec<Key>) -> Result<(), OperationError> {

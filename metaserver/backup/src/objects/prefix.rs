@@ -20,12 +20,18 @@ pub struct Prefix {
     objects: Arc<dyn Objects>,
     /// Ends with a slash.
     path: String,
-    link: Link,
+    reads: Link,
+    writes: Link,
 }
 
 impl Prefix {
     pub fn new(objects: Arc<dyn Objects>, prefix: &str) -> Self {
-        Self { objects, path: format!("{prefix}/"), link: Link::default() }
+        Self {
+            objects,
+            path: format!("{prefix}/"),
+            reads: Link::default(),
+            writes: Link::default(),
+        }
     }
 
     fn whole(&self, name: impl fmt::Display) -> String {
@@ -33,24 +39,25 @@ impl Prefix {
     }
 
     async fn transfer<T: Send + 'static>(
-        &self,
+        link: &Link,
         name: Name,
         request: Reply<'static, T>,
     ) -> Result<T, OperationError> {
         let area = if let Name::Row(key) = name { key.area } else { Area::Meta };
         // The time starts when the request has its turn.
-        self.link.transfer(area, async { timeout(REQUEST_TIMEOUT, request).await }).await?
+        link.transfer(area, async { timeout(REQUEST_TIMEOUT, request).await }).await?
     }
 
     pub fn put(&self, name: Name, value: Bytes, if_exists: IfExists) -> Reply<'_, ()> {
         let (objects, whole) = (self.objects.clone(), self.whole(name));
         let request = async move { objects.put(whole, value, if_exists).await };
-        Box::pin(self.transfer(name, Box::pin(request)))
+        Box::pin(Self::transfer(&self.writes, name, Box::pin(request)))
     }
 
     pub fn get(&self, name: Name) -> Reply<'_, Option<Bytes>> {
         let (objects, whole) = (self.objects.clone(), self.whole(name));
-        Box::pin(self.transfer(name, Box::pin(async move { objects.get(whole).await })))
+        let request = async move { objects.get(whole).await };
+        Box::pin(Self::transfer(&self.reads, name, Box::pin(request)))
     }
 
     pub async fn delete(&self, names: Vec<Name>) -> Result<(), OperationError> {
@@ -101,7 +108,7 @@ impl Prefix {
         let request = Box::pin(async move { objects.list(whole, after, limit).await });
         match start {
             // It is part of a heartbeat, which has a shorter timeout.
-            META => Box::pin(self.transfer(Name::Marker, request)),
+            META => Box::pin(Self::transfer(&self.reads, Name::Marker, request)),
             _ => Box::pin(async { timeout(REQUEST_TIMEOUT, request).await? }),
         }
     }

@@ -64,14 +64,42 @@ pub async fn create(prefix: &Prefix) -> Result<(), OperationError> {
     prefix.put(Name::Marker, NOTE, IfExists::Replace).await
 }
 
-/// Deletes all backups below the prefix.
+/// Puts a lost marker back, for the writer that knows revision `known` and may have added the next.
+///
+/// The marker is the oldest object, so a lifecycle rule takes it first. A deleted backup does not
+/// come back this way, as it has a tombstone or at most one revision.
+pub async fn restore_marker(prefix: &Prefix, known: i64) -> Result<(), OperationError> {
+    if let [Name::Revision(newest), Name::Revision(before)] = prefix.names(META, None, 2).await?[..]
+        && [newest, before].contains(&known)
+    {
+        tracing::warn!(location = %prefix, "the marker of the backup is gone; creating it again");
+        prefix.put(Name::Marker, NOTE, IfExists::Replace).await?;
+    }
+    Ok(())
+}
+
+/// Deletes all backups below the prefix. No probe has had the `number`.
 pub async fn destroy(
     prefix: &Prefix,
+    number: u64,
     deleted: &(dyn Fn(u64) + Sync),
 ) -> Result<(), OperationError> {
-    prefix.put(Name::Tombstone, NOTE, IfExists::Replace).await?;
+    // Without the right to delete, the tombstone would only hide a backup that is whole.
+    prefix.put(Name::Probe(number, 0), NOTE, IfExists::Replace).await?;
     prefix.delete(prefix.names(PROBE, None, PAGE).await?).await?;
+    prefix.put(Name::Tombstone, NOTE, IfExists::Replace).await?;
     clear(prefix, deleted).await
+}
+
+/// Completes a deletion that was interrupted. Returns whether there was one.
+pub async fn finish_deletion(
+    prefix: &Prefix,
+    deleted: &(dyn Fn(u64) + Sync),
+) -> Result<bool, OperationError> {
+    if state(prefix).await? != State::Deleting {
+        return Ok(false);
+    }
+    clear(prefix, deleted).await.map(|()| true)
 }
 
 /// Deletes all objects, and the tombstone last. It stops if a cluster begins a new backup.

@@ -110,8 +110,8 @@ async fn record_base_time<R: Source, S: Store>(
     Ok(())
 }
 
-/// Whether the base backup is damaged, or its journal has too many batches or is too old.
-fn needs_new_base<R, S>(session: &Session<'_, R, S>, meta: &Meta) -> bool {
+/// Whether there is damage, or the journal has too many batches or is too old.
+fn needs_new_base<R, S: Store>(session: &Session<'_, R, S>, meta: &Meta) -> bool {
     let Some((base, chain)) = meta.backup() else { return true };
     let UploadConfig { history, max_journal_batches, .. } = session.config;
     let stored_rows: u64 = base.spans.iter().map(|span| span.count).sum();
@@ -119,7 +119,7 @@ fn needs_new_base<R, S>(session: &Session<'_, R, S>, meta: &Meta) -> bool {
     // worth a base backup if hardly anything has changed.
     let changes = session.journal_end.borrow().chain_changes.saturating_sub(base.start_changes);
     let length_ms = meta.history.base_from_ms.map_or(0, |from_ms| chain.time_ms.abs_diff(from_ms));
-    session.findings.lock().is_damaged_base(base.id)
+    session.distrusts(base.id)
         || chain.count_after(base.start) > (*max_journal_batches).max(4 * stored_rows)
         || (history.is_some_and(|history| length_ms > millis(history)) && changes > base.rows / 10)
 }

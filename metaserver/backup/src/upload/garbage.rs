@@ -64,9 +64,36 @@ fn is_garbage(meta: &Meta, key: Key, tag: i64, next: u64) -> bool {
     let Key { area, epoch, number, .. } = key;
     match area {
         Area::Meta => false,
+        // An administrator may have read `meta` just before its owner started a run.
+        Area::Journal | Area::Part
+            if epoch == meta.owner.epoch
+                && meta.open_run().is_none_or(|run| run.epoch != epoch) =>
+        {
+            false
+        }
         Area::Journal | Area::Part => {
             tag != TAG_SEAL && !meta.needs_batch(Position { epoch, batch: number })
         }
         Area::Base(_) => !meta.needs_base(epoch, number, next),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::frame::TAG_DATA;
+    use crate::meta::{Activity, Cluster};
+
+    #[test]
+    fn the_batches_of_a_run_that_starts_later_are_no_garbage() {
+        let take =
+            |before| Meta::with_new_owner(before, &Cluster::default(), 1, Activity::Uploading);
+        let first = take(None);
+        let meta = take(Some(&first));
+        for (epoch, expected) in [(1, true), (2, false)] {
+            for key in [Key::journal(epoch, 1), Key::part(epoch, 1, 0)] {
+                assert_eq!(is_garbage(&meta, key, TAG_DATA, 0), expected, "{key}");
+            }
+        }
     }
 }

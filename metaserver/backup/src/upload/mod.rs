@@ -112,7 +112,7 @@ impl UploadConfig {
             in_flight: 6,
             blob_size: MAX_BLOB,
             max_journal_changes: 2_000_000,
-            max_journal_batches: u64::MAX,
+            max_journal_batches: 100_000,
             catch_up_timeout: Duration::from_secs(30),
             random: Random::default(),
         }
@@ -312,6 +312,7 @@ async fn run_session<R: Source, S: Store>(
         status,
         retrier,
         findings,
+        suspect_base: Mutex::default(),
         ownership: &ownership,
         chain: start.chain,
         journal_end: watch::Sender::new(start.journal_end),

@@ -57,9 +57,16 @@ pub struct Session<'a, R, S> {
     pub meta: watch::Sender<Meta>,
     /// What the verifications have found. Each [`Self::update`] stores it, from format 4 on.
     pub findings: &'a Mutex<Findings>,
+    /// The base backup that was the complete one when this session last found damage.
+    pub suspect_base: Mutex<Option<u128>>,
 }
 
 impl<R, S: Store> Session<'_, R, S> {
+    /// Whether damage makes a new base backup due. What took an older one may take this one next.
+    pub fn distrusts(&self, base_id: u128) -> bool {
+        *self.suspect_base.lock() == Some(base_id) || self.findings.lock().is_damaged_base(base_id)
+    }
+
     /// Waits until `holds` is true of the metadata row.
     pub async fn wait_for_meta(&self, holds: impl FnMut(&Meta) -> bool) {
         // It cannot fail, as the session has the sender.

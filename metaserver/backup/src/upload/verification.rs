@@ -1,7 +1,7 @@
 //! Verifies the backup at an interval and on request, and records what it finds.
 //!
-//! Damage in the base backup makes a new one due. Damage in the journal ends the session, and the
-//! next one starts a new chain.
+//! All damage makes a new base backup due. Damage in the current journal also ends the session, and
+//! the next one starts a new chain.
 
 use std::convert::Infallible;
 use std::future::pending;
@@ -75,7 +75,7 @@ async fn wait_until_due<R: Source, S: Store>(session: &Session<'_, R, S>, min_pa
     }
     let is_ready = |meta: &Meta| {
         let own = meta.base.as_ref().filter(|base| base.chain == session.chain);
-        own.is_some_and(|base| !session.findings.lock().is_damaged_base(base.id))
+        own.is_some_and(|base| !session.distrusts(base.id))
     };
     session.wait_for_meta(is_ready).await;
 }
@@ -94,6 +94,7 @@ async fn record_damage<R: Source, S: Store>(
         let (found_ms, is_repeated) = ((session.config.now_ms)(), findings.damage.is_some());
         findings.damage = Some(FoundDamage { found_ms, message, base, chain, is_repeated });
     }
+    *session.suspect_base.lock() = session.meta.borrow().base.as_ref().map(|base| base.id);
     let mark = |meta: &mut Meta| {
         for damage in damages {
             if let Some(id) = damage.base_id {

@@ -94,6 +94,8 @@ async fn verify_all<S: Store>(reader: &mut Reader<'_, S>) -> Result<Option<Verif
                 latest.get_or_insert(found);
                 base_backups += 1;
             }
+            // A full disk must not hide the damage that is known by now.
+            Err(Stop::Io(_)) if !damage.is_empty() => break,
             Err(stop) => match judge(store, retrier, stop, Some(base.id), is_current).await? {
                 Some(found) => damage.push(found),
                 None if is_current => return Ok(None),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
-use metafs_backup::StoreErrorKind::{self, ForeignTable, NoTable, Unsafe};
+use metafs_backup::StoreErrorKind::{self, ForeignTable, NoPermission, NoTable, Unsafe};
 use metafs_backup::objects::ObjectBackup;
 use metafs_backup::{Expect, Key, OperationError, Row, Store};
 use parking_lot::Mutex;
@@ -52,7 +52,7 @@ fn assert_fails(result: Result<(), OperationError>, kind: StoreErrorKind, text: 
 async fn a_store_that_ignores_conditions_is_refused_at_the_start_and_within_an_hour() {
     let (server, owner) = backup().await;
     let before = server.bucket.lock().objects.clone();
-    server.bucket.lock().ignores_conditions = true;
+    server.bucket.lock().quirks.ignores_conditions = Some(1);
     assert_fails(server.client().prepare(true).await, Unsafe, "memory://bucket/p");
     // A restore writes without creating anything.
     assert_fails(heartbeat(&server.client(), 3).await, Unsafe, "create if absent");
@@ -60,7 +60,7 @@ async fn a_store_that_ignores_conditions_is_refused_at_the_start_and_within_an_h
     assert_fails(heartbeat(&owner, 3).await, Unsafe, "create if absent");
     assert_fails(commit(&owner, 1).await, Unsafe, "create if absent");
     assert_eq!(server.bucket.lock().objects, before);
-    server.bucket.lock().ignores_conditions = false;
+    server.bucket.lock().quirks.ignores_conditions = None;
     commit(&owner, 1).await.unwrap();
 }
 
@@ -138,4 +138,23 @@ async fn a_revision_that_is_created_again_is_neither_confirmed_nor_read() {
     join_all((0..6).map(writer)).await;
     assert!(history.lock().len() > 100);
     assert!(server.bucket.lock().objects.len() < 20, "old revisions stay");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_store_that_ignores_conditions_now_and_then_stays_refused() {
+    let server = ObjectServer::new(network(), Box::new(|_| ()));
+    let store = server.client();
+    for every in [1].into_iter().chain([97; 20]) {
+        server.bucket.lock().quirks.ignores_conditions = Some(every);
+        assert_fails(store.prepare(true).await, Unsafe, "create if absent");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_denied_deletion_leaves_the_backup_as_it_was() {
+    let (server, owner) = backup().await;
+    server.bucket.lock().quirks.refuses_deletions = true;
+    assert_fails(server.client().destroy(&|_| ()).await, NoPermission, "denied");
+    assert_eq!(server.client().finish_deletion(&|_| ()).await, Ok(false));
+    heartbeat(&owner, 3).await.unwrap();
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::future::ready;
+use std::future::{pending, ready};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -15,9 +15,17 @@ use crate::sim::store::Rows;
 
 pub const PREFIX: &str = "p";
 
+#[derive(Default)]
+pub struct Quirks {
+    /// It ignores the condition of every request whose number is a multiple of this.
+    pub ignores_conditions: Option<u64>,
+    pub refuses_deletions: bool,
+    pub hangs_on_reads_of_bases: bool,
+}
+
 pub struct Bucket {
     pub objects: BTreeMap<String, Bytes>,
-    pub ignores_conditions: bool,
+    pub quirks: Quirks,
     pub requests: u64,
     /// What the objects stand for.
     rows: Rows,
@@ -32,7 +40,7 @@ impl Bucket {
     fn put(&mut self, name: &str, value: Bytes, if_exists: IfExists) -> Result<(), OperationError> {
         if if_exists == IfExists::Fail
             && self.objects.contains_key(name)
-            && !self.ignores_conditions
+            && !self.quirks.ignores_conditions.is_some_and(|n| self.requests.is_multiple_of(n))
         {
             return Err(OperationError::ConditionFailed);
         }
@@ -80,8 +88,8 @@ pub struct ObjectServer {
 
 impl ObjectServer {
     pub fn new(network: Network, on_change: OnChange) -> Self {
-        let (objects, rows) = Default::default();
-        let bucket = Bucket { objects, ignores_conditions: false, requests: 0, rows, on_change };
+        let (objects, quirks, rows) = Default::default();
+        let bucket = Bucket { objects, quirks, requests: 0, rows, on_change };
         Self { bucket: Arc::new(Mutex::new(bucket)), network }
     }
 
@@ -112,6 +120,9 @@ impl Objects for ObjectServer {
     }
 
     fn get(&self, name: String) -> Reply<'_, Option<Bytes>> {
+        if self.bucket.lock().quirks.hangs_on_reads_of_bases && name.contains("/base/") {
+            return Box::pin(pending());
+        }
         self.send(&name.clone(), move |bucket| bucket.objects.get(&name).cloned())
     }
 
@@ -120,6 +131,9 @@ impl Objects for ObjectServer {
     }
 
     fn delete(&self, names: Vec<String>) -> Reply<'_, ()> {
+        if self.bucket.lock().quirks.refuses_deletions {
+            return Box::pin(ready(Err(StoreErrorKind::NoPermission.error("denied").into())));
+        }
         self.send(&names[0].clone(), move |bucket| bucket.delete(&names))
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
-use metafs_backup::{Activity, Contents, inspect};
+use metafs_backup::{Activity, Contents, inspect, outline};
 use metafs_backup_stores::AnyStore;
 
 use super::retry::retry;
@@ -16,8 +16,9 @@ pub async fn find_contents(store: &AnyStore) -> anyhow::Result<Option<Contents>>
     Ok(retry(store, async |retrier, _| inspect(store, retrier).await).await??)
 }
 
-pub async fn read_contents(store: &AnyStore) -> anyhow::Result<Contents> {
-    let contents = find_contents(store).await?;
+/// The contents without their totals, so that a damaged backup can be deleted or set aside.
+pub async fn read_outline(store: &AnyStore) -> anyhow::Result<Contents> {
+    let contents = retry(store, async |retrier, _| outline(store, retrier).await).await??;
     contents.with_context(|| format!("there is no backup at {store}"))
 }
 

@@ -13,7 +13,7 @@ use crate::backup_status::format_time;
 use crate::output::Output;
 use crate::render;
 
-pub async fn run(located: &Located, output: Output) -> anyhow::Result<String> {
+pub async fn run(located: &Located, wide: bool, output: Output) -> anyhow::Result<String> {
     let Located { location, stores, prefix, .. } = located;
     let store = |prefix: &str| stores.open(prefix);
     let prefixes = match prefix {
@@ -44,7 +44,7 @@ pub async fn run(located: &Located, output: Output) -> anyhow::Result<String> {
                 let owner_is_alive = after.is_some_and(|after| is_alive(&before, &after));
                 let store = store(prefix);
                 let window = retry(&store, async |retrier, _| window(&store, retrier).await.ok());
-                let window = window.await?;
+                let window = window.await.ok().flatten();
                 let mut new_rows = table_rows(prefix, &before, owner_is_alive);
                 new_rows[0].extend(window.map(moment::show_window));
                 rows.extend(new_rows);
@@ -59,10 +59,16 @@ pub async fn run(located: &Located, output: Output) -> anyhow::Result<String> {
             }
         }
     }
-    let first = if matches!(location, Location::Tablestore(_)) { "TABLE PREFIX" } else { "PREFIX" };
-    let header =
-        [first, "CLUSTER ID", "CLUSTER", "FILES", "LAST WRITE", "SIZE", "STATE", "RESTORABLE"];
-    output.show(&tables, render::table(&header, &rows))
+    output.show(&tables, render::table(&header(location, wide), &rows))
+}
+
+/// Programs read the table of Tablestore, and take the rest of a line for the state.
+fn header(location: &Location, wide: bool) -> Vec<&'static str> {
+    let is_tablestore = matches!(location, Location::Tablestore(_));
+    let first = if is_tablestore { "TABLE PREFIX" } else { "PREFIX" };
+    let mut header = vec![first, "CLUSTER ID", "CLUSTER", "FILES", "LAST WRITE", "SIZE", "STATE"];
+    header.extend((wide || !is_tablestore).then_some("RESTORABLE"));
+    header
 }
 
 fn table_json(prefix: &str, contents: &Contents, owner_is_alive: bool) -> Value {
@@ -120,6 +126,15 @@ fn table_rows(prefix: &str, contents: &Contents, owner_is_alive: bool) -> Vec<Ve
 mod tests {
     use super::super::contents::tests::contents;
     use super::*;
+
+    #[test]
+    fn a_line_of_tablestore_ends_with_the_state_unless_it_is_wide() {
+        let mut rows = table_rows("p", &contents(Some("a"), &[]), false);
+        rows[0].push("window".into());
+        let tablestore = Location::Tablestore(Default::default());
+        assert!(render::table(&header(&tablestore, false), &rows).ends_with("is not alive\n"));
+        assert!(render::table(&header(&tablestore, true), &rows).ends_with("window\n"));
+    }
 
     #[test]
     fn replaced_backups_are_listed_with_their_age() {

@@ -1,9 +1,10 @@
 //! Finds the store and the prefix, from the options or from the settings of the cluster.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Error, bail, ensure};
 use clap::Args;
+use metafs_backup::objects::Name;
 use metafs_backup_stores::{AnyStore, Stores};
 use metafs_namespace::settings::{
     AzureLocation, DirectoryLocation, GcsLocation, Identity, Location, S3Location,
@@ -57,7 +58,8 @@ pub struct Located {
 
 impl StoreOptions {
     /// Finds the store. It asks the cluster only if the options name none.
-    pub async fn locate(self, connection: &ConnectionOptions) -> anyhow::Result<Located> {
+    pub async fn locate(mut self, connection: &ConnectionOptions) -> anyhow::Result<Located> {
+        self.split_directory(|path| path.join(Name::Marker.to_string()).exists())?;
         let (mut location, in_url, cluster_prefix) = if let Some(url) = &self.store {
             let (location, prefix) = parse_url(url)?;
             (location, prefix, None)
@@ -88,18 +90,26 @@ impl StoreOptions {
 
     /// Finds one backup.
     pub async fn open(mut self, connection: &ConnectionOptions) -> anyhow::Result<AnyStore> {
-        // A path does not show where its prefix starts, and each split leads to the same files.
-        if self.prefix.is_none()
-            && let Some((Location::Directory(directory), _)) =
-                self.store.as_deref().map(parse_url).transpose()?
-            && let Some((parent, name)) = directory.path.trim_end_matches('/').rsplit_once('/')
-        {
-            (self.store, self.prefix) = (Some(format!("{parent}/")), Some(name.to_owned()));
-        }
+        self.split_directory(|_| true)?;
         let Located { stores, prefix, cluster_prefix, .. } = self.locate(connection).await?;
         let prefix = prefix.or(cluster_prefix);
         let prefix = prefix.context("pass --prefix; `metactl backup list` shows the prefixes")?;
         Ok(stores.open(&prefix))
+    }
+
+    /// Takes the last name of a directory that `is_backup` for the prefix.
+    ///
+    /// A path does not show where its prefix starts, and each split leads to the same files.
+    fn split_directory(&mut self, is_backup: fn(&Path) -> bool) -> anyhow::Result<()> {
+        if self.prefix.is_none()
+            && let Some((Location::Directory(directory), _)) =
+                self.store.as_deref().map(parse_url).transpose()?
+            && is_backup(directory.path.as_ref())
+            && let Some((parent, name)) = directory.path.trim_end_matches('/').rsplit_once('/')
+        {
+            (self.store, self.prefix) = (Some(format!("{parent}/")), Some(name.to_owned()));
+        }
+        Ok(())
     }
 
     /// Overrides the fields that have options. Returns whether the store needs keys.

@@ -1,12 +1,15 @@
 //! Deletes and reinstates backups.
 
+use std::sync::atomic::{AtomicU64, Ordering};
+
 use anyhow::bail;
 use clap::Args;
-use metafs_backup::{Contents, delete_replaced, reinstate};
+use metafs_backup::{Contents, Retrier, delete_replaced, reinstate};
 use metafs_backup_stores::AnyStore;
 
-use super::contents::{await_heartbeat, has_owner, is_alive, read_contents};
+use super::contents::{await_heartbeat, has_owner, is_alive, read_outline};
 use super::retry::retry;
+use crate::progress::Progress;
 
 /// Options that select one backup.
 #[derive(Args, Debug)]
@@ -20,7 +23,14 @@ pub struct BackupSelector {
 
 /// Runs `metactl backup delete`.
 pub async fn delete(store: &AnyStore, selector: &BackupSelector) -> anyhow::Result<String> {
-    let (id, contents) = (&selector.cluster_id, read_contents(store).await?);
+    let was_interrupted = retry(store, async |retrier, progress| {
+        let deleted = count_deleted(retrier, progress);
+        retrier.retry(|| store.finish_deletion(&deleted)).await
+    });
+    if was_interrupted.await? {
+        return Ok(format!("completed the interrupted deletion of {store}\n"));
+    }
+    let (id, contents) = (&selector.cluster_id, read_outline(store).await?);
     match deletion(&contents, id)? {
         Deletion::ReplacedBackup => {
             retry(store, async |retrier, _| delete_replaced(store, retrier, id).await).await??;
@@ -28,7 +38,7 @@ pub async fn delete(store: &AnyStore, selector: &BackupSelector) -> anyhow::Resu
         Deletion::Table => {
             check_owner_is_gone(store, &contents, selector).await?;
             retry(store, async |retrier, progress| {
-                let deleted = |count| progress.set(format!("deleted {count} objects"));
+                let deleted = count_deleted(retrier, progress);
                 retrier.retry(|| store.destroy(&deleted)).await;
             })
             .await?;
@@ -37,9 +47,18 @@ pub async fn delete(store: &AnyStore, selector: &BackupSelector) -> anyhow::Resu
     Ok(format!("deleted the backup of cluster {id}\n"))
 }
 
+fn count_deleted(retrier: &Retrier, progress: &Progress) -> impl Fn(u64) + Sync {
+    let total = AtomicU64::new(0);
+    move |count| {
+        retrier.record_success();
+        let total = total.fetch_add(count, Ordering::Relaxed) + count;
+        progress.set(format!("deleted {total} objects"));
+    }
+}
+
 /// Runs `metactl backup reinstate`.
 pub async fn put_back(store: &AnyStore, selector: &BackupSelector) -> anyhow::Result<String> {
-    check_owner_is_gone(store, &read_contents(store).await?, selector).await?;
+    check_owner_is_gone(store, &read_outline(store).await?, selector).await?;
     let id = &selector.cluster_id;
     retry(store, async |retrier, _| reinstate(store, retrier, id).await).await??;
     Ok(format!("the backup of cluster {id} can be restored now\n"))
@@ -54,7 +73,7 @@ async fn check_owner_is_gone(
         return Ok(());
     }
     await_heartbeat("whether the owner is alive").await;
-    if is_alive(before, &read_contents(store).await?) {
+    if is_alive(before, &read_outline(store).await?) {
         let owner = &before.owner;
         bail!(
             "{} (cluster {}) owns this backup and is alive: set the mode of its backup to \

@@ -23,7 +23,11 @@ use read::Scratch;
 #[derive(Subcommand, Debug)]
 enum Action {
     /// Lists all backups in the store, including replaced ones that are still kept.
-    List,
+    List {
+        /// Show the times that can be restored for Tablestore too.
+        #[arg(long)]
+        wide: bool,
+    },
     /// Reads a whole backup with its history, and compares it with its checksums.
     ///
     /// It needs only read access, and does not disturb the cluster that writes the backup.
@@ -68,7 +72,7 @@ pub async fn run(
 ) -> anyhow::Result<String> {
     let Command { store, action } = command;
     match action {
-        Action::List => list::run(&store.locate(&connection).await?, output).await,
+        Action::List { wide } => list::run(&store.locate(&connection).await?, wide, output).await,
         Action::Verify { on_leader: true, .. } => {
             anyhow::ensure!(
                 store == StoreOptions::default(),
