@@ -30,6 +30,15 @@ struct Loader<'a, K> {
 }
 
 impl<K: Sink> Loader<'_, K> {
+    /// Waits for a read. Meanwhile the sink finishes its chunks, or reports that it cannot.
+    async fn wait<T>(&self, read: impl Future<Output = T>) -> Result<T, AttemptEnd> {
+        tokio::select! {
+            biased;
+            read = read => Ok(read),
+            Err(error) = self.sink.flush() => Err(error.into()),
+        }
+    }
+
     async fn send(&mut self, cursor: Cursor, changes: Vec<Change>) -> Result<(), AttemptEnd> {
         self.done += changes.len() as u64;
         let chunk = Chunk { after: self.cursor, cursor, changes };
@@ -78,7 +87,7 @@ pub async fn run<K: Sink, S: Store>(
     };
     let mut n = skip;
     let mut segments = std::pin::pin!(read::base(store, retrier, base, skip, config.in_flight));
-    while let Some(rows) = segments.next().await {
+    while let Some(rows) = loader.wait(segments.next()).await? {
         n += 1;
         loader.send(Cursor::Base(n), rows?).await?;
     }
@@ -110,7 +119,7 @@ async fn replay<K: Sink, S: Store>(
     let mut pending: Vec<Change> = Vec::new();
     let mut bytes = 0;
     let mut commits = std::pin::pin!(read::commits(store, retrier, chain, from, config.in_flight));
-    while let Some(commit) = commits.next().await {
+    while let Some(commit) = loader.wait(commits.next()).await? {
         let (commit, changes) = commit?;
         if commit.from != reached {
             let key = Key::journal(commit.position.epoch, commit.position.batch);
@@ -125,7 +134,7 @@ async fn replay<K: Sink, S: Store>(
         let mut done = skip;
         let mut stream =
             std::pin::pin!(read::parts(store, retrier, &commit, skip, config.in_flight));
-        while let Some(part) = stream.next().await {
+        while let Some(part) = loader.wait(stream.next()).await? {
             done += 1;
             loader.send(Cursor::Journal(at, done), part?).await?;
         }
