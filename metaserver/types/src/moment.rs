@@ -28,7 +28,7 @@ pub struct MomentError(String);
 /// If the text is no time, or could mean several.
 pub fn parse(text: &str, now_ms: i64) -> Result<i64, MomentError> {
     let now = Timestamp::from_millisecond(now_ms).ok().filter(|_| text.len() <= MAX_LENGTH);
-    let time = now.ok_or(UNREADABLE).and_then(|now| read(text.trim(), now));
+    let time = now.ok_or(UNREADABLE).and_then(|now| read(&plain(text), now));
     time.map(Timestamp::as_millisecond).map_err(|reason| {
         let text: String = text.chars().take(MAX_LENGTH).collect();
         MomentError(format!(
@@ -66,6 +66,24 @@ pub fn show(ms: i64) -> String {
 /// Writes `from EARLIEST to LATEST`.
 pub fn show_window(window: RestoreWindow) -> String {
     format!("from {} to {}", show(window.earliest_ms), show(window.latest_ms))
+}
+
+/// The text in lower case, with single spaces, and with 24 hours on the clock.
+fn plain(text: &str) -> String {
+    let mut words: Vec<String> = Vec::new();
+    for word in text.split_whitespace().map(str::to_ascii_lowercase) {
+        match words.last_mut() {
+            Some(time) if word == "am" || word == "pm" => time.push_str(&word),
+            _ => words.push(word),
+        }
+    }
+    for word in &mut words {
+        let mut forms = ["%I:%M:%S%.f%p", "%I:%M%p", "%I%p"].into_iter();
+        if let Some(time) = forms.find_map(|form| Time::strptime(form, word.as_str()).ok()) {
+            *word = time.to_string();
+        }
+    }
+    words.join(" ")
 }
 
 /// An error is the rest of a sentence about the text.
@@ -205,11 +223,16 @@ mod tests {
             "2026-03-01T09:30+01:00[Europe/Berlin]",
             "Sun, 01 Mar 2026 09:30:00 +0100",
             "Sun Mar  1 08:30:00 UTC 2026",
+            "Sun Mar  1 08:30:00 AM UTC 2026",
+            "2026-03-01 4:30 PM Asia/Shanghai",
+            "2026-03-01 12:30am -08:00",
+            "Today 2pm Asia/Kolkata",
             "today 8:30 UTC",
             "yesterday 22:30 Pacific/Honolulu",
             "@1772353800",
             "2h ago",
             "2 hours ago",
+            "2 Hours Ago",
             "1h 59m 60s ago",
             "120 min ago",
         ] {
@@ -240,6 +263,8 @@ mod tests {
             ("7000000 days ago", "too long ago"),
             ("2026-02-30 08:30 UTC", UNREADABLE),
             ("01/03/2026 08:30 UTC", UNREADABLE),
+            ("2026-03-01 8:30 PM", "no time zone"),
+            ("2026-03-01 14:30 AM UTC", UNREADABLE),
             ("-2h ago", UNREADABLE),
             ("", UNREADABLE),
             (&"é".repeat(9_999), UNREADABLE),
