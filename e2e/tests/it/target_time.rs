@@ -8,6 +8,7 @@ use metafs_admin_api::{BackupStatus, ErrorCode, Problem, RecoveryState, UploadPh
 use metafs_e2e::cluster::{Cluster, Options, with_cluster};
 use metafs_e2e::minio::form_with_backup;
 use metafs_e2e::tablestore::{KEY_ID, KEY_SECRET, TablestoreEmulator, write_files};
+use metafs_e2e::tree::Tree;
 use metafs_e2e::wait::eventually;
 use metafs_namespace::backup::READ_ONLY;
 use metafs_namespace::settings::{
@@ -136,6 +137,16 @@ async fn undo_a_mistake(owner: &mut Cluster, backup: BackupSettings) -> anyhow::
         ensure!(!restored(&back, &latest).await?.read_only);
     }
 
+    // A resource that is created again may find these volumes. They cannot go back.
+    let reuse = set(&back, &at(BackupMode::Recovery, &target)).await;
+    ensure!(format!("{reuse:?}").contains("empty volumes"), "{reuse:?}");
+
+    // The settings from before it was opened restore the latest state too.
+    let (_, latest) = backed_up(&back).await?;
+    let status = restored(&form(&at(BackupMode::Recovery, &target)).await?, &latest).await?;
+    let is_explained = status.recovery.as_ref().is_some_and(|found| found.target_applied_before);
+    ensure!(status.read_only && is_explained, "{status:?}");
+
     // The history after the target is still there.
     let forward = form(&at(BackupMode::Recovery, &moment::show(later_ms))).await?;
     restored(&forward, &later).await.map(drop)
@@ -159,6 +170,70 @@ async fn a_backup_that_began_with_the_setting_tablestore_goes_back_in_time_once(
         cluster.put_tablestore(2, tablestore.clone()).await?;
         verified_after(cluster, 0).await?;
         undo_a_mistake(cluster, tablestore.into()).await
+    })
+    .await;
+}
+
+/// Cuts the power of a server, and starts it again.
+async fn crash(cluster: &mut Cluster, index: usize) -> anyhow::Result<()> {
+    let server = cluster.server_mut(index);
+    if server.is_running() {
+        server.kill().await?;
+    }
+    server.lose_power(None)?;
+    server.start()?;
+    server.wait_for_admin_api(TIMEOUT).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and /dev/fuse"]
+async fn a_restore_to_an_idle_moment_outlasts_power_losses_and_a_full_disk() {
+    with_cluster(single(), TIMEOUT * 4, async |owner| {
+        let (dir, mut export) = (tempfile::tempdir()?, Vec::new());
+        // So many rows are written as table files.
+        Tree::new(1_000, 120_000)?.export(&mut export)?;
+        let file = dir.path().join("tree.export");
+        std::fs::write(&file, export)?;
+        owner.metactl_ok(["import", &file.to_string_lossy()]).await?;
+        let retention_hours = Some(Hours::whole(1));
+        let backup = BackupSettings { retention_hours, ..in_directory(dir.path()) };
+        set(owner, &backup).await?;
+        let (good_ms, good) = backed_up(owner).await?;
+        verified_after(owner, 0).await?;
+        wait_for(owner, "the window to grow without a write", |status| {
+            status.window.filter(|window| window.latest_ms > good_ms + 3_000)
+        })
+        .await?;
+
+        // The restore cannot end while the last object is unreadable.
+        let objects = std::fs::read_dir(dir.path().join("demo/base"))?.flatten();
+        let last = objects.map(|object| object.path()).max().context("no base")?;
+        std::fs::rename(&last, &file)?;
+        std::os::unix::fs::symlink(&last, &last)?;
+        let target_time = Some("3s ago".into());
+        let backup = BackupSettings { mode: BackupMode::Recovery, target_time, ..backup };
+        let options = Options { simulated_disks: true, ..Options::stable_leader() };
+        let mut back = form_with_backup(backup, options).await?;
+        let target_ms = wait_for(&back, "the start", |s| s.recovery?.target_time_ms).await?;
+        owner.client().mkdirs("/later").await?;
+        for percent in [1, 60] {
+            wait_for(&back, "progress", |s| s.recovery.filter(|r| r.progress.percent >= percent))
+                .await?;
+            let leader = back.leader().await?;
+            crash(&mut back, leader).await?;
+        }
+
+        let full = back.leader().await?;
+        back.server(full).disk()?.leave_free(Some(0));
+        std::fs::rename(&file, &last)?;
+        back.server_mut(full).wait_for_exit(TIMEOUT).await?;
+        back.wait_for_restore(RecoveryState::Finished, TIMEOUT).await?;
+        back.server(full).disk()?.leave_free(None);
+        crash(&mut back, full).await?;
+        let recovery = restored(&back, &good).await?.recovery.context("there is no restore")?;
+        ensure!(recovery.target_time_ms == Some(target_ms), "{recovery:?}");
+        // The servers read their rows, and compare them with the checksum.
+        back.metactl_ok(["checksum", "--verify"]).await.map(drop)
     })
     .await;
 }

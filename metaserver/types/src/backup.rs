@@ -287,6 +287,9 @@ pub struct RecoveryStatus {
     /// The target time as the leader understood it, in ms since the epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_time_ms: Option<i64>,
+    /// The backup had gone back to the target time before, so its latest state is restored.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub target_applied_before: bool,
     /// What going back in time costs. The leader reports it until the cluster is opened.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocks: Option<RestoredBlocks>,

@@ -60,6 +60,8 @@ pub struct Target {
     pub time_ms: i64,
     /// Id of the cluster that had the newest backup during the restore.
     pub successor_of: String,
+    /// The backup had gone back to `text` before, so `time_ms` is that of its latest state.
+    pub is_repeated: bool,
 }
 
 /// What the metadata row has from format 4 on.

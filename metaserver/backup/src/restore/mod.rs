@@ -291,7 +291,7 @@ async fn load_time<K: Sink, S: Store>(
     let meta = restorable(read_meta(store, retrier).await.map_err(failed)?, sink.format())?;
     let work = async {
         let earlier = before.as_ref().and_then(|before| before.plan.target.as_ref());
-        let chosen = target::choose(store, retrier, status, &meta, (text, config.now_ms), earlier);
+        let chosen = target::choose(store, retrier, config, status, &meta, text, earlier);
         let chosen = chosen.await?.ok_or(AttemptEnd::TargetRefused)?;
         load::run(sink, store, config, status, retrier, chosen, before).await
     };

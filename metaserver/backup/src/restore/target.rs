@@ -1,15 +1,42 @@
 //! Chooses what a restore to a time loads.
 
-use metafs_types::moment;
+use metafs_types::{RestoreWindow, moment};
 use tokio::sync::watch;
 
 use crate::frame::DamagedRow;
-use crate::meta::{Meta, Target};
+use crate::meta::{Cluster, Meta, Target};
 use crate::retry::Retrier;
 use crate::status::RestoreStatus;
 use crate::store::Store;
 use crate::timeline::{self, RestorePoint};
 use crate::traits::Plan;
+
+use super::RestoreConfig;
+
+/// Whether `text` is left over in the manifest of a cluster that went back, and was opened.
+fn was_applied(meta: &Meta, cluster: &Cluster, text: &str) -> bool {
+    meta.history.applied_target.as_ref().is_some_and(|applied| applied.text == text)
+        && meta.backup().is_some_and(|(_, chain)| chain.cluster.name == cluster.name)
+}
+
+/// The time to restore, or why it is refused.
+fn resolve(
+    text: &str,
+    now_ms: i64,
+    before: Option<&Target>,
+    window: RestoreWindow,
+) -> Result<i64, String> {
+    let resolve = |text: &str| moment::resolve(text, now_ms, window.earliest_ms, window.latest_ms);
+    match before {
+        None => resolve(text).map_err(|error| error.to_string()),
+        Some(before) => resolve(&moment::show(before.time_ms)).map_err(|error| {
+            format!(
+                "{error}. The target has left the window during this restore, and cannot change \
+                 any more: create a new cluster with empty volumes"
+            )
+        }),
+    }
+}
 
 /// Plans the restore to the time `text`; `None`: it is refused, and the status says why.
 ///
@@ -17,24 +44,31 @@ use crate::traits::Plan;
 pub async fn choose<S: Store>(
     store: &S,
     retrier: &Retrier,
+    config: &RestoreConfig,
     status: &watch::Sender<RestoreStatus>,
     meta: &Meta,
-    (text, now_ms): (&str, i64),
+    text: &str,
     before: Option<&Target>,
 ) -> Result<Option<(RestorePoint, Plan)>, DamagedRow> {
     let window = timeline::window(store, retrier, meta).await?;
-    let fixed = before.filter(|before| before.text == text).map(|b| moment::show(b.time_ms));
-    let wanted = fixed.as_deref().unwrap_or(text);
-    let resolved = moment::resolve(wanted, now_ms, window.earliest_ms, window.latest_ms);
+    let before = before.filter(|before| before.text == text);
+    let is_repeated = before.map_or(was_applied(meta, &config.cluster, text), |b| b.is_repeated);
+    let resolved = (!is_repeated).then(|| resolve(text, config.now_ms, before, window));
     status.send_modify(|status| {
         status.window = Some(window);
-        status.refused_target = resolved.as_ref().err().map(ToString::to_string);
+        status.refused_target = resolved.clone().and_then(Result::err);
     });
-    let Ok(time_ms) = resolved else { return Ok(None) };
-
-    let point = timeline::at(store, retrier, meta, time_ms).await?;
+    let (time_ms, point) = match resolved {
+        Some(Ok(time_ms)) => (time_ms, timeline::at(store, retrier, meta, time_ms).await?),
+        Some(Err(_)) => return Ok(None),
+        None => {
+            tracing::warn!(text, "the target time was applied before; restoring the latest state");
+            let point = timeline::latest(store, retrier, meta).await?;
+            (point.last.time_ms, point)
+        }
+    };
     let successor_of = meta.backup().map(|(_, chain)| chain.cluster.id.clone()).unwrap_or_default();
-    let target = Some(Target { text: text.to_owned(), time_ms, successor_of });
+    let target = Some(Target { text: text.to_owned(), time_ms, successor_of, is_repeated });
     let mut plan = Plan { target, reported_index: 0, reported_ms: 0, ..Plan::of(&point, 0) };
     // Clients and DataNodes have seen the later history, so its numbers are not given out again.
     if let Some(last) = timeline::last_readable(store, retrier, meta).await {

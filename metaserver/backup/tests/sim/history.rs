@@ -215,6 +215,43 @@ async fn going_back_twice_fences_no_living_owner_and_keeps_all_history() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_target_that_stays_in_the_manifest_restores_the_latest_state_once_it_was_opened() {
+    let site = Site::new();
+    let namesake = |id| {
+        let history = cluster(id, Format::V4);
+        history.lock().cluster.name = "demo".into();
+        history
+    };
+    let moments = site.lead(&namesake("a"), keep_an_hour).write_for(6).await;
+    let (target, at_target) = (moment::show(moments[2].0), &moments[2].1);
+    site.restore(&namesake("never-opened"), &target).await.unwrap();
+    let (mut expected, mut owner) = (at_target.clone(), None);
+    for id in ["b", "c", "d"] {
+        let (new, before) = (namesake(id), site.contents().await.owner);
+        assert_eq!(site.restore(&new, &target).await.unwrap().state, expected, "{id}");
+        assert_eq!(site.contents().await.owner, before);
+        expected = owner.insert(site.lead(&new, keep_an_hour)).write_for(3).await.remove(2).1;
+    }
+    // Another name, or another way to write the time, is a new request.
+    let same_time = target.replace('Z', "+00:00");
+    for (new, text) in [(cluster("copy", Format::V4), &target), (namesake("e"), &same_time)] {
+        assert_eq!(site.restore(&new, text).await.unwrap().state, *at_target);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_target_that_leaves_the_window_during_the_restore_asks_for_a_new_cluster() {
+    let (site, new) = (Site::new(), cluster("b", Format::V4));
+    let mut a = site.lead(&cluster("a", Format::V4), |c| c.history = Some(5 * SECOND));
+    a.write_for(4).await;
+    site.restore(&new, "2s ago").await.unwrap();
+    new.lock().progress.as_mut().unwrap().ended = None;
+    a.write_for(20).await;
+    let reason = site.restore(&new, "2s ago").await.err().unwrap();
+    assert!(reason.contains("create a new cluster"), "{reason}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_outage_of_the_store_is_no_sign_of_a_dead_owner() {
     let site = Site::new();
     let patient = |config: &mut UploadConfig| {

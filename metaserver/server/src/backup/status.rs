@@ -101,6 +101,7 @@ fn recovery_status(
         }),
     };
     let plan = checkpoint.as_ref().map(|checkpoint| &checkpoint.plan);
+    let target = plan.and_then(|plan| plan.target.as_ref());
     let rows_done = checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.changes);
     let rows_total = plan.map_or(0, |plan| plan.rows + plan.changes);
     RecoveryStatus {
@@ -126,11 +127,12 @@ fn recovery_status(
         recovered_index: plan.map(|plan| plan.index),
         recovered_time_ms: plan.map(|plan| plan.time_ms),
         not_uploaded_entries: plan
-            .filter(|plan| plan.target.is_none() && plan.reported_index >= plan.index)
+            .filter(|plan| target.is_none() && plan.reported_index >= plan.index)
             .map(|plan| plan.reported_index - plan.index),
         started_ms: replicated.map(|restore| restore.started_ms),
         finished_ms: replicated.and_then(|restore| restore.ended_ms),
-        target_time_ms: plan.and_then(|plan| Some(plan.target.as_ref()?.time_ms)),
+        target_time_ms: target.filter(|target| !target.is_repeated).map(|target| target.time_ms),
+        target_applied_before: target.is_some_and(|target| target.is_repeated),
         blocks: blocks.filter(|_| state == RecoveryState::Finished),
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! Only mode Recovery goes back in time, and the user opens the cluster by changing the mode. The
 //! backup then records the target time, so that it can stay in the settings of later clusters.
+//! For those with mode Recovery, the restore itself looks at that record.
 
 use metafs_namespace::Settings;
 use metafs_namespace::settings::{BackupMode, BackupSettings};

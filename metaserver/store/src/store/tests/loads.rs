@@ -14,37 +14,88 @@ fn contents(ids: std::ops::Range<u64>) -> RestoreAction {
     RestoreAction::Fresh(ids.map(|id| (keys::content(id).into(), keys::encode_raw(b"x"))).collect())
 }
 
+/// A store in which a restore has begun, and the rows that it must have.
+struct Load {
+    store: Store,
+    model: MemoryRows,
+    index: u64,
+    _dir: TempDir,
+}
+
+impl Load {
+    fn begin() -> Self {
+        let location = Location::Directory(DirectoryLocation { path: "/backup".into() });
+        let backup = Some(BackupSettings::new(BackupMode::Recovery, location, "demo".into()));
+        let dir = TempDir::new().unwrap();
+        let mut load =
+            Self { store: open(dir.path()), model: MemoryRows::default(), index: 0, _dir: dir };
+        load.write([
+            Op::RaiseFormat(Format::V4),
+            Op::SetSettings(Box::new(Settings { backup, ..Settings::default() })),
+            step(0, RestoreAction::Begin { afresh: false }),
+        ]);
+        load
+    }
+
+    /// Applies the operations, and writes their rows together.
+    fn write(&mut self, ops: impl IntoIterator<Item = Op>) {
+        for op in ops {
+            self.index += 1;
+            let command = Command { time_ms: 1_000 + self.index as i64, op: op.clone() };
+            let mut batch = Batch::new(&self.model).unwrap();
+            batch.apply(&command).unwrap().unwrap();
+            self.model.apply(batch.finish().unwrap());
+            self.store.apply_all(&[entry(self.index, op)]).unwrap();
+        }
+        self.store.write_pending(&self.store.writer.lock(), &|| {}).unwrap();
+    }
+
+    fn path(&self) -> PathBuf {
+        self.store.applied.read().current.database.db().path().to_owned()
+    }
+
+    /// A second instance sees only what a crash would leave.
+    fn assert_durable(&self, index: u64, model: &MemoryRows) {
+        assert_eq!(self.store.inspect(&self.path()).unwrap().last_log_id.unwrap().index, index);
+        let db = rocksdb::DB::open_for_read_only(&self.store.options, self.path(), false).unwrap();
+        let stored = db.iterator(rocksdb::IteratorMode::Start).map(Result::unwrap);
+        let stored = stored.filter(|(key, _)| key[0] < keys::table::STORAGE);
+        let stored = stored.map(|(key, value)| (key.into_vec(), Bytes::from(value)));
+        assert!(stored.eq(model.rows.clone()));
+        assert!(!self.path().join("ingest-0").exists());
+    }
+}
+
 #[test]
 fn a_sorted_load_is_durable_at_once_and_with_all_earlier_entries() {
-    let location = Location::Directory(DirectoryLocation { path: "/backup".into() });
-    let backup = Some(BackupSettings::new(BackupMode::Recovery, location, "demo".into()));
-    let ops = [
-        Op::RaiseFormat(Format::V4),
-        Op::SetSettings(Box::new(Settings { backup, ..Settings::default() })),
-        step(0, RestoreAction::Begin { afresh: false }),
-        step(1, contents(0..5000)),
-        step(2, RestoreAction::Begin { afresh: true }),
-        step(3, contents(10..20)),
-        step(4, contents(20..5000)),
-        step(5, RestoreAction::Changed(vec![(keys::content(10).into(), None)])),
-    ];
-    let dir = TempDir::new().unwrap();
-    let (store, mut model) = (open(dir.path()), MemoryRows::default());
-    for (index, op) in (1..).zip(ops) {
-        let mut batch = Batch::new(&model).unwrap();
-        batch.apply(&Command { time_ms: 1_000 + index as i64, op: op.clone() }).unwrap().unwrap();
-        model.apply(batch.finish().unwrap());
-        store.apply_all(&[entry(index, op)]).unwrap();
-        if index % 2 == 0 {
-            store.write_pending(&store.writer.lock(), &|| {}).unwrap();
-        }
-    }
-    // A second instance sees only what a crash would leave.
-    let path = store.applied.read().current.database.db().path().to_owned();
-    assert_eq!(store.inspect(&path).unwrap().last_log_id.unwrap().index, 8);
-    let db = rocksdb::DB::open_for_read_only(&store.options, &path, false).unwrap();
-    let stored = db.iterator(rocksdb::IteratorMode::Start).map(Result::unwrap);
-    let stored = stored.filter(|(key, _)| key[0] < keys::table::STORAGE);
-    assert!(stored.map(|(key, value)| (key.into_vec(), Bytes::from(value))).eq(model.rows));
-    assert!(!path.join("ingest-0").exists());
+    let mut load = Load::begin();
+    load.write([step(1, contents(0..5000))]);
+    load.write([step(2, RestoreAction::Begin { afresh: true }), step(3, contents(10..20))]);
+    let deletion = RestoreAction::Changed(vec![(keys::content(10).into(), None)]);
+    load.write([step(4, contents(20..5000)), step(5, deletion)]);
+    load.assert_durable(8, &load.model);
+}
+
+#[test]
+fn a_load_whose_second_file_cannot_be_written_goes_through_the_memtable_as_a_whole() {
+    let mut load = Load::begin();
+    load.write([step(1, contents(0..5000))]);
+    let (before, obstacle) = (load.model.clone(), load.path().join("ingest-1"));
+    std::fs::create_dir(&obstacle).unwrap();
+    load.write([step(2, contents(5000..10_000))]);
+    load.assert_durable(4, &before);
+    std::fs::remove_dir(&obstacle).unwrap();
+    load.write([step(3, contents(10_000..15_000))]);
+    load.assert_durable(6, &load.model);
+}
+
+#[test]
+fn a_link_that_a_crash_has_left_does_not_damage_its_table_file() {
+    let mut load = Load::begin();
+    load.write([step(1, contents(0..5000))]);
+    let files = load.store.applied.read().current.database.db().live_files().unwrap();
+    let name = files.iter().max_by_key(|file| file.size).unwrap().name.trim_start_matches('/');
+    std::fs::hard_link(load.path().join(name), load.path().join("ingest-0")).unwrap();
+    load.write([step(2, contents(5000..10_000))]);
+    load.assert_durable(5, &load.model);
 }
