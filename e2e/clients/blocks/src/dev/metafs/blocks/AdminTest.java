@@ -11,7 +11,6 @@ import java.util.List;
 import org.apache.hadoop.fs.FsShell;
 import org.apache.hadoop.hdfs.protocol.LocatedBlock;
 import org.apache.hadoop.hdfs.server.balancer.Balancer;
-import org.apache.hadoop.metrics2.lib.DefaultMetricsSystem;
 import org.junit.Test;
 
 /** What administrators do with metactl and with Hadoop's tools. */
@@ -106,14 +105,6 @@ public class AdminTest extends ClusterTest {
     client.awaitHealthy();
   }
 
-  /** The Balancer of Hadoop 3.4.2 registers its metrics in each iteration, and fails at that. */
-  static final class BalancerMain {
-    public static void main(String[] arguments) {
-      DefaultMetricsSystem.setMiniClusterMode(true);
-      Balancer.main(arguments);
-    }
-  }
-
   @Test
   public void balancerMovesBlocksToAnEmptyDataNode() throws Exception {
     Node full = addNodes(1).get(0);
@@ -123,7 +114,7 @@ public class AdminTest extends ClusterTest {
     servers.awaitBlocks("paused", false);
     cluster.processes.run(
         cluster.processes.java(
-            BalancerMain.class, "-Ddfs.balancer.getBlocks.min-block-size=1", "-threshold", "5"));
+            Balancer.class, "-Ddfs.balancer.getBlocks.min-block-size=1", "-threshold", "5"));
     awaitIntact("/file", content);
     for (Node node : List.of(full, empty)) {
       assertTrue(node + " has " + node.replicas(), node.replicas().size() >= blocks / 4);
