@@ -16,7 +16,8 @@ apt_install() {
   if [[ $(id -u) != 0 ]]; then
     echo "installing ${missing[*]} with sudo" >&2
     if command -v sudo >/dev/null &&
-      sudo bash -c "$(declare -f install_packages)"'; install_packages "$@"' - "${missing[@]}"; then
+      sudo -p "Password of %p, to install ${missing[*]}: " \
+        bash -c "$(declare -f install_packages)"'; install_packages "$@"' - "${missing[@]}"; then
       return 0
     fi
     die "please run as root: apt-get install ${missing[*]}"
@@ -52,8 +53,8 @@ need_rust() {
   oldest=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' "$REPO/Cargo.toml")
   if has_rust "$oldest"; then return 0; fi
   PATH=${CARGO_HOME:-$HOME/.cargo}/bin:$PATH
-  has_rust "$oldest" || die "Rust $oldest or newer is missing. Install it as https://rustup.rs" \
-    "says, and run this command again."
+  has_rust "$oldest" || die "Rust $oldest or newer is missing for the user $(id -un)." \
+    "Install it as https://rustup.rs says, and run this command again."
 }
 has_rust() {
   command -v cargo >/dev/null && printf 'cargo %s\n%s\n' "$1" "$(cargo --version)" | sort -CV
