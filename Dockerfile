@@ -3,7 +3,8 @@
 #   docker build -t metafs:dev .
 #
 # Compiling RocksDB takes long. To use binaries that are already built, put them into prebuilt/ in
-# the build context, and pass --build-arg BINARIES=prebuilt.
+# the build context, and pass --build-arg BINARIES=prebuilt. Only BuildKit and Buildah then skip
+# the compilation.
 ARG BINARIES=compiled
 # Releases pass BASE=minimal: a few libraries and tools of Debian, without a package manager.
 ARG BASE=debian:bookworm-slim
