@@ -52,7 +52,7 @@ fn build(output: &Path) -> anyhow::Result<()> {
     cargo.args(["build", "--workspace", "--target-dir"]).arg(target);
     cargo.args(["--bin=metaserver", "--bin=metactl", "--bin=tablestore-emulator"]);
     // With a test among the targets, the dependencies have the same features as in `cargo test`.
-    cargo.arg("--test=program");
+    cargo.arg("--test=latency");
     if profile != "debug" {
         cargo.arg("--profile").arg(profile);
     }
