@@ -105,7 +105,7 @@ pub enum Rejection {
         "node {node} had confirmed log index {confirmed}, but its log ends at {last}: its volume \
          was restored from an older copy, or its disk lost data. While the other members have a \
          leader, remove this member and add it again with an empty volume. If all volumes are \
-         older copies, form a new cluster and restore the backup in Tablestore or import an export"
+         older copies, form a new cluster and restore the backup or import an export"
     )]
     LostEntries { node: u64, confirmed: u64, last: u64 },
     /// The rejecting server has a problem of its own.

@@ -87,7 +87,7 @@ async fn member_that_lost_confirmed_entries_is_rejected_as_client_and_as_server(
     let reason = restored.context.replication_error.get().unwrap();
     assert!(reason.contains("log index 8, but its log ends at 7"), "{reason}");
     // The message must also help if all volumes were restored and there is no leader.
-    assert!(reason.contains("restore the backup in Tablestore"), "{reason}");
+    assert!(reason.contains("restore the backup"), "{reason}");
 }
 
 async fn with_offers(client: (&Member, [u32; 2]), server: (&Member, [u32; 2])) -> Results {
