@@ -8,9 +8,10 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Context as _, ensure};
 use futures::future::{select_ok, try_join_all};
 use metafs_admin_api::{
-    CHALLENGE_HEADER, Client, ClusterKey, CompactRequest, VERSION, VERSION_HEADER, sign_request,
+    CHALLENGE_HEADER, Client, ClusterKey, VERSION, VERSION_HEADER, sign_request,
 };
 use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_cluster, with_stopped_cluster};
+use metafs_e2e::replication::purge_logs;
 use metafs_e2e::server::{Server, ports};
 use metafs_e2e::wait::eventually;
 use metafs_tls::{Issued, Mode, Pem, Tls, Usage, describe, issue, issue_authority};
@@ -141,9 +142,7 @@ async fn tls_comes_on_in_stages_under_writes_and_carries_a_snapshot() {
 
         let follower = cluster.follower().await?;
         cluster.server_mut(follower).terminate(TIMEOUT).await?;
-        cluster.client().create("/missed", b"content", true).await?;
-        let leader = cluster.server(cluster.leader().await?).admin();
-        leader.compact(&CompactRequest { keep_entries: 0 }).await?;
+        purge_logs(cluster).await?;
         cluster.server_mut(follower).start()?;
         wait_for_lines(cluster.server(follower), &["installing a snapshot"], 1).await?;
         cluster.wait_until_converged().await.map(drop)
