@@ -37,7 +37,7 @@ case ${1:-} in
 --write)
     cp "$work/crd.yaml" crds/metadataclusters.yaml
     cp "$work/crd.yaml" "$chart/files/metadataclusters.yaml"
-    cp "$work/resource.md" docs/resource.md
+    cp "$work/resource.md" docs/reference/resource.md
     ;;
 "") ;;
 *)
@@ -77,5 +77,5 @@ same() {
 same crds/metadataclusters.yaml "$work/crd.yaml"
 same "$chart/files/metadataclusters.yaml" "$work/crd.yaml"
 same manifests/install.yaml "$work/install.yaml"
-same docs/resource.md "$work/resource.md"
+same docs/reference/resource.md "$work/resource.md"
 exit $status

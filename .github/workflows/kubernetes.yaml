@@ -34,7 +34,7 @@ jobs:
         run: |
           source e2e/versions.env
           docker exec metafs-control-plane crictl pull "$APACHE_HADOOP_IMAGE"
-      # docs/testing.md explains what the other tests need.
+      # docs/internals/testing.md explains what the other tests need.
       - name: Run the tests
         env:
           METAFS_IMAGE: metafs:test

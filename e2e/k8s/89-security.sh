@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs docs/security.md: an open cluster changes to Kerberos, and a new one works without a KDC.
+# Runs docs/operate/security.md: an open cluster changes to Kerberos, and a new one
+# works without a KDC.
 # With METAFS_FULL, they have three servers and DataNodes, and lose their leaders. A third cluster
 # then gets TLS, another authority and another key, while clients write.
 set -euo pipefail
@@ -94,7 +95,7 @@ policies_keep_clients_from_the_open_ports() {
 }
 
 must "a KDC starts" start_kdc
-METAFS_E2E_RESULTS=$RESULTS "$E2E/docs/run" kubernetes docs/security.md
+METAFS_E2E_RESULTS=$RESULTS "$E2E/docs/run" kubernetes docs/operate/security.md
 for sample in lake team; do
   NAME=$sample check "$sample authenticates" wait_reason SecurityReady Authenticating 60
   NAME=$sample check "its pods pass the restricted Pod Security level" pods_are_restricted

@@ -1,4 +1,4 @@
-# A pod with the Hadoop client for the cluster lake with Kerberos. See docs/security.md.
+# A pod with the Hadoop client for the cluster lake with Kerberos. See docs/operate/security.md.
 apiVersion: v1
 kind: Pod
 metadata:

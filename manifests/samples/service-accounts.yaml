@@ -1,5 +1,5 @@
 # A secure HDFS without a KDC: pods authenticate with their ServiceAccounts. The network plugin must
-# enforce NetworkPolicies. See docs/security.md.
+# enforce NetworkPolicies. See docs/operate/security.md.
 apiVersion: metafs.dev/v1alpha1
 kind: MetadataCluster
 metadata:

@@ -33,7 +33,7 @@ pub enum Error {
     ForeignClaim { claim: String, cluster: String },
     #[error(
         "This cluster is from before 0.1.0, and its servers cannot be upgraded one by one. They \
-         keep running. Stop them all, as docs/upgrades.md describes"
+         keep running. Stop them all, as docs/operate/upgrades.md describes"
     )]
     ClusterTooOld,
     /// An object lacks a field that is always set.

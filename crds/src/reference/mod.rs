@@ -1,4 +1,4 @@
-//! Generates the reference of the resource, docs/resource.md, from the same schema as the
+//! Generates the reference of the resource, docs/reference/resource.md, from the same schema as the
 //! definition. So the two cannot differ.
 
 use std::fmt::Write as _;
@@ -19,7 +19,7 @@ const KUBERNETES_TYPES: [&str; 8] = [
     "topologySpreadConstraints",
 ];
 
-/// The texts of these files are copied into docs/resource.md, so their links start from there.
+/// These texts are copied into docs/reference/resource.md, so their links start from there.
 const INTRODUCTION: &str = include_str!("introduction.md");
 const CONDITIONS: &str = include_str!("conditions.md");
 

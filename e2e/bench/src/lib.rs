@@ -1,4 +1,4 @@
-//! The benchmarks. `docs/benchmarks.md` has their method and their figures.
+//! The benchmarks. `docs/internals/benchmarks.md` has their method and their figures.
 //!
 //! - [`rpc`] is the program `metafs-rpc-bench`, which compares metafs with Hadoop's NameNode.
 //!   [`scale`] is its command for millions of blocks.

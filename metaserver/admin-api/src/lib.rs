@@ -3,7 +3,7 @@
 //! The API is JSON over HTTP/1.1. The operator, `metactl` and the other servers call it. Callers
 //! prove that they hold the cluster key, which is never sent: requests and answers are signed with
 //! a secret that is derived from it. With mutual TLS, callers also need a certificate of the
-//! cluster. `docs/admin-api.md` describes the format.
+//! cluster. `docs/internals/admin-api.md` describes the format.
 //!
 //! Every request carries the header [`VERSION_HEADER`]. A server rejects other versions than its
 //! own.

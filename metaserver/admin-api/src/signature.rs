@@ -45,7 +45,7 @@ impl SignatureError {
         match self {
             SignatureError::Unsigned => {
                 "the request is not signed with the cluster's key: use metactl, or sign it as \
-                 docs/admin-api.md describes"
+                 docs/internals/admin-api.md describes"
             }
             SignatureError::Expired => {
                 "the challenge has expired: sign the request again with the one in this response"

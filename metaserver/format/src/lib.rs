@@ -2,7 +2,7 @@
 //!
 //! A [`Format`] covers all that members must agree on: what they store, what they send, and the
 //! rules by which they apply commands. A [`Feature`] is used only after the cluster was raised to
-//! its format. [`Form`] is the encoding. See `docs/formats.md`.
+//! its format. [`Form`] is the encoding. See `docs/internals/formats.md`.
 
 mod containers;
 mod form;

@@ -1,5 +1,5 @@
 //! The program `metafs-bench-page`. It turns the results of `e2e/bench/run` into the tables and the
-//! chart of `docs/benchmarks.md`.
+//! chart of `docs/internals/benchmarks.md`.
 
 mod chart;
 mod markdown;
@@ -76,7 +76,7 @@ mod tests {
         save(directory.path(), "1.json", false, 2e3)?;
         save(directory.path(), "2.json", false, 3e3)?;
         let results = Results::read(directory.path())?;
-        let page = include_str!("../../../../docs/benchmarks.md").to_owned();
+        let page = include_str!("../../../../docs/internals/benchmarks.md").to_owned();
         let page = markdown::replace_regions(page, &Tables::of(&results).regions)?;
         assert!(page.contains("| mkdirs | 1,000 | fine | 3,000 | **3.00** |"), "{page}");
         assert!(chart::draw(&results).contains(">3,000 (3.00×)<"));
