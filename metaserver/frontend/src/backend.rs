@@ -1,15 +1,19 @@
 //! The replicated namespace, as a frontend uses it.
 
-use std::future::Future;
 use std::sync::Arc;
 
+use async_trait::async_trait;
+use futures::future::BoxFuture;
 use metafs_datanodes::Datanodes;
 use metafs_namespace::blocks::{Block, BlockPool};
 use metafs_namespace::tokens::TokenOp;
-use metafs_namespace::{CallId, Caller, Failure, FsError, Mutation, Reply, Rows, Settings, View};
+use metafs_namespace::{
+    CallId, Caller, ErrorKind, Failure, FsError, Mutation, Reply, Rows, RowsError, Settings, View,
+};
 use metafs_types::{Role, SafeMode};
 
 use crate::groups::GroupSource;
+use crate::ha::HaService;
 use crate::security::settings::Security;
 
 /// A view of committed rows, independent of how they are stored.
@@ -41,27 +45,29 @@ pub enum Freshness {
 /// Gives a frontend access to the replicated namespace.
 ///
 /// An error of kind Standby makes the client try the next server. Retriable makes it wait and
-/// retry, because no server can answer now. The implementation handles storage failures itself and
-/// returns Retriable for them.
-pub trait Backend: Send + Sync + 'static {
+/// retry, because no server can answer now.
+///
+/// Frontends use it as a trait object, so that each is compiled once, in its own crate.
+#[async_trait]
+pub trait Backend: HaService + 'static {
     /// Returns the settings that this server has applied, without a ReadIndex.
     ///
     /// # Errors
     /// Standby or Retriable until the cluster is formed.
     fn settings(&self) -> Result<Arc<Settings>, FsError>;
 
-    /// Runs `f` on committed state of the given freshness.
+    /// Returns what a query must await until the applied state has this freshness. `None`: it has
+    /// it already, as for most queries.
     ///
     /// # Errors
-    /// The error of `f`; Standby or Retriable when this server cannot answer.
-    fn query<T, F>(
-        &self,
-        freshness: Freshness,
-        f: F,
-    ) -> impl Future<Output = Result<T, FsError>> + Send
-    where
-        T: Send,
-        F: for<'a> FnOnce(&CommittedView<'a>) -> Result<T, Failure> + Send;
+    /// Standby or Retriable when this server cannot answer.
+    fn read_barrier(&self, freshness: Freshness) -> Option<BoxFuture<'_, Result<(), FsError>>>;
+
+    /// Calls `read` once with the state that this server has applied.
+    ///
+    /// # Errors
+    /// The storage has failed.
+    fn visit(&self, read: &mut dyn FnMut(&CommittedView<'_>)) -> Result<(), RowsError>;
 
     /// Replicates and applies `mutation`.
     ///
@@ -70,32 +76,21 @@ pub trait Backend: Send + Sync + 'static {
     /// # Errors
     /// The error of the namespace; Standby or Retriable when this server cannot replicate. After
     /// Retriable the mutation may still be applied.
-    fn mutate(
+    async fn mutate(
         &self,
         caller: Caller,
         mutation: Mutation,
         call: Option<CallId>,
-    ) -> impl Future<Output = Result<Reply, FsError>> + Send;
+    ) -> Result<Reply, FsError>;
 
     /// Like [`Self::mutate`], but a server that does not lead relays the mutation to the leader.
     ///
     /// # Errors
     /// As [`Self::mutate`].
-    fn mutate_or_relay(
-        &self,
-        caller: &Caller,
-        mutation: Mutation,
-    ) -> impl Future<Output = Result<Reply, FsError>> + Send;
+    async fn mutate_or_relay(&self, caller: &Caller, mutation: Mutation) -> Result<Reply, FsError>;
 
     /// Sets the access time of a file that a client has read, if the settings ask for that.
-    fn record_access(&self, path: &str) -> impl Future<Output = ()> + Send;
-
-    /// Runs `f` on the state that this server has applied, without a ReadIndex.
-    ///
-    /// The audit log uses it after an operation that this server has applied. `None`: `f` failed.
-    fn peek<T, F>(&self, f: F) -> Option<T>
-    where
-        F: for<'a> FnOnce(&CommittedView<'a>) -> Result<T, Failure>;
+    async fn record_access(&self, path: &str);
 
     /// Returns the disk space of this server's volume.
     fn space(&self) -> Space;
@@ -118,19 +113,19 @@ pub trait Backend: Send + Sync + 'static {
     ///
     /// # Errors
     /// As [`Self::mutate`].
-    fn commit_recovery(&self, block: Block) -> impl Future<Output = Result<(), FsError>> + Send;
+    async fn commit_recovery(&self, block: Block) -> Result<(), FsError>;
 
     /// Enters or leaves safe mode on all servers. Any server can do this.
     ///
     /// # Errors
     /// Retriable if the leader cannot do it now.
-    fn set_safe_mode(&self, action: SafeMode) -> impl Future<Output = Result<(), FsError>> + Send;
+    async fn set_safe_mode(&self, action: SafeMode) -> Result<(), FsError>;
 
     /// Returns what identifies the cluster for DataNodes. The leader creates it at the first call.
     ///
     /// # Errors
     /// Standby or Retriable while there is none yet.
-    fn block_pool(&self) -> impl Future<Output = Result<BlockPool, FsError>> + Send;
+    async fn block_pool(&self) -> Result<BlockPool, FsError>;
 
     /// Returns how this server authenticates.
     fn security(&self) -> &Security;
@@ -147,5 +142,72 @@ pub trait Backend: Send + Sync + 'static {
     ///
     /// # Errors
     /// As [`Self::mutate`].
-    fn change_tokens(&self, op: TokenOp) -> impl Future<Output = Result<Reply, FsError>> + Send;
+    async fn change_tokens(&self, op: TokenOp) -> Result<Reply, FsError>;
+}
+
+impl dyn Backend {
+    /// Runs `read` on committed state of the given freshness.
+    ///
+    /// # Errors
+    /// The error of `read`; Standby or Retriable when this server cannot answer.
+    pub async fn query<T>(
+        &self,
+        freshness: Freshness,
+        read: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
+    ) -> Result<T, FsError> {
+        if let Some(barrier) = self.read_barrier(freshness) {
+            barrier.await?;
+        }
+        self.applied(|view| {
+            view.check_readable()?;
+            read(view)
+        })
+    }
+
+    /// Waits until the applied state has this freshness.
+    ///
+    /// # Errors
+    /// Standby or Retriable when this server cannot answer.
+    pub async fn catch_up(&self, freshness: Freshness) -> Result<(), FsError> {
+        self.query(freshness, |_| Ok(())).await
+    }
+
+    /// Runs `read` on the state that this server has applied, without a ReadIndex.
+    ///
+    /// # Errors
+    /// The error of `read`; Retriable if the storage fails.
+    pub fn applied<T>(
+        &self,
+        read: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
+    ) -> Result<T, FsError> {
+        self.read_once(read).map_err(client_error)
+    }
+
+    /// Like `applied`, for a caller that can do without the result.
+    pub fn peek<T>(
+        &self,
+        read: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
+    ) -> Option<T> {
+        self.read_once(read).ok()
+    }
+
+    fn read_once<T>(
+        &self,
+        read: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let (mut read, mut result) = (Some(read), None);
+        self.visit(&mut |view| result = read.take().map(|read| read(view)))?;
+        result.unwrap_or_else(|| Err(RowsError::Storage("the query did not run".into()).into()))
+    }
+}
+
+/// Returns the error for a client. Of a storage error, only the log gets the details.
+pub fn client_error(failure: Failure) -> FsError {
+    match failure {
+        Failure::Fs(error) => error,
+        Failure::Rows(error) => {
+            tracing::error!(%error, "cannot read the namespace");
+            FsError::new(ErrorKind::Retriable, "The server cannot read its storage; retry")
+        }
+    }
 }

@@ -18,7 +18,7 @@ const LIMIT: usize = 1_000_000;
 /// AccessControl if the caller may not list a directory below, or if the check takes too long.
 /// The error of `count`; Standby or Retriable.
 pub async fn query(
-    backend: &impl Backend,
+    backend: &dyn Backend,
     freshness: Freshness,
     caller: &Caller,
     path: &str,

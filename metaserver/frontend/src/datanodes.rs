@@ -10,7 +10,7 @@ use crate::backend::{Backend, Space};
 
 impl Space {
     /// Returns the space of the DataNodes in service, or of the server's volume if it knows none.
-    pub fn for_files(backend: &impl Backend) -> Self {
+    pub fn for_files(backend: &dyn Backend) -> Self {
         let (known, now) = (backend.datanodes(), Instant::now());
         let total = known.capacity_in_service(now);
         match total.capacity {
@@ -37,7 +37,7 @@ pub fn is_corrupt(block: &FileBlock, locations: &[Location]) -> bool {
 ///
 /// # Errors
 /// Retriable if the cluster has DataNodes, and the server has just started.
-pub fn check_reported(backend: &impl Backend) -> Result<(), FsError> {
+pub fn check_reported(backend: &dyn Backend) -> Result<(), FsError> {
     if backend.datanodes().awaits_reports(Instant::now())
         && backend.peek(|view| Ok(view.block_pool()?)).flatten().is_some()
     {
@@ -51,7 +51,7 @@ pub fn check_reported(backend: &impl Backend) -> Result<(), FsError> {
 ///
 /// # Errors
 /// As [`check_reported`], if none is.
-pub fn has_datanodes(backend: &impl Backend) -> Result<bool, FsError> {
+pub fn has_datanodes(backend: &dyn Backend) -> Result<bool, FsError> {
     match backend.datanodes().capacity(Instant::now()).capacity {
         0 => check_reported(backend).map(|()| false),
         _ => Ok(true),

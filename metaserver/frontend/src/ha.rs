@@ -1,8 +1,7 @@
 //! High availability as `haadmin` sees it (`HAServiceProtocol`). The HA state of a server is its
 //! [`Role`].
 
-use std::future::Future;
-
+use async_trait::async_trait;
 use metafs_namespace::FsError;
 use metafs_types::Role;
 
@@ -18,6 +17,7 @@ pub enum HaError {
 }
 
 /// Implements `HAServiceProtocol` for this server.
+#[async_trait]
 pub trait HaService: Send + Sync + 'static {
     /// Returns why this server cannot become active now. `None`: it can.
     fn not_ready_reason(&self) -> Option<String>;
@@ -34,9 +34,5 @@ pub trait HaService: Send + Sync + 'static {
     ///
     /// # Errors
     /// The transition was refused or failed.
-    fn transition(
-        &self,
-        to: Role,
-        forced: bool,
-    ) -> impl Future<Output = Result<(), HaError>> + Send;
+    async fn transition(&self, to: Role, forced: bool) -> Result<(), HaError>;
 }

@@ -43,7 +43,7 @@ impl Impersonation {
     /// Only for a proxy user.
     pub async fn authorize(
         &self,
-        backend: &impl Backend,
+        backend: &dyn Backend,
         identity: &Identity,
         ip: IpAddr,
     ) -> Result<(), ImpersonationError> {

@@ -43,7 +43,7 @@ pub mod undelete;
 mod visitor;
 pub mod walk;
 
-pub use backend::{Backend, CommittedView, Freshness, Space};
+pub use backend::{Backend, CommittedView, Freshness, Space, client_error};
 pub use call_metrics::{CallMetricNames, CallMetrics};
 pub use connections::{
     Capacity, Client, Connection, Connections, MAX_REQUEST_COPIES, MemoryReservation, RequestGuard,

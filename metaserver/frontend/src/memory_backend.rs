@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use async_trait::async_trait;
 use futures::FutureExt as _;
+use futures::future::BoxFuture;
 use metafs_cluster_key::{ClusterKey, Purpose};
 use metafs_datanodes::Datanodes;
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
@@ -123,19 +125,16 @@ impl MemoryBackend {
         }
     }
 
-    fn run<T>(
+    /// Runs `read` on the namespace, whatever the HA state. `None`: it has failed.
+    pub fn peek<T>(
         &self,
-        f: impl for<'a> FnOnce(&CommittedView<'a>) -> Result<T, Failure>,
-    ) -> Result<T, FsError> {
-        let rows = self.rows.read();
-        let view = View::new(&*rows as &dyn Rows).map_err(storage_error)?;
-        f(&view).map_err(|failure| match failure {
-            Failure::Fs(error) => error,
-            Failure::Rows(error) => storage_error(error),
-        })
+        read: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
+    ) -> Option<T> {
+        <dyn Backend>::peek(self, read)
     }
 }
 
+#[async_trait]
 impl Backend for MemoryBackend {
     fn settings(&self) -> Result<Arc<Settings>, FsError> {
         let rows = self.rows.read();
@@ -145,15 +144,16 @@ impl Backend for MemoryBackend {
             .ok_or_else(|| FsError::new(ErrorKind::Retriable, "The cluster is not formed yet"))
     }
 
-    async fn query<T, F>(&self, freshness: Freshness, f: F) -> Result<T, FsError>
-    where
-        T: Send,
-        F: for<'a> FnOnce(&CommittedView<'a>) -> Result<T, Failure> + Send,
-    {
-        self.queries.fetch_add(1, Ordering::SeqCst);
-        drop(self.query_pause.read().await);
-        self.check("READ", freshness)?;
-        self.run(f)
+    fn read_barrier(&self, freshness: Freshness) -> Option<BoxFuture<'_, Result<(), FsError>>> {
+        Some(Box::pin(async move {
+            self.queries.fetch_add(1, Ordering::SeqCst);
+            drop(self.query_pause.read().await);
+            self.check("READ", freshness)
+        }))
+    }
+
+    fn visit(&self, read: &mut dyn FnMut(&CommittedView<'_>)) -> Result<(), RowsError> {
+        View::new(&*self.rows.read() as &dyn Rows).map(|view| read(&view))
     }
 
     async fn mutate(
@@ -176,13 +176,6 @@ impl Backend for MemoryBackend {
 
     async fn record_access(&self, path: &str) {
         *self.last_access.write() = Some(path.to_owned());
-    }
-
-    fn peek<T, F>(&self, f: F) -> Option<T>
-    where
-        F: for<'a> FnOnce(&CommittedView<'a>) -> Result<T, Failure>,
-    {
-        self.run(f).ok()
     }
 
     fn space(&self) -> Space {
@@ -215,7 +208,7 @@ impl Backend for MemoryBackend {
     }
 
     async fn block_pool(&self) -> Result<BlockPool, FsError> {
-        let find = || self.run(|view| Ok(view.block_pool()?));
+        let find = || <dyn Backend>::applied(self, |view| Ok(view.block_pool()?));
         if let Some(pool) = find()? {
             return Ok(pool);
         }
@@ -250,6 +243,7 @@ impl Backend for MemoryBackend {
     }
 }
 
+#[async_trait]
 impl HaService for MemoryBackend {
     fn not_ready_reason(&self) -> Option<String> {
         match self.ha_state() {

@@ -73,9 +73,9 @@ impl Walk {
     ///
     /// # Errors
     /// FileNotFound if the top does not exist; AccessControl; Standby or Retriable.
-    pub async fn next<B: Backend>(
+    pub async fn next(
         &mut self,
-        backend: &B,
+        backend: &dyn Backend,
         caller: &Caller,
     ) -> Result<Option<Vec<Entry>>, FsError> {
         if matches!(self.position, Position::End) {

@@ -37,7 +37,7 @@ const APPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Shows and changes the state of a metafs cluster.
 #[derive(Parser, Debug)]
-#[command(name = "metactl", version = metafs_version::LONG, max_term_width = 110)]
+#[command(name = "metactl", version, max_term_width = 110)]
 pub struct Cli {
     #[command(flatten)]
     connection: ConnectionOptions,
@@ -178,17 +178,17 @@ enum MemberChange {
 /// Runs the command and returns its output.
 ///
 /// This function is not async. Otherwise the commands would be compiled again in the binary.
-pub fn run(cli: Cli) -> anyhow::Result<String> {
+pub fn run(cli: Cli, commit: &str) -> anyhow::Result<String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(run_command(cli))
+    runtime.block_on(run_command(cli, commit))
 }
 
-async fn run_command(cli: Cli) -> anyhow::Result<String> {
+async fn run_command(cli: Cli, commit: &str) -> anyhow::Result<String> {
     let Cli { connection, output, json, command } = cli;
     let output = if json { Output::Json } else { output };
     let command = match command {
         // These commands work without a cluster.
-        Command::Version => return version(connection.connect().ok(), output).await,
+        Command::Version => return version(connection.connect().ok(), commit, output).await,
         Command::Completions { shell } => return completions(shell),
         Command::Backup(command) => return backup::run(connection, command, output).await,
         Command::IssueCertificate(args) => return output.confirm(certificates::run(args)?),
@@ -316,17 +316,21 @@ fn completions(shell: Shell) -> anyhow::Result<String> {
     Ok(String::from_utf8(script)?)
 }
 
-async fn version(cluster: Option<ClusterClient>, output: Output) -> anyhow::Result<String> {
+async fn version(
+    cluster: Option<ClusterClient>,
+    commit: &str,
+    output: Output,
+) -> anyhow::Result<String> {
     let servers = match cluster {
         Some(cluster) => cluster.all_servers().await.unwrap_or_default(),
         None => Vec::new(),
     };
     let value = json!({
         "version": env!("CARGO_PKG_VERSION"),
-        "commit": metafs_version::COMMIT,
+        "commit": commit,
         "members": format::json(&servers)["members"],
     });
-    let mut out = format!("metactl {}\n", metafs_version::LONG);
+    let mut out = format!("metactl {} ({commit})\n", env!("CARGO_PKG_VERSION"));
     for server in servers {
         let version = server.status.map_or_else(|reason| reason, |status| render::version(&status));
         out.push_str(&format!("{} {version}\n", server.name));

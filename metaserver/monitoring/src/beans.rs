@@ -127,7 +127,7 @@ fn info(facts: &Facts) -> Attributes {
     let version = env!("CARGO_PKG_VERSION");
     let own = json!({
         "SoftwareVersion": version,
-        "Version": format!("{version}, r{}", metafs_version::COMMIT),
+        "Version": format!("{version}, r{}", facts.commit),
         "ClusterId": facts.pool.as_ref().map(|pool| &pool.cluster_id),
         "BlockPoolId": facts.pool.as_ref().map(|pool| &pool.pool_id),
         "NNStartedTimeInMillis": facts.started_ms,

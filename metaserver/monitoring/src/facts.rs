@@ -45,6 +45,7 @@ impl Addresses {
 /// The state of a server at one moment. What it does not know is `None`.
 pub struct Facts {
     pub addresses: Addresses,
+    pub commit: &'static str,
     pub role: Role,
     /// Clients must authenticate.
     pub is_secure: bool,

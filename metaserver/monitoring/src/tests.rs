@@ -12,6 +12,7 @@ fn facts() -> Facts {
     let web = [("a".to_owned(), "host:9870".to_owned())].into();
     Facts {
         addresses: Addresses { name: "a".into(), host: "host".into(), rpc_port: 8020, web },
+        commit: "abc1234",
         role: Role::Active,
         is_secure: false,
         started_ms: 1,

@@ -2,7 +2,6 @@
 //!
 //! The handlers check more: permissions of paths, owners of tokens, changes of the safe mode.
 
-use metafs_frontend::Backend;
 use metafs_namespace::{ErrorKind, FsError};
 
 use crate::call::Call;
@@ -84,11 +83,7 @@ fn callers(protocol: Protocol, method: &str) -> Option<Callers> {
 }
 
 /// Checks that the client may call the method. After a denial, `call.method` names it.
-pub(crate) fn check<B: Backend>(
-    call: &mut Call<'_, B>,
-    protocol: Protocol,
-    method: &str,
-) -> Result<(), RpcError> {
+pub(crate) fn check(call: &mut Call<'_>, protocol: Protocol, method: &str) -> Result<(), RpcError> {
     let (peer, identity) = (call.context.peer, &call.context.identity);
     let denied = |reason| {
         let user = identity.principal.as_ref().unwrap_or(&identity.user);

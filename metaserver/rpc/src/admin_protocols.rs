@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use metafs_frontend::{Backend, groups};
+use metafs_frontend::groups;
 use metafs_namespace::caller::UNKNOWN_GROUPS;
 use metafs_namespace::principal::check_name;
 use metafs_namespace::{ErrorKind, FsError};
@@ -52,14 +52,14 @@ method_table! {
     }
 }
 
-async fn start_reconfiguration<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+async fn start_reconfiguration(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     call.server.reconfigured_ms.store(now_ms(), Ordering::Relaxed);
     Ok(Vec::new())
 }
 
 /// Returns that the last reconfiguration has finished, and changed nothing.
-async fn reconfiguration_status<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+async fn reconfiguration_status(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let start_time = call.server.reconfigured_ms.load(Ordering::Relaxed).cast_signed();
     encode(&GetReconfigurationStatusResponseProto {
@@ -68,7 +68,7 @@ async fn reconfiguration_status<B: Backend>(call: &mut Call<'_, B>, _request: &[
     })
 }
 
-async fn groups_for_user<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+async fn groups_for_user(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetGroupsForUserRequestProto { user } = decode(request)?;
     let settings = call.settings()?;
     let caller = match call.backend().groups() {
@@ -84,7 +84,7 @@ async fn groups_for_user<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> 
     encode(&GetGroupsForUserResponseProto { groups })
 }
 
-async fn refresh_groups<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+async fn refresh_groups(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     if let Some(directory) = call.backend().groups() {
         directory.forget();
@@ -93,7 +93,7 @@ async fn refresh_groups<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> 
 }
 
 /// Does nothing: the replicated settings are always in force.
-async fn refresh<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+async fn refresh(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     Ok(Vec::new())
 }

@@ -16,8 +16,8 @@ use crate::wire;
 pub(crate) type CallResult = Result<Vec<u8>, RpcError>;
 
 /// A call with everything that its handler needs.
-pub(crate) struct Call<'a, B> {
-    pub(crate) server: &'a RpcServer<B>,
+pub(crate) struct Call<'a> {
+    pub(crate) server: &'a RpcServer,
     pub(crate) context: &'a ConnectionContext,
     pub(crate) header: &'a RpcRequestHeaderProto,
     /// The settings when the call started.
@@ -84,9 +84,9 @@ pub(crate) fn encode(response: &impl Message) -> CallResult {
     Ok(response.encode_to_vec())
 }
 
-impl<B: Backend> Call<'_, B> {
-    pub(crate) fn backend(&self) -> &B {
-        &self.server.backend
+impl Call<'_> {
+    pub(crate) fn backend(&self) -> &dyn Backend {
+        &*self.server.backend
     }
 
     pub(crate) fn settings(&self) -> Result<&Arc<Settings>, FsError> {

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use metafs_datanodes::{
     AdminState, DatanodeInfo, Location, Registration, StorageKind, StorageReport,
 };
-use metafs_frontend::Backend;
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::{ErrorKind, Failure};
@@ -196,10 +195,7 @@ pub(crate) fn add_locations(block: &mut LocatedBlockProto, locations: Vec<Locati
 /// Marks the replicas that a client has found damaged. In a secure cluster it must be a reader.
 ///
 /// Only the active server accepts it, as in HDFS.
-pub(crate) async fn report_bad_blocks<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(crate) async fn report_bad_blocks(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let ReportBadBlocksRequestProto { blocks } = decode_nested(request)?;
     call.read_active(|_, _| Ok(())).await?;
     if call.backend().security().is_on() {
@@ -224,7 +220,7 @@ pub(crate) async fn report_bad_blocks<B: Backend>(
 }
 
 /// Marks the replicas of a block at its locations.
-pub(crate) fn mark_damaged<B: Backend>(call: &Call<'_, B>, located: &LocatedBlockProto) {
+pub(crate) fn mark_damaged(call: &Call<'_>, located: &LocatedBlockProto) {
     let (block, reporter) = (block(&located.b), call.context.ip);
     for datanode in located.locs.iter().map(|location| &location.id.datanode_uuid) {
         if call.backend().datanodes().mark_damaged(datanode, &block, Instant::now()) {

@@ -1,7 +1,7 @@
 //! Answers requests: finds the method, runs its handler, and records metrics and the audit log.
 
 use bytes::Bytes;
-use metafs_frontend::{Backend, HaService, audit};
+use metafs_frontend::audit;
 use metafs_namespace::{Caller, ErrorKind};
 use tokio::time::Instant;
 
@@ -22,8 +22,8 @@ pub(crate) struct Response {
 }
 
 /// Answers the request in `frame`, which follows `header`.
-pub(crate) async fn answer<B: Backend + HaService>(
-    server: &RpcServer<B>,
+pub(crate) async fn answer(
+    server: &RpcServer,
     context: &ConnectionContext,
     header: RpcRequestHeaderProto,
     frame: Bytes,
@@ -60,7 +60,7 @@ pub(crate) async fn answer<B: Backend + HaService>(
     Response { header, result }
 }
 
-async fn handle<B: Backend + HaService>(call: &mut Call<'_, B>, mut frame: &[u8]) -> CallResult {
+async fn handle(call: &mut Call<'_>, mut frame: &[u8]) -> CallResult {
     let undecodable = |error| RpcError::undecodable_request(&error);
     let RequestHeaderProto {
         method_name: method,
@@ -88,8 +88,8 @@ async fn handle<B: Backend + HaService>(call: &mut Call<'_, B>, mut frame: &[u8]
 ///
 /// A call that permissions denied is logged as not allowed. Other failed calls are not logged. The
 /// status of a missing file is logged, because its response is empty and not an error.
-fn log<B: Backend>(
-    server: &RpcServer<B>,
+fn log(
+    server: &RpcServer,
     context: &ConnectionContext,
     command: &str,
     details: &AuditDetails,

@@ -3,7 +3,7 @@
 //! HDFS asks a writer only for the name of its lease, which error messages show to every user. Here
 //! the caller must also own the file, or have the permission.
 
-use metafs_frontend::{Backend, CommittedView};
+use metafs_frontend::CommittedView;
 use metafs_namespace::access::Access;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError};
 
@@ -22,8 +22,8 @@ pub(crate) enum Subject<'a> {
 }
 
 /// Returns an error unless the caller owns the file of `subject`, or has `access` to it.
-pub(crate) async fn require<B: Backend>(
-    call: &Call<'_, B>,
+pub(crate) async fn require(
+    call: &Call<'_>,
     subject: Subject<'_>,
     access: Access,
 ) -> Result<(), RpcError> {

@@ -1,6 +1,6 @@
 //! `HAServiceProtocol`, which `haadmin` uses.
 
-use metafs_frontend::{Backend, HaService, Role};
+use metafs_frontend::Role;
 use metafs_namespace::{ErrorKind, FsError};
 
 use crate::call::{Call, CallResult, decode, encode};
@@ -32,19 +32,13 @@ pub(crate) fn role_to_proto(role: Role) -> HaServiceStateProto {
     }
 }
 
-async fn monitor_health<B: Backend + HaService>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+async fn monitor_health(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     call.backend().health()?;
     Ok(Vec::new())
 }
 
-async fn service_status<B: Backend + HaService>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+async fn service_status(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let reason = call.backend().not_ready_reason();
     encode(&GetServiceStatusResponseProto {
@@ -54,38 +48,25 @@ async fn service_status<B: Backend + HaService>(
     })
 }
 
-async fn transition_to_active<B: Backend + HaService>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+async fn transition_to_active(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let request: TransitionToActiveRequestProto = decode(request)?;
     transition(call, Role::Active, request.req_info.req_source()).await
 }
 
-async fn transition_to_standby<B: Backend + HaService>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+async fn transition_to_standby(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let request: TransitionToStandbyRequestProto = decode(request)?;
     transition(call, Role::Standby, request.req_info.req_source()).await
 }
 
-async fn transition_to_observer<B: Backend + HaService>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+async fn transition_to_observer(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let request: TransitionToObserverRequestProto = decode(request)?;
     transition(call, Role::Observer, request.req_info.req_source()).await
 }
 
-async fn transition<B: Backend + HaService>(
-    call: &Call<'_, B>,
-    to: Role,
-    source: HaRequestSource,
-) -> CallResult {
+async fn transition(call: &Call<'_>, to: Role, source: HaRequestSource) -> CallResult {
     let forced = match source {
         HaRequestSource::RequestByUser => false,
         HaRequestSource::RequestByUserForced => true,

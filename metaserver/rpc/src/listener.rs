@@ -1,10 +1,10 @@
 //! Serves Hadoop RPC on a listening port.
 
-use std::future::Future;
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use metafs_frontend::port::{self, Handler, Port};
-use metafs_frontend::{Backend, Connection, Connections, HaService};
+use metafs_frontend::{Connection, Connections};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 
@@ -16,51 +16,51 @@ use crate::server::RpcServer;
 ///
 /// Then it accepts no more connections and calls. It returns when the calls in progress are
 /// finished, or after the grace period.
-pub async fn serve<B: Backend + HaService>(
+pub fn serve(
     listener: TcpListener,
     connections: Arc<Connections>,
-    server: Arc<RpcServer<B>>,
-    shutdown: impl Future<Output = ()>,
-) {
-    serve_port(listener, connections, server, Audience::Clients, shutdown).await;
+    server: Arc<RpcServer>,
+    shutdown: BoxFuture<'static, ()>,
+) -> BoxFuture<'static, ()> {
+    serve_port(listener, connections, server, Audience::Clients, shutdown)
 }
 
 /// Like [`serve`], for the port that serves only DataNodes.
 ///
 /// Without Kerberos it takes each peer for a DataNode, so the network must keep others away.
-pub async fn serve_datanodes<B: Backend + HaService>(
+pub fn serve_datanodes(
     listener: TcpListener,
     connections: Arc<Connections>,
-    server: Arc<RpcServer<B>>,
-    shutdown: impl Future<Output = ()>,
-) {
-    serve_port(listener, connections, server, Audience::Datanodes, shutdown).await;
+    server: Arc<RpcServer>,
+    shutdown: BoxFuture<'static, ()>,
+) -> BoxFuture<'static, ()> {
+    serve_port(listener, connections, server, Audience::Datanodes, shutdown)
 }
 
-async fn serve_port<B: Backend + HaService>(
+fn serve_port(
     listener: TcpListener,
     connections: Arc<Connections>,
-    server: Arc<RpcServer<B>>,
+    server: Arc<RpcServer>,
     audience: Audience,
-    shutdown: impl Future<Output = ()>,
-) {
+    shutdown: BoxFuture<'static, ()>,
+) -> BoxFuture<'static, ()> {
     let port = Port {
         connections,
         metrics: server.metrics.port.clone(),
         peer_timeout: server.limits.peer_timeout,
         grace: server.limits.grace,
     };
-    port::serve(listener, port, Arc::new(RpcPort { server, audience }), shutdown).await;
+    Box::pin(port::serve(listener, port, Arc::new(RpcPort { server, audience }), shutdown))
 }
 
-struct RpcPort<B> {
-    server: Arc<RpcServer<B>>,
+struct RpcPort {
+    server: Arc<RpcServer>,
     audience: Audience,
 }
 
 /// A rejected connection is closed without a message, as by Hadoop's server. The client tries again
 /// at this or another server.
-impl<B: Backend + HaService> Handler for RpcPort<B> {
+impl Handler for RpcPort {
     async fn serve(
         self: Arc<Self>,
         stream: TcpStream,

@@ -13,7 +13,7 @@
 /// ```
 ///
 /// A line has the name of the method, its name in HDFS's audit log if HDFS audits it, and its
-/// handler. A handler is an `async fn(&mut Call<B>, &[u8]) -> CallResult`. It gets the encoded
+/// handler. A handler is an `async fn(&mut Call, &[u8]) -> CallResult`. It gets the encoded
 /// request, and the argument in the table if there is one.
 ///
 /// The table expands to a function that runs the handler of a method. The function sets
@@ -30,8 +30,8 @@ macro_rules! method_table {
         }
     ) => {
         $(#[$attribute])*
-        pub(crate) async fn $dispatch<B: metafs_frontend::Backend + metafs_frontend::HaService>(
-            call: &mut $crate::call::Call<'_, B>,
+        pub(crate) async fn $dispatch(
+            call: &mut $crate::call::Call<'_>,
             method: &str,
             request: &[u8],
         ) -> Option<$crate::call::CallResult> {

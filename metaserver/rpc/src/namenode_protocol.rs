@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use metafs_datanodes::Location;
-use metafs_frontend::Backend;
 use metafs_frontend::data_transfer::BlockAccess;
 use metafs_namespace::blocks::{Block, FileBlock};
 
@@ -36,13 +35,13 @@ method_table! {
     }
 }
 
-async fn version<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+async fn version(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     encode(&VersionResponseProto { info: namespace_info(call.backend()).await? })
 }
 
 /// Returns random blocks of a DataNode, of which the Balancer moves some.
-async fn blocks<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+async fn blocks(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let request: GetBlocksRequestProto = decode(request)?;
     let (mut wanted, min_length) = (request.size, request.min_block_size());
@@ -82,7 +81,7 @@ fn with_locations(block: Block, locations: Vec<Location>) -> BlockWithLocationsP
 }
 
 /// Returns the keys with which the Balancer makes its tokens, or that block tokens are off.
-async fn block_keys<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+async fn block_keys(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     if call.backend().security().is_on() {
         // Another server may have old keys, or old settings about who is a superuser.
@@ -91,11 +90,11 @@ async fn block_keys<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> Call
     encode(&GetBlockKeysResponseProto { keys: Some(BlockAccess::of(call.backend())?.export()) })
 }
 
-async fn is_upgrade_finalized<B: Backend>(_call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+async fn is_upgrade_finalized(_call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     encode(&IsUpgradeFinalizedResponseProto { is_upgrade_finalized: true })
 }
 
-async fn is_rolling_upgrade<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+async fn is_rolling_upgrade(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     let start = call.backend().peek(|view| Ok(view.rolling_upgrade()?)).flatten();
     encode(&IsRollingUpgradeResponseProto { is_rolling_upgrade: start.is_some() })
 }

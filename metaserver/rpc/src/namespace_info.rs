@@ -27,7 +27,7 @@ const CAPABILITIES: u64 = 1;
 ///
 /// # Errors
 /// Standby or Retriable if the cluster has no block pool yet.
-pub(crate) async fn namespace_info<B: Backend>(backend: &B) -> Result<NamespaceInfoProto, FsError> {
+pub(crate) async fn namespace_info(backend: &dyn Backend) -> Result<NamespaceInfoProto, FsError> {
     let BlockPool { namespace_id, cluster_id, pool_id, .. } = backend.block_pool().await?;
     Ok(NamespaceInfoProto {
         build_version: format!("metafs-{}", env!("CARGO_PKG_VERSION")),
@@ -50,7 +50,7 @@ pub(crate) async fn namespace_info<B: Backend>(backend: &B) -> Result<NamespaceI
 ///
 /// A server is active when it leads and has applied an entry of its own term. So its state id is
 /// above all that earlier leaders have sent, and DataNodes follow it.
-pub(crate) fn ha_state<B: Backend>(backend: &B) -> State {
+pub(crate) fn ha_state(backend: &dyn Backend) -> State {
     match backend.ha_state() {
         // A halted server is active only for clients, and its state may be old.
         Role::Active if backend.leader_term().is_some() => State::Active,

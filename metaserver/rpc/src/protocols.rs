@@ -1,7 +1,5 @@
 //! The protocols that the server offers, and `ProtocolMetaInfoPB`, with which clients ask for them.
 
-use metafs_frontend::{Backend, HaService};
-
 use crate::call::{Call, CallResult, Method, decode, encode};
 use crate::method_table::method_table;
 use crate::proto::common::{
@@ -39,9 +37,9 @@ macro_rules! protocols {
             }
 
             /// Runs the handler of `method`. Returns `None` if the protocol has no such method.
-            pub(crate) async fn dispatch<B: Backend + HaService>(
+            pub(crate) async fn dispatch(
                 self,
-                call: &mut Call<'_, B>,
+                call: &mut Call<'_>,
                 method: &str,
                 request: &[u8],
             ) -> Option<CallResult> {
@@ -101,7 +99,7 @@ method_table! {
 const PROTOCOL_BUFFER: &str = "RPC_PROTOCOL_BUFFER";
 
 /// Returns the version of a protocol. Clients ask for it before they use newer methods.
-async fn protocol_versions<B: Backend>(_call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+async fn protocol_versions(_call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetProtocolVersionsRequestProto { protocol } = decode(request)?;
     let version = Protocol::find(&protocol).map(|_| ProtocolVersionProto {
         rpc_kind: PROTOCOL_BUFFER.to_owned(),
@@ -115,7 +113,7 @@ async fn protocol_versions<B: Backend>(_call: &mut Call<'_, B>, request: &[u8]) 
 ///
 /// Hadoop returns hashes of the Java methods here. For a client, a missing hash means that the
 /// method is not supported.
-async fn protocol_signature<B: Backend>(_call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+async fn protocol_signature(_call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetProtocolSignatureRequestProto { protocol, rpc_kind } = decode(request)?;
     let signature = Protocol::find(&protocol)
         .filter(|_| rpc_kind == PROTOCOL_BUFFER)

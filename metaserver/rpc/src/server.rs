@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
-use metafs_frontend::{Backend, HaService, Impersonation};
+use metafs_frontend::{Backend, Impersonation};
 use tokio::sync::Semaphore;
 
 use crate::data_transfer::retained::RetainedContents;
@@ -13,8 +13,8 @@ use crate::metrics::RpcMetrics;
 use crate::upgrade_status::UpgradeStatus;
 
 /// The Hadoop RPC frontend of a server. [`crate::serve`] runs it.
-pub struct RpcServer<B> {
-    pub(crate) backend: Arc<B>,
+pub struct RpcServer {
+    pub(crate) backend: Arc<dyn Backend>,
     pub(crate) limits: Limits,
     pub(crate) metrics: RpcMetrics,
     pub(crate) impersonation: Impersonation,
@@ -29,8 +29,8 @@ pub struct RpcServer<B> {
     pub(crate) reconfigured_ms: AtomicU64,
 }
 
-impl<B: Backend + HaService> RpcServer<B> {
-    pub fn new(backend: Arc<B>, limits: Limits, metrics: RpcMetrics) -> Arc<Self> {
+impl RpcServer {
+    pub fn new(backend: Arc<dyn Backend>, limits: Limits, metrics: RpcMetrics) -> Arc<Self> {
         Arc::new(Self {
             backend,
             limits,

@@ -25,7 +25,7 @@ impl UpgradeStatus {
     /// `reports`: the DataNode is about to send a full report, as after each registration.
     pub(crate) fn for_heartbeat(
         &self,
-        backend: &impl Backend,
+        backend: &dyn Backend,
         pool: &str,
         reports: bool,
     ) -> Option<RollingUpgradeStatusProto> {

@@ -3,7 +3,6 @@
 //! One process has the only server of the cluster, and a Tablestore emulator that it is backed up
 //! to. Nothing but this module uses the emulator.
 
-use std::future::pending;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::pin::pin;
@@ -21,13 +20,13 @@ use metafs_metactl::formation;
 use metafs_namespace::Settings;
 use metafs_namespace::settings::{BackupMode, BackupSettings, Location, TablestoreLocation};
 use metafs_tablestore_emulator::Service;
-use metafs_tablestore_emulator::server::serve as serve_emulator;
+use metafs_tablestore_emulator::server::serve_forever as serve_emulator;
 use metafs_tablestore_emulator::service::{AccessKey, Settings as EmulatorSettings};
 use tempfile::TempDir;
 
-use crate::logging::{self, LogFilter};
-use crate::process;
-use crate::run::run_server;
+use crate::lifecycle::run::run_server;
+use crate::system::process;
+use crate::telemetry::logging::{self, LogFilter};
 
 /// The address of all ports.
 const HOST: Ipv4Addr = Ipv4Addr::LOCALHOST;
@@ -104,7 +103,7 @@ impl Ports {
 }
 
 /// Runs the cluster until SIGINT or SIGTERM.
-pub fn run(options: DevOptions) -> anyhow::Result<ExitCode> {
+pub fn run(options: DevOptions, commit: &'static str) -> anyhow::Result<ExitCode> {
     let ports = Ports::choose(&options)?;
     let (dir, temporary_dir) = match options.data_dir {
         // Absolute, as the printed command may run in another working directory.
@@ -123,7 +122,7 @@ pub fn run(options: DevOptions) -> anyhow::Result<ExitCode> {
     let (log_filter, _flush_guard) = logging::start(&config.log)?;
     let runtime = process::runtime(None)?;
     let is_temporary = temporary_dir.is_some();
-    let cluster = run_cluster(&dir, ports, emulator, config, log_filter, is_temporary);
+    let cluster = run_cluster(&dir, ports, emulator, config, commit, log_filter, is_temporary);
     let result = runtime.block_on(cluster);
     // This closes the databases, so that nothing is written to the directory while it is deleted.
     drop(runtime);
@@ -175,18 +174,19 @@ async fn run_cluster(
     ports: Ports,
     emulator: Service,
     config: Config,
+    commit: &'static str,
     log_filter: LogFilter,
     is_temporary: bool,
 ) -> anyhow::Result<ExitCode> {
     let intro = introduction(dir, &ports, is_temporary);
     let settings = settings(&ports);
     let listener = tokio::net::TcpListener::from_std(ports.tablestore_listener)?;
-    tokio::spawn(serve_emulator(listener, None, Arc::new(emulator), pending()));
+    tokio::spawn(serve_emulator(listener, Arc::new(emulator)));
 
     let key = KeyFile::new(&config.key_file).read()?;
     let address = config.own.admin.clone();
     let cluster = ClusterClient::new(vec![address.clone()], key, REQUEST_TIMEOUT);
-    let mut server = pin!(run_server(config, log_filter, None));
+    let mut server = pin!(run_server(config, commit, log_filter, None));
     let started = tokio::time::timeout(START_TIMEOUT, start_cluster(&cluster, &address, settings));
     tokio::select! {
         // It failed and has logged why, or received a signal.

@@ -18,7 +18,7 @@ use metafs_store::command::{self, CommandResult};
 use metafs_store::{CacheSizes, SnapshotRows, Store, StoreMetrics, convert_old_log};
 use prometheus_client::registry::Registry;
 
-use crate::remains::Remains;
+use crate::damage::remains::Remains;
 
 /// The log index of an applied command, and the reply of the namespace.
 pub type Applied = metafs_consensus::Applied<CommandResult>;

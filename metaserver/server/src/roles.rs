@@ -18,11 +18,11 @@ use metafs_consensus::{Member, RaftRole, Status};
 use metafs_namespace::Settings;
 use metafs_namespace::settings::DeclaredRole;
 
-use crate::notice;
-use crate::peers::Peers;
-use crate::read_wait_queue::ObserverMetrics;
 use crate::replica::Replica;
+use crate::serving::read_wait_queue::ObserverMetrics;
 use crate::state::ServerState;
+use crate::state::notice;
+use crate::state::peers::Peers;
 
 /// Number of election timeouts without a leader after which an observer campaigns. It may have the
 /// only copy of the last committed entry, and then no other member can be elected.

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::time::Instant;
 
 use metafs_datanodes::{Registration, placement};
-use metafs_frontend::{Backend, Identity, check_reported, has_datanodes};
+use metafs_frontend::{Identity, check_reported, has_datanodes};
 use metafs_namespace::blocks::FileBlock;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
@@ -32,8 +32,8 @@ const FORWARDED: [&str; 8] = [
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_');
 
 /// Redirects to a DataNode with a replica of `block`, or to another one if all are excluded.
-pub(crate) fn redirect_to_replica<B: Backend>(
-    call: &Call<'_, B>,
+pub(crate) fn redirect_to_replica(
+    call: &Call<'_>,
     block: &FileBlock,
 ) -> Result<Outcome, WebHdfsError> {
     let (path, name) = (&call.path, block.block);
@@ -56,14 +56,12 @@ pub(crate) fn redirect_to_replica<B: Backend>(
 }
 
 /// Redirects to a DataNode near the client; `None`: there is none that the client can use.
-pub(crate) fn redirect_to_any<B: Backend>(
-    call: &Call<'_, B>,
-) -> Result<Option<Outcome>, WebHdfsError> {
+pub(crate) fn redirect_to_any(call: &Call<'_>) -> Result<Option<Outcome>, WebHdfsError> {
     let datanode = has_datanodes(call.backend())?.then(|| choose(call)).flatten();
     datanode.map(|datanode| redirect_to(call, &datanode)).transpose()
 }
 
-fn choose<B: Backend>(call: &Call<'_, B>) -> Option<Registration> {
+fn choose(call: &Call<'_>) -> Option<Registration> {
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
     let writer = Some(call.client.peer().ip());
     let mut request = placement::Request { replicas: 1, writer, ..Default::default() };
@@ -76,7 +74,7 @@ fn choose<B: Backend>(call: &Call<'_, B>) -> Option<Registration> {
 }
 
 /// Whether `excludedatanodes` has the host of a DataNode, alone or with one of its ports.
-fn is_excluded<B: Backend>(call: &Call<'_, B>, datanode: &Registration) -> bool {
+fn is_excluded(call: &Call<'_>, datanode: &Registration) -> bool {
     /// A client adds one name for each failed attempt.
     const MAX_NAMES: usize = 100;
     let Some(names) = call.params.get("excludedatanodes") else { return false };
@@ -89,10 +87,7 @@ fn is_excluded<B: Backend>(call: &Call<'_, B>, datanode: &Registration) -> bool 
     names.any(|name| is_host(name) || name.rsplit_once(':').is_some_and(is_address))
 }
 
-fn redirect_to<B: Backend>(
-    call: &Call<'_, B>,
-    datanode: &Registration,
-) -> Result<Outcome, WebHdfsError> {
+fn redirect_to(call: &Call<'_>, datanode: &Registration) -> Result<Outcome, WebHdfsError> {
     let port = if call.origin.is_tls { datanode.https_port } else { datanode.http_port };
     // A DataNode without Kerberos ignores tokens.
     let tokens = call.tokens.as_ref().filter(|_| call.backend().security().kerberos.is_some());

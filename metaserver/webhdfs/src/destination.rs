@@ -1,6 +1,6 @@
 //! Decides where the data of CREATE and APPEND goes: to this server, or to a DataNode.
 
-use metafs_frontend::{Backend, CommittedView, Role};
+use metafs_frontend::{CommittedView, Role};
 use metafs_namespace::reply::FileEnd;
 use metafs_namespace::{ErrorKind, FsError};
 
@@ -30,10 +30,7 @@ impl Data {
 }
 
 /// Returns the redirect for a CREATE or an APPEND; `None`: this server takes the data now.
-pub(crate) async fn redirect<B: Backend>(
-    call: &Call<'_, B>,
-    data: Data,
-) -> Result<Option<Outcome>, WebHdfsError> {
+pub(crate) async fn redirect(call: &Call<'_>, data: Data) -> Result<Option<Outcome>, WebHdfsError> {
     let limit = u64::from(call.settings.inline_limit);
     let room = if call.op == Op::Create {
         write::create_options(call)?;
@@ -70,7 +67,7 @@ pub(crate) async fn redirect<B: Backend>(
 }
 
 /// Checks that this server takes the data, and that a file exists which may only be overwritten.
-async fn check_create<B: Backend>(call: &Call<'_, B>) -> Result<(), WebHdfsError> {
+async fn check_create(call: &Call<'_>) -> Result<(), WebHdfsError> {
     let flags = write::create_flags(call)?;
     let must_exist = !flags.is_empty() && !flags.contains(&"CREATE");
     if !must_exist && call.backend().ha_state() == Role::Active {
@@ -86,15 +83,12 @@ async fn check_create<B: Backend>(call: &Call<'_, B>) -> Result<(), WebHdfsError
     Ok(())
 }
 
-fn may_read<B: Backend>(call: &Call<'_, B>) -> bool {
+fn may_read(call: &Call<'_>) -> bool {
     call.backend().peek(|view| view.readable(&call.caller, &call.path)).is_some()
 }
 
 /// Like HDFS, the first step of APPEND fails if the path does not exist.
-async fn file_to_append<B: Backend>(
-    call: &Call<'_, B>,
-    data: Data,
-) -> Result<Option<FileEnd>, FsError> {
+async fn file_to_append(call: &Call<'_>, data: Data) -> Result<Option<FileEnd>, FsError> {
     let Call { caller, path, .. } = call;
     call.backend()
         .query(call.data_freshness(), |view| match view.file_status(caller, path)? {

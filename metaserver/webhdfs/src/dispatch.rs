@@ -12,7 +12,7 @@ use http::header::{ALLOW, CONNECTION, CONTENT_TYPE, EXPECT, HeaderValue, RETRY_A
 use http::request::Parts;
 use http::{Method, Request, Response, StatusCode};
 use hyper::body::{Body as _, Incoming};
-use metafs_frontend::{AuthMethod, Backend, Client, Identity, Visitor, audit, groups};
+use metafs_frontend::{AuthMethod, Client, Identity, Visitor, audit, groups};
 use metafs_namespace::principal::check_name;
 use metafs_namespace::{Caller, ErrorKind, FsError};
 
@@ -27,7 +27,7 @@ use crate::request::{Answer, Call, DEFAULT_USER, Origin, Outcome, path_of};
 use crate::server::WebHdfsServer;
 use crate::{csrf, fsck, json, read, relay, tokens, upload, write};
 
-impl<B: Backend> WebHdfsServer<B> {
+impl WebHdfsServer {
     pub(crate) async fn route(
         self: &Arc<Self>,
         request: Request<Incoming>,
@@ -191,7 +191,7 @@ impl<B: Backend> WebHdfsServer<B> {
 
     async fn dispatch(
         self: &Arc<Self>,
-        call: Call<'_, B>,
+        call: Call<'_>,
         carries_data: bool,
         body: &mut Option<Incoming>,
     ) -> Result<Outcome, WebHdfsError> {

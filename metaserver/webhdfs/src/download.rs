@@ -3,8 +3,8 @@
 //! The first one redirects: to a DataNode, or for an inline or empty file to this server. The
 //! second one has `data=true`, and answers as a DataNode does (`WebHdfsHandler`).
 
+use metafs_frontend::CommittedView;
 use metafs_frontend::checksum::FileChecksum;
-use metafs_frontend::{Backend, CommittedView};
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::reply::Content;
 use metafs_namespace::{ErrorKind, Failure, FsError};
@@ -23,14 +23,14 @@ enum Source {
     Datanodes(FileBlock),
 }
 
-pub(crate) async fn open<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+pub(crate) async fn open(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let offset = call.params.long("offset", 0, i64::MAX)?.unwrap_or(0).unsigned_abs();
     let length = call.params.long("length", 0, i64::MAX)?.map(i64::unsigned_abs);
     call.params.int("buffersize", 1)?;
     run(call, offset, length, |content| Ok(Answer::Content(content.data))).await
 }
 
-pub(crate) async fn checksum<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+pub(crate) async fn checksum(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let answer = |Content { status, data }| {
         if status.under_construction {
             let message = format!("{} is under construction, so it has no checksum", call.path);
@@ -41,8 +41,8 @@ pub(crate) async fn checksum<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, 
     run(call, 0, None, answer).await
 }
 
-async fn run<B: Backend>(
-    call: &Call<'_, B>,
+async fn run(
+    call: &Call<'_>,
     offset: u64,
     length: Option<u64>,
     answer: impl FnOnce(Content) -> Result<Answer, FsError>,

@@ -7,7 +7,7 @@ use http::header::{CACHE_CONTROL, HeaderValue, X_CONTENT_TYPE_OPTIONS, X_FRAME_O
 use http::request::Parts;
 use http::{Request, Response, StatusCode};
 use hyper::body::Incoming;
-use metafs_frontend::{Backend, audit};
+use metafs_frontend::audit;
 use metafs_namespace::ErrorKind;
 
 use crate::auth::credentials::Credentials;
@@ -23,7 +23,7 @@ use crate::request::{Answer, Origin};
 use crate::server::WebHdfsServer;
 use crate::{csrf, json, tokens};
 
-impl<B: Backend> WebHdfsServer<B> {
+impl WebHdfsServer {
     /// Answers a request, with headers that make browsers handle files safely.
     ///
     /// A browser must not guess the content type, or a file could act as a page of this site. It

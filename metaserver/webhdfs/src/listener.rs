@@ -1,13 +1,13 @@
 //! Serves WebHDFS on a listening port.
 
 use std::convert::Infallible;
-use std::future::Future;
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use hyper::service::service_fn;
 use metafs_frontend::http::{self, HttpLimits};
 use metafs_frontend::port::{self, Handler, Port};
-use metafs_frontend::{Backend, Connection, Connections};
+use metafs_frontend::{Connection, Connections};
 use metafs_tls::{Stream, Tls};
 use tokio::io::{self, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -36,34 +36,34 @@ pub struct Encryption {
 ///
 /// Then it accepts no more connections. It returns when the requests in progress are finished, or
 /// after the grace period.
-pub async fn serve<B: Backend>(
+pub fn serve(
     listener: TcpListener,
     connections: Arc<Connections>,
-    server: Arc<WebHdfsServer<B>>,
-    shutdown: impl Future<Output = ()>,
-) {
-    serve_with(listener, connections, server, None, shutdown).await;
+    server: Arc<WebHdfsServer>,
+    shutdown: BoxFuture<'static, ()>,
+) -> BoxFuture<'static, ()> {
+    serve_with(listener, connections, server, None, shutdown)
 }
 
 /// Like [`serve`], with TLS if there is an `encryption`.
-pub async fn serve_with<B: Backend>(
+pub fn serve_with(
     listener: TcpListener,
     connections: Arc<Connections>,
-    server: Arc<WebHdfsServer<B>>,
+    server: Arc<WebHdfsServer>,
     encryption: Option<Encryption>,
-    shutdown: impl Future<Output = ()>,
-) {
+    shutdown: BoxFuture<'static, ()>,
+) -> BoxFuture<'static, ()> {
     let port = Port {
         connections,
         metrics: server.metrics.port.clone(),
         peer_timeout: server.limits.peer_timeout,
         grace: server.limits.grace,
     };
-    port::serve(listener, port, Arc::new(WebPort { server, encryption }), shutdown).await;
+    Box::pin(port::serve(listener, port, Arc::new(WebPort { server, encryption }), shutdown))
 }
 
-struct WebPort<B> {
-    server: Arc<WebHdfsServer<B>>,
+struct WebPort {
+    server: Arc<WebHdfsServer>,
     encryption: Option<Encryption>,
 }
 
@@ -87,7 +87,7 @@ impl Encryption {
     }
 }
 
-impl<B: Backend> WebPort<B> {
+impl WebPort {
     async fn run(
         &self,
         stream: TcpStream,
@@ -119,7 +119,7 @@ impl<B: Backend> WebPort<B> {
     }
 }
 
-impl<B: Backend> Handler for WebPort<B> {
+impl Handler for WebPort {
     async fn serve(
         self: Arc<Self>,
         stream: TcpStream,

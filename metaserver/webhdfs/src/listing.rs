@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use metafs_frontend::port::catch_panic;
-use metafs_frontend::{Backend, Client, Freshness, MemoryReservation};
+use metafs_frontend::{Client, Freshness, MemoryReservation};
 use metafs_namespace::reply::Listing;
 use metafs_namespace::{Caller, ErrorKind, FsError};
 use tokio::sync::mpsc;
@@ -23,8 +23,8 @@ use crate::server::WebHdfsServer;
 const PAGES_AHEAD: usize = 2;
 
 /// Returns the page of a listing that starts after the name `start_after`.
-pub(crate) async fn page<B: Backend>(
-    server: &WebHdfsServer<B>,
+pub(crate) async fn page(
+    server: &WebHdfsServer,
     caller: &Caller,
     path: &str,
     start_after: &[u8],
@@ -45,7 +45,7 @@ pub(crate) async fn page<B: Backend>(
 }
 
 /// Runs LISTSTATUS.
-pub(crate) async fn list_status<B: Backend>(call: Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+pub(crate) async fn list_status(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
     let first = page(call.server, &call.caller, &call.path, b"").await?;
     let mut json = json::LIST_HEAD.to_vec();
     json::list_entries(&mut json, &first.entries, true);
@@ -79,15 +79,15 @@ pub(crate) fn next_start(page: &Listing) -> Option<Vec<u8>> {
 }
 
 /// A listing with several pages.
-struct StreamedListing<B> {
-    server: Arc<WebHdfsServer<B>>,
+struct StreamedListing {
+    server: Arc<WebHdfsServer>,
     client: Client,
     caller: Caller,
     path: String,
     parts: mpsc::Sender<io::Result<Bytes>>,
 }
 
-impl<B: Backend> StreamedListing<B> {
+impl StreamedListing {
     /// Sends the first page `json`, and then all entries after the name `next`.
     ///
     /// Stops when the client closes the connection.

@@ -7,9 +7,9 @@ use std::time::Instant;
 use http::uri::Authority;
 use metafs_datanodes::Location;
 use metafs_datanodes::placement::DEFAULT_RACK;
+use metafs_frontend::Freshness;
 use metafs_frontend::data_transfer::{BlockAccess, Mode};
 use metafs_frontend::security::Token;
-use metafs_frontend::{Backend, Freshness};
 use metafs_hadoop_proto::common::TokenProto;
 use metafs_namespace::blocks::{Block, FileBlock, INLINE_POOL};
 
@@ -19,7 +19,7 @@ use crate::ops::Op;
 use crate::redirect;
 use crate::request::{Call, Outcome};
 
-pub(crate) async fn run<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let offset = call.params.long("offset", 0, i64::MAX)?.unwrap_or(0).unsigned_abs();
     let length = call.params.long("length", 0, i64::MAX)?.map_or(u64::MAX, i64::unsigned_abs);
     let server = redirect::authority(call)?;

@@ -18,9 +18,9 @@ pub(crate) struct Pages {
 }
 
 /// The pages of the frontend alone: a small one at `/`, and 404 elsewhere.
-pub(crate) fn plain<B: Backend>(backend: Arc<B>) -> Router {
+pub(crate) fn plain(backend: Arc<dyn Backend>) -> Router {
     Router::new()
-        .route("/", get(front_page::<B>))
+        .route("/", get(front_page))
         .fallback(async || (StatusCode::NOT_FOUND, "Not found. WebHDFS is at /webhdfs/v1\n"))
         .with_state(backend)
 }
@@ -35,7 +35,7 @@ impl Pages {
     }
 }
 
-async fn front_page<B: Backend>(State(backend): State<Arc<B>>) -> Html<String> {
+async fn front_page(State(backend): State<Arc<dyn Backend>>) -> Html<String> {
     let role = backend.ha_state();
     let name = match backend.settings() {
         Ok(settings) => escape(&settings.nameservice),

@@ -1,6 +1,6 @@
 //! The operations of GET (`NamenodeWebHdfsMethods.get`).
 
-use metafs_frontend::{Backend, CommittedView, Freshness, Space, counts, erasure_coding};
+use metafs_frontend::{CommittedView, Freshness, Space, counts, erasure_coding};
 use metafs_namespace::reply::FileStatus;
 use metafs_namespace::xattr::{self, RequestedXAttrs};
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, path};
@@ -15,7 +15,7 @@ use crate::request::{Call, Outcome};
 use crate::xattr_codec::Encoding;
 
 /// Runs an operation of GET.
-pub(crate) async fn run<B: Backend>(call: Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+pub(crate) async fn run(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
     match call.op {
         Op::GetFileStatus | Op::GetFileLinkStatus => file_status(&call).await,
         Op::ListStatus => Box::pin(listing::list_status(call)).await,
@@ -108,7 +108,7 @@ fn status_in(view: &CommittedView<'_>, caller: &Caller, path: &str) -> Result<Fi
     Ok(view.file_status(caller, path)?.ok_or_else(|| missing_file(path))?)
 }
 
-async fn file_status<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn file_status(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let json = call
         .backend()
         .query(Freshness::Linearizable, |view| {
@@ -118,25 +118,25 @@ async fn file_status<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsE
     Ok(Outcome::json(json))
 }
 
-async fn existing<B: Backend>(call: &Call<'_, B>) -> Result<FileStatus, FsError> {
+async fn existing(call: &Call<'_>) -> Result<FileStatus, FsError> {
     call.backend()
         .query(Freshness::Linearizable, |view| status_in(view, &call.caller, &call.path))
         .await
 }
 
 /// Answers with a document that does not depend on the namespace.
-async fn fixed<B: Backend>(call: &Call<'_, B>, json: Vec<u8>) -> Result<Outcome, WebHdfsError> {
+async fn fixed(call: &Call<'_>, json: Vec<u8>) -> Result<Outcome, WebHdfsError> {
     call.check_active().await?;
     Ok(Outcome::json(json))
 }
 
-async fn list_batch<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn list_batch(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let start = call.params.get("startafter").unwrap_or_default();
     let page = listing::page(call.server, &call.caller, &call.path, start.as_bytes()).await?;
     Ok(Outcome::json(json::directory_listing(&page)))
 }
 
-async fn summary<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn summary(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let Call { caller, path, .. } = call;
     let totals = counts::query(
         call.backend(),
@@ -148,7 +148,7 @@ async fn summary<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError
     Ok(Outcome::json(json::content_summary(&totals.await?)))
 }
 
-async fn quota_usage<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn quota_usage(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let Call { caller, path, .. } = call;
     let totals = counts::query(
         call.backend(),
@@ -160,7 +160,7 @@ async fn quota_usage<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsE
     Ok(Outcome::json(json::quota_usage(&totals.await?)))
 }
 
-async fn xattrs<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn xattrs(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let encoding = Encoding::parse(call.required("encoding")?)?;
     let names = call
         .params
@@ -179,7 +179,7 @@ async fn xattrs<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError>
 }
 
 /// Returns null. For clients, that means that the cluster issues no tokens.
-async fn delegation_token<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn delegation_token(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     if call.params.get("delegation").is_some() {
         return Err(WebHdfsError::illegal_argument("delegation parameter is not null."));
     }
@@ -196,7 +196,7 @@ const TRASH_ROOT_MEMORY: usize = 1 << 10;
 /// Returns the caller's trash directory, or those of all users (`getTrashRoots`).
 ///
 /// The result has only directories that exist and that the caller may see.
-async fn trash_roots<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn trash_roots(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let home = call
         .backend()
         .query(Freshness::Linearizable, |view| Ok(view.home_directory(&call.caller)))

@@ -5,26 +5,22 @@
 
 use http::header::HOST;
 use http::uri::Authority;
-use metafs_frontend::Backend;
 
 use crate::error::WebHdfsError;
 use crate::json;
 use crate::request::{Answer, Call, Outcome, REDIRECTED, RELAYED};
 
 /// Redirects to the same URL with `data=true`, which takes or returns the data.
-pub(crate) fn redirect<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+pub(crate) fn redirect(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     redirect_to(call, location(call, "true")?)
 }
 
 /// Like [`redirect`], for data that this server relays to or from DataNodes.
-pub(crate) fn to_relay<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+pub(crate) fn to_relay(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     redirect_to(call, location(call, RELAYED)?)
 }
 
-pub(crate) fn redirect_to<B: Backend>(
-    call: &Call<'_, B>,
-    location: String,
-) -> Result<Outcome, WebHdfsError> {
+pub(crate) fn redirect_to(call: &Call<'_>, location: String) -> Result<Outcome, WebHdfsError> {
     let answer = match call.params.boolean("noredirect", false)? {
         true => Answer::Json(json::single("Location", &location)),
         false => Answer::Redirect(location),
@@ -32,7 +28,7 @@ pub(crate) fn redirect_to<B: Backend>(
     Ok(Outcome::new(answer))
 }
 
-fn location<B: Backend>(call: &Call<'_, B>, mark: &str) -> Result<String, WebHdfsError> {
+fn location(call: &Call<'_>, mark: &str) -> Result<String, WebHdfsError> {
     let authority = authority(call)?;
     let mut location = format!("{}://{authority}", call.origin.scheme());
     push_ascii(&mut location, call.uri.path());
@@ -77,7 +73,7 @@ pub(crate) fn push_ascii(location: &mut String, part: &str) {
 /// Returns the host and port that the client used.
 ///
 /// Without a Host header (HTTP/1.0) this is the server's address.
-pub(crate) fn authority<B: Backend>(call: &Call<'_, B>) -> Result<Authority, WebHdfsError> {
+pub(crate) fn authority(call: &Call<'_>) -> Result<Authority, WebHdfsError> {
     if let Some(authority) = call.uri.authority() {
         return Ok(authority.clone());
     }

@@ -46,8 +46,8 @@ impl Origin<'_> {
 }
 
 /// A decoded request.
-pub(crate) struct Call<'a, B> {
-    pub(crate) server: &'a Arc<WebHdfsServer<B>>,
+pub(crate) struct Call<'a> {
+    pub(crate) server: &'a Arc<WebHdfsServer>,
     pub(crate) op: Op,
     pub(crate) params: Params<'a>,
     /// The normalized path.
@@ -63,14 +63,14 @@ pub(crate) struct Call<'a, B> {
     pub(crate) settings: Arc<Settings>,
 }
 
-impl<B: Backend> Call<'_, B> {
+impl Call<'_> {
     /// Whether this is the second step, and this server takes the place of a DataNode.
     pub(crate) fn is_relayed(&self) -> bool {
         self.origin.may_be_relayed() && self.params.get(REDIRECTED) == Some(RELAYED)
     }
 
-    pub(crate) fn backend(&self) -> &B {
-        &self.server.backend
+    pub(crate) fn backend(&self) -> &dyn Backend {
+        &*self.server.backend
     }
 
     /// Returns a parameter that the operation requires.

@@ -11,8 +11,8 @@ use crate::page::{self, Pages};
 use crate::transfers::Transfers;
 
 /// The WebHDFS frontend of a server. [`crate::serve`] runs it.
-pub struct WebHdfsServer<B> {
-    pub(crate) backend: Arc<B>,
+pub struct WebHdfsServer {
+    pub(crate) backend: Arc<dyn Backend>,
     pub(crate) impersonation: Impersonation,
     pub(crate) limits: Limits,
     pub(crate) metrics: WebMetrics,
@@ -20,14 +20,14 @@ pub struct WebHdfsServer<B> {
     pub(crate) transfers: Transfers,
 }
 
-impl<B: Backend> WebHdfsServer<B> {
-    pub fn new(backend: Arc<B>, limits: Limits, metrics: WebMetrics) -> Arc<Self> {
+impl WebHdfsServer {
+    pub fn new(backend: Arc<dyn Backend>, limits: Limits, metrics: WebMetrics) -> Arc<Self> {
         Self::with_pages(Arc::clone(&backend), limits, metrics, page::plain(backend))
     }
 
     /// `router` answers all URLs but those of WebHDFS and fsck.
     pub fn with_pages(
-        backend: Arc<B>,
+        backend: Arc<dyn Backend>,
         limits: Limits,
         metrics: WebMetrics,
         router: Router,

@@ -1,7 +1,7 @@
 //! Issues, renews and cancels delegation tokens, in a secure cluster.
 
-use metafs_frontend::Identity;
-use metafs_frontend::security::{Identifier, Token, TokenBackend, tokens};
+use metafs_frontend::security::{Identifier, Token, tokens};
+use metafs_frontend::{Backend, Identity};
 use metafs_namespace::{ErrorKind, FsError};
 use metafs_types::token::{SWEBHDFS_KIND, WEBHDFS_KIND};
 use serde_json::json;
@@ -16,7 +16,7 @@ use crate::request::{Origin, Outcome};
 const MAX_LABEL: usize = 255;
 
 pub(crate) async fn run(
-    backend: &dyn TokenBackend,
+    backend: &dyn Backend,
     op: Op,
     params: &Params<'_>,
     caller: &Identity,
@@ -37,7 +37,7 @@ pub(crate) async fn run(
 }
 
 async fn issue(
-    backend: &dyn TokenBackend,
+    backend: &dyn Backend,
     params: &Params<'_>,
     caller: &Identity,
     origin: &Origin<'_>,
@@ -61,7 +61,7 @@ async fn issue(
 
 /// Issues a token for `hdfs://` that the caller can renew, and says for which user it is.
 pub(crate) async fn exchange(
-    backend: &dyn TokenBackend,
+    backend: &dyn Backend,
     caller: &Identity,
     origin: &Origin<'_>,
 ) -> Result<Outcome, WebHdfsError> {

@@ -21,7 +21,7 @@ use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
 use metafs_frontend::port::catch_panic;
 use metafs_frontend::transfer_timeout::TransferTimeout;
-use metafs_frontend::{Backend, MAX_REQUEST_COPIES, MemoryReservation};
+use metafs_frontend::{MAX_REQUEST_COPIES, MemoryReservation};
 use metafs_namespace::command::CreateOptions;
 use metafs_namespace::{Caller, ErrorKind, FsError, Mutation, Reply, Settings};
 use tokio::time::{Instant, timeout, timeout_at};
@@ -40,10 +40,7 @@ use crate::write;
 pub(crate) const MIN_BODY_RATE: u32 = 16;
 
 /// Runs a CREATE or an APPEND with its data.
-pub(crate) async fn run<B: Backend>(
-    call: Call<'_, B>,
-    body: Incoming,
-) -> Result<Outcome, WebHdfsError> {
+pub(crate) async fn run(call: Call<'_>, body: Incoming) -> Result<Outcome, WebHdfsError> {
     let operation = match call.op {
         Op::Create => Operation::Create(write::create_options(&call)?),
         _ => Operation::Append,
@@ -72,7 +69,7 @@ pub(crate) fn stopped() -> FsError {
 }
 
 /// Returns the answer to a successful upload.
-pub(crate) fn outcome<B>(call: &Call<'_, B>) -> Outcome {
+pub(crate) fn outcome(call: &Call<'_>) -> Outcome {
     match call.op {
         Op::Create => {
             let name = &call.settings.nameservice;
@@ -91,8 +88,8 @@ enum Operation {
     Append,
 }
 
-struct Upload<B> {
-    server: Arc<WebHdfsServer<B>>,
+struct Upload {
+    server: Arc<WebHdfsServer>,
     caller: Caller,
     settings: Arc<Settings>,
     path: String,
@@ -113,7 +110,7 @@ enum BodyError {
     TimedOut,
 }
 
-impl<B: Backend> Upload<B> {
+impl Upload {
     async fn run(mut self, operation: Operation) -> Result<(), WebHdfsError> {
         let result = match operation {
             Operation::Create(options) if self.content_length.is_some() => {
@@ -298,7 +295,7 @@ pub(crate) fn new_lease_holder() -> String {
 ///
 /// Hadoop's client reads the response only after it has sent everything. Bodies that exceed the
 /// limits are not read, and the connection closes.
-pub(crate) fn discard<B>(server: &WebHdfsServer<B>, mut body: Incoming) {
+pub(crate) fn discard(server: &WebHdfsServer, mut body: Incoming) {
     let Limits { discard_bytes, discard_timeout, .. } = server.limits;
     let panics = server.metrics.port.panics.clone();
     let read = async move {

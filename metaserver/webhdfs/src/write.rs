@@ -2,9 +2,7 @@
 
 use metafs_frontend::checksum::{BYTES_PER_CRC, is_valid_block_size};
 use metafs_frontend::data_transfer::mover;
-use metafs_frontend::{
-    Backend, CommittedView, Freshness, erasure_coding, snapshots, storage_policy,
-};
+use metafs_frontend::{CommittedView, Freshness, erasure_coding, snapshots, storage_policy};
 use metafs_namespace::acl::{AclChange, parse_acl_spec};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation, QuotaChange, RenameMode};
 use metafs_namespace::storage_type::StorageType;
@@ -16,7 +14,7 @@ use crate::request::{Call, Outcome};
 use crate::xattr_codec;
 
 /// Runs an operation of PUT, POST or DELETE without data.
-pub(crate) async fn run<B: Backend>(call: Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+pub(crate) async fn run(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
     match call.op {
         Op::Mkdirs => mkdirs(&call).await,
         Op::Rename => rename(&call).await,
@@ -124,40 +122,31 @@ pub(crate) fn unsupported(op: Op) -> WebHdfsError {
     })
 }
 
-fn path<B: Backend>(call: &Call<'_, B>) -> String {
+fn path(call: &Call<'_>) -> String {
     call.path.clone()
 }
 
-async fn mutate<B: Backend>(call: &Call<'_, B>, mutation: Mutation) -> Result<Reply, FsError> {
+async fn mutate(call: &Call<'_>, mutation: Mutation) -> Result<Reply, FsError> {
     mutation.check()?;
     call.backend().mutate(call.caller.clone(), mutation, None).await
 }
 
 /// Applies a mutation that HDFS answers with a boolean. Returns the boolean.
-async fn mutate_boolean<B: Backend>(
-    call: &Call<'_, B>,
-    mutation: Mutation,
-) -> Result<bool, FsError> {
+async fn mutate_boolean(call: &Call<'_>, mutation: Mutation) -> Result<bool, FsError> {
     Ok(!matches!(mutate(call, mutation).await?, Reply::Bool(false)))
 }
 
 /// Applies a mutation that HDFS answers with an empty response.
-async fn change<B: Backend>(
-    call: &Call<'_, B>,
-    mutation: Mutation,
-) -> Result<Outcome, WebHdfsError> {
+async fn change(call: &Call<'_>, mutation: Mutation) -> Result<Outcome, WebHdfsError> {
     mutate(call, mutation).await?;
     Ok(Outcome::empty().with_status_of(&call.path))
 }
 
-async fn change_acl<B: Backend>(
-    call: &Call<'_, B>,
-    acl: AclChange,
-) -> Result<Outcome, WebHdfsError> {
+async fn change_acl(call: &Call<'_>, acl: AclChange) -> Result<Outcome, WebHdfsError> {
     change(call, Mutation::ModifyAcl { path: path(call), change: acl }).await
 }
 
-async fn mkdirs<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn mkdirs(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let mutation = Mutation::Mkdirs {
         path: path(call),
         permission: call.params.permission("permission")?.unwrap_or(0o755),
@@ -167,7 +156,7 @@ async fn mkdirs<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError>
     Ok(Outcome::boolean(mutate_boolean(call, mutation).await?).with_status_of(&call.path))
 }
 
-async fn rename<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn rename(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let given = call.params.destination(call.op.name())?;
     let options = call.params.enum_set(
         "renameoptions",
@@ -197,7 +186,7 @@ async fn rename<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError>
 }
 
 /// Decodes a quota. The largest long means no change, and -1 removes the quota.
-fn quota<B: Backend>(call: &Call<'_, B>, name: &str) -> Result<QuotaChange, WebHdfsError> {
+fn quota(call: &Call<'_>, name: &str) -> Result<QuotaChange, WebHdfsError> {
     Ok(match call.params.long(name, -1, i64::MAX)?.unwrap_or(i64::MAX) {
         i64::MAX => QuotaChange::Keep,
         -1 => QuotaChange::Clear,
@@ -205,12 +194,12 @@ fn quota<B: Backend>(call: &Call<'_, B>, name: &str) -> Result<QuotaChange, WebH
     })
 }
 
-async fn set_quota<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn set_quota(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let (namespace, space) = (quota(call, "namespacequota")?, quota(call, "storagespacequota")?);
     change(call, Mutation::SetQuota { path: path(call), namespace, space }).await
 }
 
-async fn set_type_quota<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn set_type_quota(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let (quota, name) = (quota(call, "storagespacequota")?, call.required("storagetype")?);
     let storage_type = StorageType::ALL
         .into_iter()
@@ -221,7 +210,7 @@ async fn set_type_quota<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHd
     change(call, Mutation::SetTypeQuota { path: path(call), storage_type, quota }).await
 }
 
-async fn set_xattr<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn set_xattr(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let name = call.required("xattr.name")?;
     call.required("flag")?;
     let flags = call.params.enum_set(
@@ -239,7 +228,7 @@ async fn set_xattr<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsErr
     change(call, mutation).await
 }
 
-async fn concat<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError> {
+async fn concat(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let given = call.required("sources")?;
     let sources = given
         .trim_end_matches(',')
@@ -255,18 +244,15 @@ async fn concat<B: Backend>(call: &Call<'_, B>) -> Result<Outcome, WebHdfsError>
 }
 
 /// Runs an operation that stores nothing, and only checks its request.
-async fn check<B: Backend>(
-    call: &Call<'_, B>,
+async fn check(
+    call: &Call<'_>,
     rule: impl FnOnce(&CommittedView<'_>) -> Result<(), Failure> + Send,
 ) -> Result<Outcome, WebHdfsError> {
     call.backend().query(Freshness::Linearizable, rule).await?;
     Ok(Outcome::empty().with_status_of(&call.path))
 }
 
-async fn set_storage_policy<B: Backend>(
-    call: &Call<'_, B>,
-    name: Option<&str>,
-) -> Result<Outcome, WebHdfsError> {
+async fn set_storage_policy(call: &Call<'_>, name: Option<&str>) -> Result<Outcome, WebHdfsError> {
     let plan =
         |view: &CommittedView<'_>| storage_policy::mutation(view, &call.caller, &call.path, name);
     if let Some(mutation) = call.backend().query(Freshness::Linearizable, plan).await? {
@@ -276,9 +262,7 @@ async fn set_storage_policy<B: Backend>(
 }
 
 /// Decodes the parameters of CREATE (`WebHdfsHandler.onCreate`).
-pub(crate) fn create_options<B: Backend>(
-    call: &Call<'_, B>,
-) -> Result<CreateOptions, WebHdfsError> {
+pub(crate) fn create_options(call: &Call<'_>) -> Result<CreateOptions, WebHdfsError> {
     let params = &call.params;
     params.int("buffersize", 1)?;
     let flags = create_flags(call)?;
@@ -294,9 +278,7 @@ pub(crate) fn create_options<B: Backend>(
 }
 
 /// Of these flags, only CREATE and OVERWRITE have an effect on an inline file.
-pub(crate) fn create_flags<B: Backend>(
-    call: &Call<'_, B>,
-) -> Result<Vec<&'static str>, WebHdfsError> {
+pub(crate) fn create_flags(call: &Call<'_>) -> Result<Vec<&'static str>, WebHdfsError> {
     call.params.enum_set(
         "createflag",
         "org.apache.hadoop.fs.CreateFlag",
@@ -316,7 +298,7 @@ pub(crate) fn create_flags<B: Backend>(
 }
 
 /// Rejects a block size with which no client could write to DataNodes.
-fn block_size<B: Backend>(call: &Call<'_, B>) -> Result<u64, WebHdfsError> {
+fn block_size(call: &Call<'_>) -> Result<u64, WebHdfsError> {
     let Some(size) = call.params.long("blocksize", 1, i64::MAX)?.map(i64::unsigned_abs) else {
         return Ok(call.settings.default_block_size);
     };

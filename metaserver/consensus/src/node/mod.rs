@@ -26,6 +26,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use openraft::async_runtime::WatchReceiver;
 use parking_lot::{Mutex, RwLock};
 use prometheus_client::registry::Registry;
@@ -90,7 +91,18 @@ impl Node {
     ///
     /// With a new volume the node waits until [`Node::initialise`] forms a cluster, or until the
     /// leader of a cluster connects to it.
-    pub async fn start(
+    ///
+    /// The future is boxed, so that Raft is compiled in this crate and not in the caller's.
+    #[inline(never)]
+    pub fn start(
+        config: NodeConfig,
+        volume: Volume,
+        state: Arc<dyn StateMachine>,
+    ) -> BoxFuture<'static, Result<Arc<Self>, StartError>> {
+        Box::pin(Self::open(config, volume, state))
+    }
+
+    async fn open(
         config: NodeConfig,
         volume: Volume,
         state: Arc<dyn StateMachine>,

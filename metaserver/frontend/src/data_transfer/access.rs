@@ -13,7 +13,8 @@ use metafs_namespace::{ErrorKind, FsError};
 use metafs_sasl::Protection;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use crate::security::{self, BlockTokenPolicy, Key, Keys, Security, TokenBackend};
+use crate::backend::Backend;
+use crate::security::{self, BlockTokenPolicy, Key, Keys, Security};
 
 /// Returns how a connection of the data transfer protocol must start; `None`: with its request.
 fn required_handshake(security: &Security) -> Option<(Scheme, &[Protection])> {
@@ -45,12 +46,12 @@ impl BlockAccess {
     ///
     /// # Errors
     /// Retriable while the server has no valid key. Unsupported below format 4.
-    pub fn of(backend: &dyn TokenBackend) -> Result<Self, FsError> {
-        let security = backend.policy();
+    pub fn of(backend: &dyn Backend) -> Result<Self, FsError> {
+        let security = backend.security();
         if !security.is_on() {
             return Ok(Self(None));
         }
-        let (keys, now_ms) = (security::keys(backend)?, backend.now_ms());
+        let (keys, now_ms) = (security::keys(backend)?, backend.time_ms());
         if keys.block.current().expires_ms <= now_ms {
             let message =
                 "The block key has expired, and the leader has not replaced it yet; retry";

@@ -63,8 +63,8 @@ impl File {
 }
 
 /// Moves the content of `path` if it is inline, and the caller may append to it.
-pub async fn prepare_append<B: Backend>(
-    backend: &Arc<B>,
+pub async fn prepare_append(
+    backend: &Arc<dyn Backend>,
     caller: &Caller,
     path: &str,
 ) -> Result<(), FsError> {
@@ -79,8 +79,8 @@ pub async fn prepare_append<B: Backend>(
 ///
 /// # Errors
 /// The mutation is invalid, or a move fails. The files have the same bytes in any case.
-pub async fn prepare_concat<B: Backend>(
-    backend: &Arc<B>,
+pub async fn prepare_concat(
+    backend: &Arc<dyn Backend>,
     caller: &Caller,
     mutation: &Mutation,
 ) -> Result<(), FsError> {
@@ -121,7 +121,7 @@ fn retriable(message: impl Into<String>) -> FsError {
     FsError::new(ErrorKind::Retriable, message)
 }
 
-async fn move_file<B: Backend>(backend: &Arc<B>, file: File) -> Result<(), FsError> {
+async fn move_file(backend: &Arc<dyn Backend>, file: File) -> Result<(), FsError> {
     let (settings, path) = (backend.settings()?, file.path.clone());
     let task = Move {
         backend: Arc::clone(backend),
@@ -151,15 +151,15 @@ async fn move_file<B: Backend>(backend: &Arc<B>, file: File) -> Result<(), FsErr
     })
 }
 
-struct Move<B> {
-    backend: Arc<B>,
+struct Move {
+    backend: Arc<dyn Backend>,
     superuser: Caller,
     file: File,
     temporary_path: String,
     holder: String,
 }
 
-impl<B: Backend> Move<B> {
+impl Move {
     async fn run(&self) -> Result<(), FsError> {
         let FileStatus { inode, replication, block_size, .. } = self.file.status;
         let read = |view: &CommittedView<'_>| view.inline_content(inode).map_err(Failure::from);

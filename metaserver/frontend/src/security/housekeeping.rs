@@ -9,7 +9,7 @@ use metafs_namespace::{FsError, Reply};
 
 use super::keyring::{retriable, seal};
 use super::settings::{Security, millis};
-use super::token_backend::{TokenBackend, applied};
+use crate::backend::Backend;
 
 /// Maximum number of tokens that one command removes.
 const EXPIRY_BATCH: u32 = 256;
@@ -18,12 +18,12 @@ const EXPIRY_BATCH: u32 = 256;
 ///
 /// # Errors
 /// Unsupported below format 4; Standby or Retriable.
-pub async fn update_keys(backend: &dyn TokenBackend) -> Result<(), FsError> {
-    let (previous, sealed) = applied(backend, |view| {
+pub async fn update_keys(backend: &dyn Backend) -> Result<(), FsError> {
+    let (previous, sealed) = backend.applied(|view| {
         view.format().require(Some(TOKENS)).map_err(FsError::from)?;
         Ok((view.keys_version(), tokens::sealed_keys(view.rows())?))
     })?;
-    let (security, now_ms) = (backend.policy(), backend.now_ms());
+    let (security, now_ms) = (backend.security(), backend.time_ms());
     let (keyring, secrets) = (&security.keyring, security.keyring.secrets()?);
     let cannot_seal = || retriable("The server cannot seal the keys of tokens");
     let (own, others) = secrets.split_at_checked(1).ok_or_else(cannot_seal)?;
@@ -39,7 +39,7 @@ pub async fn update_keys(backend: &dyn TokenBackend) -> Result<(), FsError> {
     keys.version = (previous + 1).max(now_ms.unsigned_abs());
     let new = seal(&own[0], &keys).ok_or_else(cannot_seal)?;
     let op = TokenOp::SetKeys { previous, version: keys.version, sealed: new.clone() };
-    if backend.replicate(op).await? != Reply::Bool(true) {
+    if backend.change_tokens(op).await? != Reply::Bool(true) {
         return Ok(());
     }
     keyring.open(own, &new);
@@ -81,11 +81,11 @@ fn due_keys(security: &Security, known: Option<&Keys>, now_ms: i64) -> Keys {
 ///
 /// # Errors
 /// Standby or Retriable.
-pub async fn expire_tokens(backend: &dyn TokenBackend) -> Result<bool, FsError> {
-    let now_ms = backend.now_ms();
-    if !applied(backend, |view| Ok(tokens::any_expired(view.rows(), now_ms)?))? {
+pub async fn expire_tokens(backend: &dyn Backend) -> Result<bool, FsError> {
+    let now_ms = backend.time_ms();
+    if !backend.applied(|view| Ok(tokens::any_expired(view.rows(), now_ms)?))? {
         return Ok(false);
     }
-    let reply = backend.replicate(TokenOp::Expire { max_tokens: EXPIRY_BATCH }).await?;
+    let reply = backend.change_tokens(TokenOp::Expire { max_tokens: EXPIRY_BATCH }).await?;
     Ok(matches!(reply, Reply::Progress { more: true, .. }))
 }

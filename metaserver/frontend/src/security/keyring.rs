@@ -10,6 +10,8 @@ use metafs_namespace::{ErrorKind, Failure, FsError, Rows, View, keys, tokens};
 use parking_lot::RwLock;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 
+use crate::backend::Backend;
+
 /// Returns the secrets that may open the keys. The first one seals them.
 type ReadSecrets = dyn Fn() -> Result<Vec<Secret>, KeyError> + Send + Sync;
 
@@ -96,4 +98,12 @@ fn cipher(secret: &Secret) -> Option<LessSafeKey> {
 
 pub(super) fn retriable(reason: &str) -> FsError {
     FsError::new(ErrorKind::Retriable, format!("{reason}; retry"))
+}
+
+/// Returns the keys that this server has applied. Inside a query, use [`Keyring::keys`].
+///
+/// # Errors
+/// As [`Keyring::keys`].
+pub fn keys(backend: &dyn Backend) -> Result<Arc<Keys>, FsError> {
+    backend.applied(|view| backend.security().keyring.keys(view))
 }

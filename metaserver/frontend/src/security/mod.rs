@@ -3,19 +3,16 @@
 //! - [`Security`]: the server's settings. Frontends get it from [`crate::Backend::security`].
 //! - [`tokens`]: issues, verifies, renews and cancels delegation tokens.
 //! - [`Keyring`] opens the replicated keys, and [`housekeeping`] rotates them.
-//!
-//! The functions take a [`TokenBackend`], which every [`crate::Backend`] is.
 
 pub mod housekeeping;
 mod keyring;
 pub(crate) mod settings;
 #[cfg(test)]
 mod tests;
-mod token_backend;
 pub mod tokens;
 
 pub use keyring::Keyring;
+pub use keyring::keys;
 pub use metafs_namespace::token_keys::{Key, KeySet, Keys};
 pub use metafs_types::token::{Identifier, Token};
 pub use settings::{BlockTokenPolicy, Security, ServiceAccounts, TokenPolicy};
-pub use token_backend::{TokenBackend, keys};

@@ -14,9 +14,9 @@ use metafs_types::token::{HDFS_KIND, Identifier, Token};
 use ring::{digest, hmac};
 
 use super::housekeeping::update_keys;
+use super::keyring::keys;
 use super::settings::millis;
-use super::token_backend::{TokenBackend, applied, keys};
-use crate::backend::Freshness;
+use crate::backend::{Backend, Freshness};
 use crate::identity::{AuthMethod, Identity};
 
 /// The sequence number of the tokens of [`issue_for_redirect`].
@@ -27,12 +27,12 @@ const NOT_STORED: i32 = 0;
 /// # Errors
 /// AccessControl for a caller that has only a token; Io at the user's limit.
 pub async fn issue(
-    backend: &dyn TokenBackend,
+    backend: &dyn Backend,
     caller: &Identity,
     renewer: &str,
 ) -> Result<Token, FsError> {
     require_credentials(backend, caller, "issued")?;
-    let (security, policy) = (backend.policy(), &backend.policy().tokens);
+    let (security, policy) = (backend.security(), &backend.security().tokens);
     let renewer = if renewer.is_empty() { String::new() } else { security.short_name(renewer)? };
     backend.catch_up(Freshness::Linearizable).await?;
     let key = signing_key(backend).await?;
@@ -45,7 +45,7 @@ pub async fn issue(
     let expires_ms = next_expiry(backend, &identifier);
     let stored = StoredToken { owner: identifier.owner, expires_ms };
     let (id, limit) = (id_of(&token.identifier), policy.max_per_user);
-    backend.replicate(TokenOp::Issue { id, token: stored, limit }).await?;
+    backend.change_tokens(TokenOp::Issue { id, token: stored, limit }).await?;
     Ok(token)
 }
 
@@ -54,12 +54,12 @@ pub async fn issue(
 /// # Errors
 /// AccessControl for a caller that has only a token: the redirect must carry that one.
 pub async fn issue_for_redirect(
-    backend: &dyn TokenBackend,
+    backend: &dyn Backend,
     caller: &Identity,
     lifetime: Duration,
 ) -> Result<Token, FsError> {
     require_credentials(backend, caller, "issued")?;
-    let policy = &backend.policy().tokens;
+    let policy = &backend.security().tokens;
     let lifetime =
         lifetime.min(policy.renew_interval).min(policy.max_lifetime).min(MAX_UNSTORED_LIFETIME);
     let key = signing_key(backend).await?;
@@ -74,7 +74,7 @@ pub async fn issue_for_redirect(
 /// # Errors
 /// InvalidToken.
 pub async fn password(
-    backend: &dyn TokenBackend,
+    backend: &dyn Backend,
     identifier: &[u8],
 ) -> Result<(Identity, Vec<u8>), FsError> {
     let identifier = Identifier::decode(identifier)?;
@@ -83,20 +83,17 @@ pub async fn password(
 }
 
 /// Like [`password`], in the applied state.
-fn look_up(
-    backend: &dyn TokenBackend,
-    identifier: &Identifier,
-) -> Result<(Identity, Vec<u8>), FsError> {
+fn look_up(backend: &dyn Backend, identifier: &Identifier) -> Result<(Identity, Vec<u8>), FsError> {
     let token = sign_again(backend, identifier)?;
     let id = id_of(&token.identifier);
     let expires_ms = if identifier.sequence == NOT_STORED {
         identifier.max_ms
     } else {
-        let stored = applied(backend, |view| Ok(tokens::find(view.rows(), &id)?))?;
+        let stored = backend.applied(|view| Ok(tokens::find(view.rows(), &id)?))?;
         let unknown = "can't be found in cache: it has expired, or was cancelled";
         stored.ok_or_else(|| invalid(identifier, unknown))?.expires_ms
     };
-    if expires_ms < backend.now_ms() {
+    if expires_ms < backend.time_ms() {
         return Err(invalid(identifier, "has expired"));
     }
     let Identifier { owner, real_user, .. } = identifier;
@@ -108,7 +105,7 @@ fn look_up(
 ///
 /// # Errors
 /// InvalidToken.
-pub async fn verify(backend: &dyn TokenBackend, token: &Token) -> Result<Identity, FsError> {
+pub async fn verify(backend: &dyn Backend, token: &Token) -> Result<Identity, FsError> {
     let identifier = Identifier::decode(&token.identifier)?;
     backend.catch_up(Freshness::Relayed).await?;
     let (identity, password) = look_up(backend, &identifier)?;
@@ -123,7 +120,7 @@ pub async fn verify(backend: &dyn TokenBackend, token: &Token) -> Result<Identit
 /// # Errors
 /// AccessControl; InvalidToken.
 pub async fn renew(
-    backend: &dyn TokenBackend,
+    backend: &dyn Backend,
     caller: &Identity,
     token: &Token,
 ) -> Result<i64, FsError> {
@@ -138,7 +135,7 @@ pub async fn renew(
         return Err(denied(format!("{user} tries to renew a token ({identifier}) {problem}")));
     }
     let expires_ms = next_expiry(backend, &identifier);
-    backend.replicate(TokenOp::Renew { id: id_of(&token.identifier), expires_ms }).await?;
+    backend.change_tokens(TokenOp::Renew { id: id_of(&token.identifier), expires_ms }).await?;
     Ok(expires_ms)
 }
 
@@ -147,7 +144,7 @@ pub async fn renew(
 /// # Errors
 /// AccessControl; InvalidToken.
 pub async fn cancel(
-    backend: &dyn TokenBackend,
+    backend: &dyn Backend,
     caller: &Identity,
     token: &Token,
 ) -> Result<(), FsError> {
@@ -155,17 +152,17 @@ pub async fn cancel(
     if *user != identifier.owner && *user != identifier.renewer {
         return Err(denied(format!("{user} is not authorized to cancel the token ({identifier})")));
     }
-    backend.replicate(TokenOp::Cancel { id: id_of(&token.identifier) }).await.map(drop)
+    backend.change_tokens(TokenOp::Cancel { id: id_of(&token.identifier) }).await.map(drop)
 }
 
 /// Otherwise a stolen token could be extended for ever.
 fn require_credentials(
-    backend: &dyn TokenBackend,
+    backend: &dyn Backend,
     caller: &Identity,
     action: &str,
 ) -> Result<(), FsError> {
     match caller.method {
-        AuthMethod::Kerberos | AuthMethod::ServiceAccount if backend.policy().is_on() => Ok(()),
+        AuthMethod::Kerberos | AuthMethod::ServiceAccount if backend.security().is_on() => Ok(()),
         _ => Err(denied(format!(
             "Delegation Token can be {action} only with kerberos or web authentication"
         ))),
@@ -173,16 +170,16 @@ fn require_credentials(
 }
 
 /// Returns the token with its right password.
-fn sign_again(backend: &dyn TokenBackend, identifier: &Identifier) -> Result<Token, FsError> {
-    if !backend.policy().is_on() {
+fn sign_again(backend: &dyn Backend, identifier: &Identifier) -> Result<Token, FsError> {
+    if !backend.security().is_on() {
         return Err(invalid(identifier, "is of no use: this cluster does not authenticate"));
     }
-    if identifier.max_ms < backend.now_ms() {
+    if identifier.max_ms < backend.time_ms() {
         return Err(invalid(identifier, "has expired: its maximum lifetime has ended"));
     }
     let keys = &keys(backend)?.delegation;
     let key = match identifier.sequence {
-        NOT_STORED => keys.recent(identifier.key_id, backend.now_ms()),
+        NOT_STORED => keys.recent(identifier.key_id, backend.time_ms()),
         _ => keys.get(identifier.key_id),
     };
     match key {
@@ -193,7 +190,7 @@ fn sign_again(backend: &dyn TokenBackend, identifier: &Identifier) -> Result<Tok
 
 /// Checks the password of a token that `caller` wants to change.
 async fn genuine(
-    backend: &dyn TokenBackend,
+    backend: &dyn Backend,
     caller: &Identity,
     token: &Token,
 ) -> Result<Identifier, FsError> {
@@ -206,7 +203,7 @@ async fn genuine(
     Ok(identifier)
 }
 
-async fn signing_key(backend: &dyn TokenBackend) -> Result<Key, FsError> {
+async fn signing_key(backend: &dyn Backend) -> Result<Key, FsError> {
     // The first client may come before the leader's periodic work.
     if keys(backend).is_err() {
         update_keys(backend).await?;
@@ -215,13 +212,13 @@ async fn signing_key(backend: &dyn TokenBackend) -> Result<Key, FsError> {
 }
 
 fn identifier(
-    backend: &dyn TokenBackend,
+    backend: &dyn Backend,
     caller: &Identity,
     key: &Key,
     lifetime: Duration,
 ) -> Result<Identifier, FsError> {
     caller.real_user.iter().chain([&caller.user]).try_for_each(|name| check_name(name))?;
-    let issued_ms = backend.now_ms();
+    let issued_ms = backend.time_ms();
     Ok(Identifier {
         owner: caller.user.to_string(),
         renewer: String::new(),
@@ -233,9 +230,9 @@ fn identifier(
     })
 }
 
-fn next_expiry(backend: &dyn TokenBackend, identifier: &Identifier) -> i64 {
-    let interval_ms = millis(backend.policy().tokens.renew_interval);
-    backend.now_ms().saturating_add(interval_ms).min(identifier.max_ms)
+fn next_expiry(backend: &dyn Backend, identifier: &Identifier) -> i64 {
+    let interval_ms = millis(backend.security().tokens.renew_interval);
+    backend.time_ms().saturating_add(interval_ms).min(identifier.max_ms)
 }
 
 pub(super) fn sign(key: &Key, identifier: &Identifier) -> Token {

@@ -1,6 +1,5 @@
 //! ACLs and extended attributes.
 
-use metafs_frontend::Backend;
 use metafs_namespace::acl::{AclChange, AclEntry};
 use metafs_namespace::command::Mutation;
 use metafs_namespace::path;
@@ -26,46 +25,36 @@ fn entries(protos: Vec<AclEntryProto>) -> Vec<AclEntry> {
     protos.into_iter().map(convert::acl_entry).collect()
 }
 
-async fn change_acl<B: Backend>(
-    call: &mut Call<'_, B>,
-    src: &str,
-    change: AclChange,
-) -> CallResult {
+async fn change_acl(call: &mut Call<'_>, src: &str, change: AclChange) -> CallResult {
     write_attribute(call, src, |path| Mutation::ModifyAcl { path, change }).await
 }
 
-pub(super) async fn modify_acl<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn modify_acl(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let ModifyAclEntriesRequestProto { src, acl_spec } = decode(request)?;
     change_acl(call, &src, AclChange::Modify(entries(acl_spec))).await
 }
 
-pub(super) async fn remove_acl_entries<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn remove_acl_entries(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let RemoveAclEntriesRequestProto { src, acl_spec } = decode(request)?;
     change_acl(call, &src, AclChange::RemoveEntries(entries(acl_spec))).await
 }
 
-pub(super) async fn remove_default_acl<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn remove_default_acl(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let RemoveDefaultAclRequestProto { src } = decode(request)?;
     change_acl(call, &src, AclChange::RemoveDefault).await
 }
 
-pub(super) async fn remove_acl<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn remove_acl(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let RemoveAclRequestProto { src } = decode(request)?;
     change_acl(call, &src, AclChange::Remove).await
 }
 
-pub(super) async fn set_acl<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn set_acl(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let SetAclRequestProto { src, acl_spec } = decode(request)?;
     change_acl(call, &src, AclChange::Set(entries(acl_spec))).await
 }
 
-pub(super) async fn acl_status<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn acl_status(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetAclStatusRequestProto { src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
@@ -73,7 +62,7 @@ pub(super) async fn acl_status<B: Backend>(call: &mut Call<'_, B>, request: &[u8
     encode(&GetAclStatusResponseProto { result: convert::acl_status(status) })
 }
 
-pub(super) async fn set_xattr<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn set_xattr(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let SetXAttrRequestProto { src, x_attr, flag } = decode(request)?;
     let mut xattr = x_attr.ok_or_else(|| RpcError::illegal_argument("XAttr can not be null."))?;
     let path = path::normalize(src)?;
@@ -93,7 +82,7 @@ pub(super) async fn set_xattr<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
 }
 
 /// Returns the requested attributes, or all.
-pub(super) async fn xattrs<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn xattrs(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetXAttrsRequestProto { src, x_attrs } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
@@ -106,7 +95,7 @@ pub(super) async fn xattrs<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
 }
 
 /// Returns all attributes. HDFS sends their values too, and the Go client uses them.
-pub(super) async fn list_xattrs<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn list_xattrs(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let ListXAttrsRequestProto { src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
@@ -115,7 +104,7 @@ pub(super) async fn list_xattrs<B: Backend>(call: &mut Call<'_, B>, request: &[u
     encode(&ListXAttrsResponseProto { x_attrs })
 }
 
-pub(super) async fn remove_xattr<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn remove_xattr(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let RemoveXAttrRequestProto { src, x_attr } = decode(request)?;
     let xattr = x_attr.ok_or_else(|| RpcError::illegal_argument("XAttr can not be null."))?;
     let path = path::normalize(src)?;

@@ -7,8 +7,8 @@ use std::net::IpAddr;
 use std::time::Instant;
 
 use metafs_datanodes::{Datanodes, Location, placement};
+use metafs_frontend::CommittedView;
 use metafs_frontend::data_transfer::{BlockAccess, Mode};
-use metafs_frontend::{Backend, CommittedView};
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, LAST_RESERVED_BLOCK, Target};
 use metafs_namespace::command::Mutation;
@@ -28,8 +28,8 @@ use crate::proto::hdfs::{
 };
 
 /// Returns the inode that a client has opened, from the id in its request. Checks its right.
-pub(super) async fn opened_inode<B: Backend>(
-    call: &Call<'_, B>,
+pub(super) async fn opened_inode(
+    call: &Call<'_>,
     path: &str,
     file_id: Option<u64>,
 ) -> Result<u64, RpcError> {
@@ -46,8 +46,8 @@ pub(super) async fn opened_inode<B: Backend>(
 }
 
 /// Adds a token to a block, in a secure cluster. The caller's right must have been checked.
-pub(super) async fn add_token<B: Backend>(
-    call: &Call<'_, B>,
+pub(super) async fn add_token(
+    call: &Call<'_>,
     block: &mut LocatedBlockProto,
     mode: Mode,
 ) -> Result<(), RpcError> {
@@ -65,21 +65,14 @@ fn no_file(path: &str) -> FsError {
 }
 
 /// Returns the attributes and the last blocks of a file. Only the active server answers.
-pub(super) async fn file_end<B: Backend>(
-    call: &Call<'_, B>,
-    path: &str,
-    inode: u64,
-) -> Result<FileEnd, RpcError> {
+pub(super) async fn file_end(call: &Call<'_>, path: &str, inode: u64) -> Result<FileEnd, RpcError> {
     find_end(call, inode).await?.ok_or_else(|| no_file(path).into())
 }
 
 /// Like [`file_end`]; `None` if there is no such file.
 ///
 /// A file that the leader finds needs no ReadIndex. The writer's next command checks it again.
-pub(super) async fn find_end<B: Backend>(
-    call: &Call<'_, B>,
-    inode: u64,
-) -> Result<Option<FileEnd>, RpcError> {
+pub(super) async fn find_end(call: &Call<'_>, inode: u64) -> Result<Option<FileEnd>, RpcError> {
     let find = |view: &CommittedView<'_>| Ok(view.file_end(inode)?);
     match call.backend().leader_term().and_then(|_| call.backend().peek(find)?) {
         Some(end) => Ok(Some(end)),
@@ -102,7 +95,7 @@ fn uuids(datanodes: &[DatanodeInfoProto]) -> Vec<String> {
 ///
 /// A writer excludes each DataNode that has ever failed it. If that included restarted pods, it
 /// would have no DataNode left after a rolling restart.
-fn excluded<B: Backend>(call: &Call<'_, B>, datanodes: &[DatanodeInfoProto]) -> Vec<String> {
+fn excluded(call: &Call<'_>, datanodes: &[DatanodeInfoProto]) -> Vec<String> {
     let has_moved = |DatanodeInfoProto { id, .. }: &DatanodeInfoProto| {
         let known = call.backend().datanodes().datanode(&id.datanode_uuid, Instant::now());
         known.is_some_and(|known| {
@@ -122,7 +115,7 @@ pub(super) async fn is_confirmed(datanodes: &Datanodes, block: &Block) -> bool {
 }
 
 /// Commits the previous block of a file, and adds another one.
-pub(super) async fn add_block<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let request: AddBlockRequestProto = decode(request)?;
     let path = path::normalize(&request.src)?;
     let inode = opened_inode(call, &path, request.file_id).await?;
@@ -166,8 +159,8 @@ pub(super) async fn add_block<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
 }
 
 /// Chooses the DataNodes for a new block.
-fn choose_pipeline<B: Backend>(
-    call: &Call<'_, B>,
+fn choose_pipeline(
+    call: &Call<'_>,
     path: &str,
     placement: &placement::Request,
 ) -> Result<Vec<Target>, RpcError> {
@@ -201,10 +194,7 @@ fn choose_pipeline<B: Backend>(
 }
 
 /// Removes a block that the client could not write.
-pub(super) async fn abandon_block<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn abandon_block(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let AbandonBlockRequestProto { b, src, holder, file_id } = decode(request)?;
     let path = path::normalize(src)?;
     let inode = opened_inode(call, &path, file_id).await?;
@@ -213,10 +203,7 @@ pub(super) async fn abandon_block<B: Backend>(
 }
 
 /// Returns the DataNodes of a pipeline, and others in place of those that failed.
-pub(super) async fn additional_datanode<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetAdditionalDatanodeRequestProto {
         src,
         blk,
@@ -274,10 +261,7 @@ fn check_storages(datanodes: usize, storages: usize) -> Result<(), RpcError> {
 
 /// Returns a new generation stamp, with which the client continues a block after a failure or in an
 /// append.
-pub(super) async fn update_block_for_pipeline<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn update_block_for_pipeline(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let UpdateBlockForPipelineRequestProto { block, client_name: holder } = decode(request)?;
     file_rights::require(call, Subject::Block(block.block_id), Access::WRITE).await?;
     let mutation = Mutation::NewGenerationStamp { holder, block: block.block_id };
@@ -292,10 +276,7 @@ pub(super) async fn update_block_for_pipeline<B: Backend>(
 }
 
 /// Replaces the pipeline, the generation stamp and the length of a block.
-pub(super) async fn update_pipeline<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn update_pipeline(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let UpdatePipelineRequestProto { client_name, old_block, new_block, new_nodes, storage_ids } =
         decode(request)?;
     check_storages(new_nodes.len(), storage_ids.len())?;

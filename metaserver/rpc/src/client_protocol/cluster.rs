@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use metafs_datanodes::{AdminState, BlocksStatus, DatanodeInfo};
 use metafs_frontend::data_transfer::BlockAccess;
-use metafs_frontend::{Backend, SafeMode, Space, storage_policy};
+use metafs_frontend::{SafeMode, Space, storage_policy};
 use metafs_namespace::blocks::INLINE_POOL;
 
 use super::convert;
@@ -24,10 +24,7 @@ use crate::proto::hdfs::{
     SetSafeModeRequestProto, SetSafeModeResponseProto, UpgradeStatusResponseProto,
 };
 
-pub(super) async fn server_defaults<B: Backend>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn server_defaults(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.read(|_, _| Ok(())).await?;
     let (settings, security) = (call.settings()?, call.backend().security());
     encode(&GetServerDefaultsResponseProto {
@@ -50,10 +47,7 @@ pub(super) async fn server_defaults<B: Backend>(
 }
 
 /// Returns the key for a client's connections to DataNodes. The response is empty if it needs none.
-pub(super) async fn data_encryption_key<B: Backend>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn data_encryption_key(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     let pool = call.read(|view, _| Ok(view.block_pool()?)).await?;
     let pool_id = pool.as_ref().map_or(INLINE_POOL, |pool| &pool.pool_id);
     let mut key = BlockAccess::of(call.backend())?.encryption_key(pool_id);
@@ -64,30 +58,24 @@ pub(super) async fn data_encryption_key<B: Backend>(
     encode(&GetDataEncryptionKeyResponseProto { data_encryption_key: key })
 }
 
-pub(super) async fn storage_policies<B: Backend>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn storage_policies(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.read(|_, _| Ok(())).await?;
     encode(&GetStoragePoliciesResponseProto { policies: vec![convert::hot_storage_policy()] })
 }
 
 /// Returns a state id that includes all writes acknowledged before the call.
-pub(super) async fn msync<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+pub(super) async fn msync(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.read_active(|_, _| Ok(())).await?;
     Ok(Vec::new())
 }
 
-pub(super) async fn ha_state<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+pub(super) async fn ha_state(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     let state = role_to_proto(call.backend().ha_state());
     encode(&HaServiceStateResponseProto { state: state.into() })
 }
 
 /// Enters or leaves safe mode, which holds for all servers. Returns whether it is on.
-pub(super) async fn set_safe_mode<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn set_safe_mode(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let request: SetSafeModeRequestProto = decode(request)?;
     if request.checked.unwrap_or(false) {
         call.read_active(|_, _| Ok(())).await?;
@@ -109,18 +97,12 @@ pub(super) async fn set_safe_mode<B: Backend>(
 }
 
 /// Does nothing: there are no host files, and the settings about DataNodes apply at once.
-pub(super) async fn refresh_nodes<B: Backend>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn refresh_nodes(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     Ok(Vec::new())
 }
 
-pub(super) async fn set_balancer_bandwidth<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn set_balancer_bandwidth(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let SetBalancerBandwidthRequestProto { bandwidth } = decode(request)?;
     let bandwidth = u64::try_from(bandwidth)
@@ -131,7 +113,7 @@ pub(super) async fn set_balancer_bandwidth<B: Backend>(
 }
 
 /// Returns the counts of blocks. Only the active server knows them, so clients are sent there.
-async fn blocks_status<B: Backend>(call: &Call<'_, B>) -> Result<BlocksStatus, RpcError> {
+async fn blocks_status(call: &Call<'_>) -> Result<BlocksStatus, RpcError> {
     let datanodes = call.backend().datanodes();
     if datanodes.capacity(Instant::now()).capacity > 0 {
         call.read_active(|_, _| Ok(())).await?;
@@ -140,7 +122,7 @@ async fn blocks_status<B: Backend>(call: &Call<'_, B>) -> Result<BlocksStatus, R
 }
 
 /// Returns the space of the DataNodes, or that of this server's volume if there are none.
-pub(super) async fn stats<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+pub(super) async fn stats(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     let blocks = blocks_status(call).await?;
     let risks = call.backend().datanodes().block_risks().unwrap_or_default();
     let Space { capacity, used, remaining } = Space::for_files(call.backend());
@@ -157,10 +139,7 @@ pub(super) async fn stats<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -
     })
 }
 
-pub(super) async fn replicated_block_stats<B: Backend>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn replicated_block_stats(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     let blocks = blocks_status(call).await?;
     let risks = call.backend().datanodes().block_risks().unwrap_or_default();
     encode(&GetFsReplicatedBlockStatsResponseProto {
@@ -174,10 +153,7 @@ pub(super) async fn replicated_block_stats<B: Backend>(
     })
 }
 
-pub(super) async fn block_group_stats<B: Backend>(
-    _call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn block_group_stats(_call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     encode(&GetFsEcBlockGroupStatsResponseProto {
         highest_prio_low_redundancy_blocks: Some(0),
         ..GetFsEcBlockGroupStatsResponseProto::default()
@@ -185,10 +161,7 @@ pub(super) async fn block_group_stats<B: Backend>(
 }
 
 /// Returns the DataNodes in a state.
-fn datanodes_in<B: Backend>(
-    call: &Call<'_, B>,
-    state: DatanodeReportTypeProto,
-) -> Vec<DatanodeInfo> {
+fn datanodes_in(call: &Call<'_>, state: DatanodeReportTypeProto) -> Vec<DatanodeInfo> {
     let is_included = move |datanode: &DatanodeInfo| match state {
         DatanodeReportTypeProto::All => true,
         DatanodeReportTypeProto::Live => datanode.is_live,
@@ -205,10 +178,7 @@ fn datanodes_in<B: Backend>(
     known.into_iter().filter(is_included).collect()
 }
 
-pub(super) async fn datanode_report<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn datanode_report(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let request: GetDatanodeReportRequestProto = decode(request)?;
     let datanodes = datanodes_in(call, request.r#type());
@@ -217,10 +187,7 @@ pub(super) async fn datanode_report<B: Backend>(
 }
 
 /// Like [`datanode_report`], with the storages of each DataNode.
-pub(super) async fn datanode_storage_report<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn datanode_storage_report(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let request: GetDatanodeStorageReportRequestProto = decode(request)?;
     let datanode_storage_reports = datanodes_in(call, request.r#type())
@@ -237,48 +204,33 @@ pub(super) async fn datanode_storage_report<B: Backend>(
 }
 
 /// Returns no slow DataNodes: their reports about each other are ignored.
-pub(super) async fn slow_datanode_report<B: Backend>(
-    _call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn slow_datanode_report(_call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     Ok(Vec::new())
 }
 
-pub(super) async fn upgrade_status<B: Backend>(
-    _call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn upgrade_status(_call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     encode(&UpgradeStatusResponseProto { upgrade_finalized: true })
 }
 
 /// Returns no zones. The response about their reencryption has the same form.
-pub(super) async fn encryption_zones<B: Backend>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn encryption_zones(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.read(|_, _| Ok(())).await?;
     call.require_superuser()?;
     encode(&ListEncryptionZonesResponseProto::default())
 }
 
-pub(super) async fn cache_pools<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+pub(super) async fn cache_pools(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.read(|_, _| Ok(())).await?;
     encode(&ListCachePoolsResponseProto::default())
 }
 
-pub(super) async fn cache_directives<B: Backend>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn cache_directives(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.read(|_, _| Ok(())).await?;
     encode(&ListCacheDirectivesResponseProto::default())
 }
 
 /// Returns a message without fields: an empty list, or no token.
-pub(super) async fn empty_response<B: Backend>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn empty_response(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.read(|_, _| Ok(())).await?;
     Ok(Vec::new())
 }

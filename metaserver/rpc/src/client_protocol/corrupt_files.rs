@@ -1,6 +1,5 @@
 //! Lists the files that have lost a block.
 
-use metafs_frontend::Backend;
 use metafs_frontend::walk::Walk;
 use metafs_namespace::path;
 
@@ -13,7 +12,7 @@ use crate::proto::hdfs::{
 const START: &str = "0";
 
 /// Returns the next files. The cookie is the last one, and the client calls until it gets none.
-pub(super) async fn list<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn list(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let ListCorruptFileBlocksRequestProto { path: top, cookie } = decode(request)?;
     call.require_superuser()?;
     let (top, cookie) = (path::normalize(top)?, cookie.unwrap_or_else(|| START.to_owned()));

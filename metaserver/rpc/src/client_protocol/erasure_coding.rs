@@ -1,6 +1,5 @@
 //! The only erasure coding policy is `replication`. These calls only check their request.
 
-use metafs_frontend::Backend;
 use metafs_frontend::erasure_coding::{check_disable, check_name, check_set, check_unset};
 use metafs_namespace::path;
 
@@ -11,7 +10,7 @@ use crate::proto::hdfs::{
     SetErasureCodingPolicyRequestProto, UnsetErasureCodingPolicyRequestProto,
 };
 
-pub(super) async fn set<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn set(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let SetErasureCodingPolicyRequestProto { src, ec_policy_name: policy } = decode(request)?;
     let src = path::normalize(&src)?;
     call.set_audit_path(&src);
@@ -20,7 +19,7 @@ pub(super) async fn set<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> C
     Ok(Vec::new())
 }
 
-pub(super) async fn unset<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn unset(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let UnsetErasureCodingPolicyRequestProto { src } = decode(request)?;
     let src = path::normalize(&src)?;
     call.set_audit_path(&src);
@@ -29,17 +28,14 @@ pub(super) async fn unset<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) ->
     Ok(Vec::new())
 }
 
-pub(super) async fn disable<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn disable(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let DisableErasureCodingPolicyRequestProto { ec_policy_name: policy } = decode(request)?;
     call.read_active(|view, caller| check_disable(view, caller, &policy)).await?;
     Ok(Vec::new())
 }
 
 /// Returns whether the cluster supports the named policies, or else the enabled ones: none.
-pub(super) async fn verify_topology<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn verify_topology(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let GetEcTopologyResultForPoliciesRequestProto { policies } = decode(request)?;
     let (is_supported, result_message) = match policies.iter().try_for_each(|name| check_name(name))

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use metafs_frontend::data_transfer::{Mode, mover};
-use metafs_frontend::{Backend, erasure_coding, storage_policy};
+use metafs_frontend::{erasure_coding, storage_policy};
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, FileBlocks};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation};
@@ -28,7 +28,7 @@ const CREATE: u32 = 1;
 const OVERWRITE: u32 = 2;
 const NEW_BLOCK: u32 = 32;
 
-pub(super) async fn create<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let CreateRequestProto {
         src,
         masked,
@@ -81,7 +81,7 @@ fn opened_status(reply: Reply) -> Option<FileStatus> {
 
 /// Opens a file for append. Returns the block that the client continues, unless the last one is
 /// full.
-pub(super) async fn append<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn append(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let AppendRequestProto { src, client_name, flag } = decode(request)?;
     let path = path::normalize_file(&src)?;
     call.set_audit_path(&path);
@@ -101,7 +101,7 @@ pub(super) async fn append<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
 }
 
 /// Returns an error if this server knows no replica of the block that an append would continue.
-async fn check_last_block<B: Backend>(call: &Call<'_, B>, path: &str) -> Result<(), RpcError> {
+async fn check_last_block(call: &Call<'_>, path: &str) -> Result<(), RpcError> {
     let end = call
         .read_active(|view, caller| match view.file_status(caller, path)? {
             Some(status) => Ok(view.file_end(status.inode)?),
@@ -121,11 +121,7 @@ async fn check_last_block<B: Backend>(call: &Call<'_, B>, path: &str) -> Result<
 /// Returns the last block of a file that was opened for append, if the client needs it.
 ///
 /// A client that starts a new block only needs the id of the last one.
-fn last_block<B: Backend>(
-    call: &Call<'_, B>,
-    status: &FileStatus,
-    new_block: bool,
-) -> Option<LocatedBlockProto> {
+fn last_block(call: &Call<'_>, status: &FileStatus, new_block: bool) -> Option<LocatedBlockProto> {
     call.backend().peek(|view| {
         let Some(FileBlocks { last: Some((offset, last)), .. }) =
             view.inode_blocks(status.inode, 0, 0)?
@@ -142,7 +138,7 @@ fn last_block<B: Backend>(
 
 /// Closes a file. Returns false until a DataNode has reported the last block, and the client calls
 /// again.
-pub(super) async fn complete<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn complete(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let CompleteRequestProto { src, client_name: holder, last, file_id } = decode(request)?;
     let path = path::normalize(src)?;
     call.set_audit_path(&path);
@@ -159,11 +155,7 @@ pub(super) async fn complete<B: Backend>(call: &mut Call<'_, B>, request: &[u8])
 
 /// Waits until DataNodes have reported the last two blocks of a file. [`blocks::add_block`] has
 /// waited for those before.
-async fn is_replicated<B: Backend>(
-    call: &Call<'_, B>,
-    inode: u64,
-    last: &Block,
-) -> Result<bool, RpcError> {
+async fn is_replicated(call: &Call<'_>, inode: u64, last: &Block) -> Result<bool, RpcError> {
     let end = blocks::find_end(call, inode).await?;
     let (penultimate, stored) = end.map_or((None, None), |end| (end.penultimate, end.last));
     let datanodes = call.backend().datanodes();
@@ -190,7 +182,7 @@ async fn is_replicated<B: Backend>(
 /// Records the length of the block that the client writes, so that readers see it.
 ///
 /// Without a length it only checks the lease: acknowledged changes are always on disk.
-pub(super) async fn fsync<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn fsync(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let FsyncRequestProto { src, client: holder, last_block_length, file_id } = decode(request)?;
     let path = path::normalize(src)?;
     call.set_audit_path(&path);
@@ -205,7 +197,7 @@ pub(super) async fn fsync<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) ->
 }
 
 /// Writes nothing for a client without open files. The Go client calls this every second.
-pub(super) async fn renew_lease<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn renew_lease(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let RenewLeaseRequestProto { client_name, namespaces: _ } = decode(request)?;
     let renew = Mutation::RenewLease { holder: client_name.clone() };
     renew.check()?;
@@ -215,10 +207,7 @@ pub(super) async fn renew_lease<B: Backend>(call: &mut Call<'_, B>, request: &[u
     Ok(Vec::new())
 }
 
-pub(super) async fn recover_lease<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn recover_lease(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let RecoverLeaseRequestProto { src, client_name } = decode(request)?;
     let path = path::normalize_file(&src)?;
     call.set_audit_path(&path);

@@ -4,7 +4,7 @@
 
 use std::sync::atomic::Ordering;
 
-use metafs_frontend::{Backend, safe_mode};
+use metafs_frontend::safe_mode;
 
 use crate::call::{Call, CallResult, decode, encode};
 use crate::error::RpcError;
@@ -13,10 +13,7 @@ use crate::proto::hdfs::{
 };
 
 /// Every server answers, because `dfsadmin` calls all. An empty response means "saved".
-pub(super) async fn save_namespace<B: Backend>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn save_namespace(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let is_manual = call.backend().peek(|view| Ok(view.is_in_safe_mode()?)) == Some(true);
     if is_manual || call.backend().datanodes().is_namespace_behind() {
@@ -26,16 +23,13 @@ pub(super) async fn save_namespace<B: Backend>(
 }
 
 /// Returns the state id of the next change as the start of the new segment.
-pub(super) async fn roll_edits<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+pub(super) async fn roll_edits(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     call.read_active(|view, _| safe_mode::check_off(view, "Log not rolled")).await?;
     encode(&RollEditsResponseProto { new_segment_tx_id: call.backend().state_id() + 1 })
 }
 
-pub(super) async fn restore_failed_storage<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn restore_failed_storage(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let RestoreFailedStorageRequestProto { arg } = decode(request)?;
     let flag = &call.server.restores_storage;
@@ -46,16 +40,13 @@ pub(super) async fn restore_failed_storage<B: Backend>(
 }
 
 /// Does not raise the format version, which ends the time for a rollback.
-pub(super) async fn finalize_upgrade<B: Backend>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-) -> CallResult {
+pub(super) async fn finalize_upgrade(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     Ok(Vec::new())
 }
 
 /// Logs the counts of files and blocks. A server has no directory for log files.
-pub(super) async fn meta_save<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+pub(super) async fn meta_save(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let totals = call.read_active(|view, _| Ok(view.totals()?)).await?;
     let blocks = call.backend().datanodes().blocks_status().unwrap_or_default();

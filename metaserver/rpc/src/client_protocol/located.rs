@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::time::Instant;
 
 use metafs_datanodes::{Datanodes, Location};
-use metafs_frontend::{Backend, CommittedView, Role};
+use metafs_frontend::{CommittedView, Role};
 use metafs_namespace::blocks::{Block, FileBlock, FileBlocks};
 use metafs_namespace::{ErrorKind, FsError, RowsError};
 
@@ -24,10 +24,7 @@ pub(super) struct Locator<'a> {
 
 impl<'a> Locator<'a> {
     /// Creates a locator for the blocks in `view`. Without a block pool there are none.
-    pub(super) fn in_view<B: Backend>(
-        call: &'a Call<'_, B>,
-        view: &CommittedView<'_>,
-    ) -> Result<Self, RowsError> {
+    pub(super) fn in_view(call: &'a Call<'_>, view: &CommittedView<'_>) -> Result<Self, RowsError> {
         let pool = view.block_pool()?.map(|pool| pool.pool_id).unwrap_or_default();
         let (datanodes, client) = (call.backend().datanodes(), call.context.ip);
         Ok(Self { datanodes, pool, client, now: Instant::now() })
@@ -69,8 +66,8 @@ impl<'a> Locator<'a> {
 ///
 /// DataNodes report to an observer a moment later than to the active server, to which the client
 /// then turns (`checkBlockLocationsWhenObserver`). After a start, clients wait for the reports.
-pub(super) fn check_locations<'b, B: Backend>(
-    call: &Call<'_, B>,
+pub(super) fn check_locations<'b>(
+    call: &Call<'_>,
     path: &str,
     files: impl IntoIterator<Item = &'b LocatedBlocksProto>,
 ) -> Result<(), RpcError> {

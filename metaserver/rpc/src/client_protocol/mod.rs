@@ -25,7 +25,7 @@ mod storage_policies;
 mod tokens;
 mod write;
 
-use metafs_frontend::{Backend, snapshots};
+use metafs_frontend::snapshots;
 use metafs_namespace::path;
 
 use crate::call::{Call, CallResult, decode};
@@ -178,20 +178,16 @@ const NO_INOTIFY: &str = "is not supported: this file system has no stream of ev
 const NO_SNAPSHOTS: &str = "is not supported: this file system keeps no snapshots";
 
 /// Returns the error of a method that HDFS has and metafs does not.
-async fn unsupported<B: Backend>(
-    call: &mut Call<'_, B>,
-    _request: &[u8],
-    reason: &'static str,
-) -> CallResult {
+async fn unsupported(call: &mut Call<'_>, _request: &[u8], reason: &'static str) -> CallResult {
     let method = call.method.name;
     Err(RpcError::unsupported(format!("{method} {reason}")))
 }
 
-async fn create_symlink<B: Backend>(_call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+async fn create_symlink(_call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     Err(RpcError::unsupported("Symlinks not supported"))
 }
 
-async fn disallow_snapshot<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+async fn disallow_snapshot(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let root = path::normalize(decode::<DisallowSnapshotRequestProto>(request)?.snapshot_root)?;
     call.set_audit_path(&root);
     call.read_active(|view, caller| snapshots::check_disallow(view, caller, &root)).await?;

@@ -1,6 +1,6 @@
 //! Lists the files that are open for writing.
 
-use metafs_frontend::{Backend, CommittedView};
+use metafs_frontend::CommittedView;
 use metafs_namespace::{Failure, path};
 
 use crate::call::{Call, CallResult, decode, encode};
@@ -16,7 +16,7 @@ const STEP: usize = 256;
 /// Returns the next files at or below a path, in the order of their inode ids.
 ///
 /// Only the last page may be empty, because clients stop at an empty one.
-pub(super) async fn list<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn list(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let ListOpenFilesRequestProto { id, types, path: top } = decode(request)?;
     let top = path::normalize(top.as_deref().filter(|top| !top.is_empty()).unwrap_or("/"))?;
     call.set_audit_path(&top);

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Instant;
 
-use metafs_frontend::{Backend, CommittedView, Freshness, counts, erasure_coding};
+use metafs_frontend::{CommittedView, Freshness, counts, erasure_coding};
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{FileStatus, Listing};
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, RowsError, path};
@@ -33,7 +33,7 @@ fn not_found(path: &str) -> FsError {
 }
 
 /// Returns the status of a file or directory. The response is empty if there is none.
-pub(super) async fn file_info<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn file_info(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetFileInfoRequestProto { src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
@@ -45,10 +45,7 @@ pub(super) async fn file_info<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
 /// Like [`file_info`], with the blocks of the file.
 ///
 /// A client that reads the file asks for tokens, and needs the permission to read.
-pub(super) async fn located_file_info<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn located_file_info(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetLocatedFileInfoRequestProto { src, need_block_token } = decode(request)?;
     let src = path::normalize(src.unwrap_or_default())?;
     call.set_audit_path(&src);
@@ -93,7 +90,7 @@ struct FileLocator<'a> {
 }
 
 impl<'a> FileLocator<'a> {
-    fn new<B: Backend>(call: &'a Call<'_, B>, view: &CommittedView<'_>) -> Result<Self, RowsError> {
+    fn new(call: &'a Call<'_>, view: &CommittedView<'_>) -> Result<Self, RowsError> {
         let datanodes = Locator::in_view(call, view)?;
         Ok(Self {
             datanodes,
@@ -173,7 +170,7 @@ fn entries(
 }
 
 /// Returns a page of a directory listing.
-pub(super) async fn listing<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn listing(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetListingRequestProto { src, start_after, need_location } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
@@ -212,10 +209,7 @@ const MAX_BATCH_COMPONENTS: usize = path::MAX_PATH_DEPTH;
 ///
 /// `start_after` continues an earlier response. It has the index of the directory in four bytes,
 /// and the last name.
-pub(super) async fn batched_listing<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn batched_listing(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetBatchedListingRequestProto { paths, start_after, need_location } = decode(request)?;
     if paths.len() > MAX_BATCH {
         let (given, most) = (paths.len(), MAX_BATCH);
@@ -303,10 +297,7 @@ fn list_several(
 }
 
 /// Returns the blocks of a part of a file. Clients call it when they open a file.
-pub(super) async fn block_locations<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn block_locations(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetBlockLocationsRequestProto { src, offset, length } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
@@ -329,10 +320,7 @@ pub(super) async fn block_locations<B: Backend>(
     encode(&GetBlockLocationsResponseProto { locations: Some(locations) })
 }
 
-pub(super) async fn content_summary<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn content_summary(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetContentSummaryRequestProto { path: src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
@@ -346,7 +334,7 @@ pub(super) async fn content_summary<B: Backend>(
 }
 
 /// Returns quotas and their usage. Only the active server answers, as in HDFS.
-pub(super) async fn quota_usage<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn quota_usage(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetQuotaUsageRequestProto { path: src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
@@ -362,7 +350,7 @@ pub(super) async fn quota_usage<B: Backend>(call: &mut Call<'_, B>, request: &[u
 }
 
 /// Returns the status of a file or directory, or an error if there is none.
-async fn existing<B: Backend>(call: &mut Call<'_, B>, src: &str) -> Result<FileStatus, RpcError> {
+async fn existing(call: &mut Call<'_>, src: &str) -> Result<FileStatus, RpcError> {
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
     call.read(|view, caller| match view.file_status(caller, &src)? {
@@ -374,10 +362,7 @@ async fn existing<B: Backend>(call: &mut Call<'_, B>, src: &str) -> Result<FileS
 }
 
 /// Like [`existing`], but returns an error for a directory.
-async fn existing_file<B: Backend>(
-    call: &mut Call<'_, B>,
-    src: &str,
-) -> Result<FileStatus, RpcError> {
+async fn existing_file(call: &mut Call<'_>, src: &str) -> Result<FileStatus, RpcError> {
     let status = existing(call, src).await?;
     if status.kind == Kind::Directory {
         let message = format!("Path is not a file: {src}");
@@ -386,16 +371,13 @@ async fn existing_file<B: Backend>(
     Ok(status)
 }
 
-pub(super) async fn is_file_closed<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn is_file_closed(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let IsFileClosedRequestProto { src } = decode(request)?;
     let status = existing_file(call, &src).await?;
     encode(&IsFileClosedResponseProto { result: !status.under_construction })
 }
 
-pub(super) async fn check_access<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn check_access(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let CheckAccessRequestProto { path: src, mode } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
@@ -404,27 +386,21 @@ pub(super) async fn check_access<B: Backend>(call: &mut Call<'_, B>, request: &[
     Ok(Vec::new())
 }
 
-pub(super) async fn preferred_block_size<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn preferred_block_size(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetPreferredBlockSizeRequestProto { filename } = decode(request)?;
     let status = existing_file(call, &filename).await?;
     encode(&GetPreferredBlockSizeResponseProto { bsize: status.block_size })
 }
 
 /// Returns an error, because there are no symbolic links.
-pub(super) async fn link_target<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn link_target(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetLinkTargetRequestProto { path: src } = decode(request)?;
     let src = path::normalize(src)?;
     call.read(|view, caller| view.find(caller, &src)).await?.ok_or_else(|| not_found(&src))?;
     Err(RpcError::io(format!("Path {src} is not a symbolic link")))
 }
 
-pub(super) async fn storage_policy<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn storage_policy(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetStoragePolicyRequestProto { path: src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
@@ -433,10 +409,7 @@ pub(super) async fn storage_policy<B: Backend>(
 }
 
 /// Returns no policy.
-pub(super) async fn erasure_coding_policy<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn erasure_coding_policy(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetErasureCodingPolicyRequestProto { src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
@@ -445,10 +418,7 @@ pub(super) async fn erasure_coding_policy<B: Backend>(
 }
 
 /// Returns no encryption zone.
-pub(super) async fn encryption_zone<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn encryption_zone(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetEzForPathRequestProto { src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
@@ -457,10 +427,7 @@ pub(super) async fn encryption_zone<B: Backend>(
 }
 
 /// Returns `/`, because there are no encryption zones.
-pub(super) async fn enclosing_root<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn enclosing_root(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetEnclosingRootRequestProto { filename } = decode(request)?;
     let src = path::normalize(filename.unwrap_or_default())?;
     call.read(|view, caller| view.readable(caller, &src)).await?;

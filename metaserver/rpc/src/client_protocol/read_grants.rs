@@ -4,7 +4,6 @@ use std::mem;
 use std::time::Instant;
 
 use metafs_block_tokens::token::{Grant, Mode};
-use metafs_frontend::Backend;
 use metafs_frontend::data_transfer::BlockAccess;
 use metafs_namespace::blocks::Target;
 
@@ -17,10 +16,7 @@ use crate::proto::hdfs::{DatanodeInfoProto, LocatedBlocksProto};
 const SLICE: usize = 256;
 
 /// Adds tokens to the blocks of a file. The permission to read it must have been checked.
-pub(super) async fn grant<B: Backend>(
-    call: &Call<'_, B>,
-    file: &mut LocatedBlocksProto,
-) -> Result<(), RpcError> {
+pub(super) async fn grant(call: &Call<'_>, file: &mut LocatedBlocksProto) -> Result<(), RpcError> {
     if file.last_block.is_none() {
         return Ok(());
     }
@@ -47,11 +43,7 @@ pub(super) async fn grant<B: Backend>(
 /// Describes a block that is being written as a complete one of its present length.
 ///
 /// Otherwise the client asks the RPC port of a DataNode, which is closed to it without Kerberos.
-async fn add_flushed_length<B: Backend>(
-    call: &Call<'_, B>,
-    access: &BlockAccess,
-    file: &mut LocatedBlocksProto,
-) {
+async fn add_flushed_length(call: &Call<'_>, access: &BlockAccess, file: &mut LocatedBlocksProto) {
     let Some(last) = &file.last_block else { return };
     let target = |(datanode, storage): (&DatanodeInfoProto, &String)| Target {
         datanode: datanode.id.datanode_uuid.clone(),

@@ -1,6 +1,5 @@
 //! `dfsadmin -rollingUpgrade`. It concerns only the DataNodes: see [`crate::upgrade_status`].
 
-use metafs_frontend::Backend;
 use metafs_namespace::Mutation;
 
 use crate::call::{Call, CallResult, decode, encode};
@@ -11,7 +10,7 @@ use crate::proto::hdfs::{
 };
 
 /// Queries, starts or finalizes a rolling upgrade. The response is empty if there is none.
-pub(super) async fn run<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn run(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let action = decode::<RollingUpgradeRequestProto>(request)?.action();
     let find = || call.read_active(|view, _| Ok((view.rolling_upgrade()?, view.block_pool()?)));

@@ -1,30 +1,30 @@
 //! Sets storage policies.
 
-use metafs_frontend::{Backend, storage_policy};
+use metafs_frontend::storage_policy;
 use metafs_namespace::path;
 
 use crate::call::{Call, CallResult, decode};
 use crate::proto::hdfs::{SetStoragePolicyRequestProto, UnsetStoragePolicyRequestProto};
 
-pub(super) async fn set<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn set(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let SetStoragePolicyRequestProto { src, policy_name } = decode(request)?;
     change(call, &src, Some(&policy_name)).await
 }
 
-pub(super) async fn unset<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn unset(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let UnsetStoragePolicyRequestProto { src } = decode(request)?;
     change(call, &src, None).await
 }
 
 /// Only checks the request, which is like that of [`unset`]. All replicas satisfy HOT.
-pub(super) async fn satisfy<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn satisfy(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let UnsetStoragePolicyRequestProto { src } = decode(request)?;
     let src = path::normalize(src)?;
     call.read_active(|view, caller| storage_policy::check_access(view, caller, &src)).await?;
     Ok(Vec::new())
 }
 
-async fn change<B: Backend>(call: &mut Call<'_, B>, src: &str, name: Option<&str>) -> CallResult {
+async fn change(call: &mut Call<'_>, src: &str, name: Option<&str>) -> CallResult {
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
     call.set_audit_status(&src);

@@ -1,6 +1,5 @@
 //! Delegation tokens. The audit log shows a token's identifier in place of a path.
 
-use metafs_frontend::Backend;
 use metafs_frontend::security::{Identifier, Token, tokens};
 
 use super::cluster;
@@ -12,7 +11,7 @@ use crate::proto::common::{
     RenewDelegationTokenResponseProto, TokenProto,
 };
 
-pub(super) async fn get<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn get(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     if !call.backend().security().is_on() {
         call.method.audit = None;
         return cluster::empty_response(call, request).await;
@@ -25,20 +24,20 @@ pub(super) async fn get<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> C
     encode(&GetDelegationTokenResponseProto { token })
 }
 
-pub(super) async fn renew<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn renew(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let token = received(call, decode::<RenewDelegationTokenRequestProto>(request)?.token)?;
     let expires_ms = tokens::renew(call.backend(), &call.context.identity, &token).await?;
     encode(&RenewDelegationTokenResponseProto { new_expiry_time: expires_ms.cast_unsigned() })
 }
 
-pub(super) async fn cancel<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn cancel(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let token = received(call, decode::<CancelDelegationTokenRequestProto>(request)?.token)?;
     tokens::cancel(call.backend(), &call.context.identity, &token).await?;
     Ok(Vec::new())
 }
 
 /// Converts the token of a request, and notes it for the audit log.
-fn received<B: Backend>(call: &mut Call<'_, B>, token: TokenProto) -> Result<Token, RpcError> {
+fn received(call: &mut Call<'_>, token: TokenProto) -> Result<Token, RpcError> {
     if !call.backend().security().is_on() {
         return Err(RpcError::unsupported(format!(
             "{} is not supported: this cluster uses simple authentication and issues no \

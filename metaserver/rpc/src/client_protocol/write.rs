@@ -1,6 +1,5 @@
 //! Changes of the directory tree, and of attributes of files and directories.
 
-use metafs_frontend::Backend;
 use metafs_frontend::data_transfer::mover;
 use metafs_namespace::command::{Mutation, QuotaChange, RenameMode};
 use metafs_namespace::storage_type::StorageType;
@@ -22,7 +21,7 @@ fn succeeded(reply: &Reply) -> bool {
     !matches!(reply, Reply::Bool(false))
 }
 
-pub(super) async fn mkdirs<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn mkdirs(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let MkdirsRequestProto { src, masked, create_parent, unmasked } = decode(request)?;
     path::check_length("mkdirs", &src)?;
     let path = path::normalize_new(&src)?;
@@ -39,11 +38,7 @@ pub(super) async fn mkdirs<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
 }
 
 /// Normalizes the paths of a rename, and sets what the audit log shows.
-fn rename_paths<B: Backend>(
-    call: &mut Call<'_, B>,
-    src: &str,
-    dst: &str,
-) -> Result<(String, String), RpcError> {
+fn rename_paths(call: &mut Call<'_>, src: &str, dst: &str) -> Result<(String, String), RpcError> {
     path::check_length("rename", dst)?;
     let (src, dst) = (path::normalize(src)?, path::normalize_new(dst)?);
     call.set_audit_path(&src);
@@ -51,7 +46,7 @@ fn rename_paths<B: Backend>(
     Ok((src, dst))
 }
 
-pub(super) async fn rename<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn rename(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let RenameRequestProto { src, dst } = decode(request)?;
     let (src, dst) = rename_paths(call, &src, &dst)?;
     let mutation = Mutation::Rename { src, dst, mode: RenameMode::Legacy };
@@ -60,7 +55,7 @@ pub(super) async fn rename<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     encode(&RenameResponseProto { result })
 }
 
-pub(super) async fn rename2<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn rename2(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let Rename2RequestProto { src, dst, overwrite_dest, move_to_trash } = decode(request)?;
     let (src, dst) = rename_paths(call, &src, &dst)?;
     let (mode, options) = match (overwrite_dest, move_to_trash.unwrap_or(false)) {
@@ -73,7 +68,7 @@ pub(super) async fn rename2<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) 
     Ok(Vec::new())
 }
 
-pub(super) async fn delete<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn delete(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let DeleteRequestProto { src, recursive } = decode(request)?;
     let path = path::normalize(src)?;
     call.set_audit_path(&path);
@@ -82,7 +77,7 @@ pub(super) async fn delete<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     encode(&DeleteResponseProto { result })
 }
 
-pub(super) async fn concat<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn concat(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let ConcatRequestProto { trg, srcs } = decode(request)?;
     let target = path::normalize(trg)?;
     let sources: Vec<String> = srcs.into_iter().map(path::normalize).collect::<Result<_, _>>()?;
@@ -94,7 +89,7 @@ pub(super) async fn concat<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
     Ok(Vec::new())
 }
 
-pub(super) async fn truncate<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn truncate(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let TruncateRequestProto { src, new_length, client_name: _ } = decode(request)?;
     if i64::try_from(new_length).is_err() {
         let length = new_length.cast_signed();
@@ -109,10 +104,7 @@ pub(super) async fn truncate<B: Backend>(call: &mut Call<'_, B>, request: &[u8])
     encode(&TruncateResponseProto { result: succeeded(&reply) })
 }
 
-pub(super) async fn set_replication<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn set_replication(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let SetReplicationRequestProto { src, replication } = decode(request)?;
     let path = path::normalize(src)?;
     call.set_audit_path(&path);
@@ -122,8 +114,8 @@ pub(super) async fn set_replication<B: Backend>(
 }
 
 /// Changes an attribute of a file or directory. The response is empty.
-pub(super) async fn write_attribute<B: Backend>(
-    call: &mut Call<'_, B>,
+pub(super) async fn write_attribute(
+    call: &mut Call<'_>,
     src: &str,
     mutation: impl FnOnce(String) -> Mutation,
 ) -> CallResult {
@@ -134,16 +126,13 @@ pub(super) async fn write_attribute<B: Backend>(
     Ok(Vec::new())
 }
 
-pub(super) async fn set_permission<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+pub(super) async fn set_permission(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let SetPermissionRequestProto { src, permission } = decode(request)?;
     let permission = convert::permission(&permission);
     write_attribute(call, &src, |path| Mutation::SetPermission { path, permission }).await
 }
 
-pub(super) async fn set_owner<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn set_owner(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let SetOwnerRequestProto { src, username, groupname } = decode(request)?;
     let given = |name: Option<String>| name.filter(|name| !name.is_empty());
     let (owner, group) = (given(username), given(groupname));
@@ -151,7 +140,7 @@ pub(super) async fn set_owner<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
 }
 
 /// Sets the times of a file or directory. -1 means no change.
-pub(super) async fn set_times<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn set_times(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let SetTimesRequestProto { src, mtime, atime } = decode(request)?;
     let time = |time: u64| Some(time.cast_signed()).filter(|time| *time >= 0);
     let (mtime, atime) = (time(mtime), time(atime));
@@ -159,7 +148,7 @@ pub(super) async fn set_times<B: Backend>(call: &mut Call<'_, B>, request: &[u8]
 }
 
 /// Sets quotas. The largest long means no change, and -1 removes the quota (`HdfsConstants`).
-pub(super) async fn set_quota<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn set_quota(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let SetQuotaRequestProto { path: src, namespace_quota, storagespace_quota, storage_type } =
         decode(request)?;
     const NO_CHANGE: i64 = i64::MAX;

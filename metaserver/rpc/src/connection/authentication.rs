@@ -10,7 +10,7 @@ use std::{io, mem};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use futures::future::BoxFuture;
-use metafs_frontend::security::{Identifier, TokenBackend, tokens};
+use metafs_frontend::security::{Identifier, tokens};
 use metafs_frontend::{AuthMethod, Backend, Client, Identity, UNRESERVED_MEMORY, audit};
 use metafs_namespace::{ErrorKind, FsError};
 use metafs_sasl::gssapi::{self, Agreement};
@@ -49,12 +49,7 @@ impl Attempt {
     }
 
     /// Logs the failure. Clients without credentials or with a weaker protection just disconnect.
-    pub(super) fn report<B: Backend>(
-        &self,
-        server: &RpcServer<B>,
-        ip: IpAddr,
-        reason: &CloseReason,
-    ) {
+    pub(super) fn report(&self, server: &RpcServer, ip: IpAddr, reason: &CloseReason) {
         if let CloseReason::Fatal(error) = reason
             && matches!(error.kind, Some(ErrorKind::Standby | ErrorKind::Retriable))
         {
@@ -79,7 +74,7 @@ impl Attempt {
 /// Returns who the client is and for whom it wants to act, and the header of its context.
 pub(super) fn authenticate<'a>(
     exchange: &'a mut Exchange<'_>,
-    backend: &'a dyn TokenBackend,
+    backend: &'a dyn Backend,
     client: &'a Client,
     uses_sasl: bool,
     attempt: &'a mut Attempt,
@@ -96,7 +91,7 @@ pub(super) fn authenticate<'a>(
 
 struct Negotiation<'a, 'b> {
     exchange: &'a mut Exchange<'b>,
-    backend: &'a dyn TokenBackend,
+    backend: &'a dyn Backend,
     attempt: &'a mut Attempt,
 }
 
@@ -105,7 +100,7 @@ impl Negotiation<'_, '_> {
         &mut self,
         client: &Client,
     ) -> Result<(Identity, RpcRequestHeaderProto), CloseReason> {
-        let security = self.backend.policy();
+        let security = self.backend.security();
         let digest = digest::Server::new("", TOKEN_SERVER, &security.protection);
         let token = self.agree_on_method(&digest).await?;
         let (identity, Agreement { layer, allows_unwrapped }) = match &security.kerberos {
@@ -146,14 +141,14 @@ impl Negotiation<'_, '_> {
 
     /// The message has Hadoop's words, which programs match.
     fn not_enabled(&self, method: &str) -> FsError {
-        let more = if self.backend.policy().kerberos.is_some() { ", KERBEROS" } else { "" };
+        let more = if self.backend.security().kerberos.is_some() { ", KERBEROS" } else { "" };
         let message = format!("{method} authentication is not enabled.  Available:[TOKEN{more}]");
         FsError::new(ErrorKind::AccessControl, message)
     }
 
     /// Sets the method of the attempt, and returns the client's first token.
     async fn agree_on_method(&mut self, digest: &digest::Server) -> Result<Vec<u8>, CloseReason> {
-        let offers = offers(digest, self.backend.policy().kerberos.as_ref());
+        let offers = offers(digest, self.backend.security().kerberos.as_ref());
         let mut message = self.receive(&[SaslState::Negotiate, SaslState::Initiate]).await?;
         // A client may guess the method. After a wrong guess it gets the offers too.
         if chosen(&message, &offers).is_none() {
@@ -206,7 +201,7 @@ impl Negotiation<'_, '_> {
         if !client.reply.is_empty() {
             self.challenge(mem::take(&mut client.reply)).await?;
         }
-        let allowed = &self.backend.policy().protection;
+        let allowed = &self.backend.security().protection;
         let offer = gssapi::offer(&mut client, allowed).map_err(|error| self.fail(error))?;
         let choice = self.challenge(offer).await?;
         let agreement =

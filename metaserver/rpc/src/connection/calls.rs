@@ -14,7 +14,7 @@ use futures::stream::FuturesUnordered;
 use metafs_frontend::burst::Burst;
 use metafs_frontend::deadline::DeadlineTimer;
 use metafs_frontend::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
-use metafs_frontend::{Backend, Client, HaService, MAX_REQUEST_COPIES, Role, UNRESERVED_MEMORY};
+use metafs_frontend::{Client, MAX_REQUEST_COPIES, Role, UNRESERVED_MEMORY};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -53,9 +53,9 @@ const SMALL_RESPONSE: usize = CALL_OVERHEAD / 2;
 /// A finished call: the memory that it used, and its response.
 type Finished = (usize, Response);
 
-struct CallLoop<'a, B, S, F> {
+struct CallLoop<'a, S, F> {
     transport: &'a mut Transport,
-    server: &'a RpcServer<B>,
+    server: &'a RpcServer,
     client: &'a Client,
     /// Whether the client may send the reports of a DataNode.
     is_datanode: bool,
@@ -92,9 +92,9 @@ struct CallLoop<'a, B, S, F> {
 }
 
 /// Serves calls until the connection closes and all calls in progress are answered.
-pub(super) async fn run<B: Backend + HaService>(
+pub(super) async fn run(
     transport: &mut Transport,
-    server: &RpcServer<B>,
+    server: &RpcServer,
     client: &Client,
     context: &ConnectionContext,
     shutdown: &CancellationToken,
@@ -137,9 +137,8 @@ pub(super) async fn run<B: Backend + HaService>(
     .await
 }
 
-impl<B, S, F> CallLoop<'_, B, S, F>
+impl<S, F> CallLoop<'_, S, F>
 where
-    B: Backend + HaService,
     S: Fn(RpcRequestHeaderProto, Bytes, Instant, usize) -> F,
     F: Future<Output = Finished>,
 {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use metafs_frontend::data_transfer::framing;
-use metafs_frontend::{Backend, Client, HaService, Identity, Role, UNRESERVED_MEMORY};
+use metafs_frontend::{Client, Identity, Role, UNRESERVED_MEMORY};
 use prost::Message as _;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, timeout};
@@ -45,9 +45,9 @@ pub(super) enum Opening {
 }
 
 /// Receives everything before the first call. The output may have unsent responses afterwards.
-pub(super) async fn run<B: Backend + HaService>(
+pub(super) async fn run(
     transport: &mut Transport,
-    server: &RpcServer<B>,
+    server: &RpcServer,
     client: &Client,
     audience: Audience,
 ) -> Result<Opening, CloseReason> {
@@ -88,7 +88,7 @@ pub(super) async fn run<B: Backend + HaService>(
 }
 
 /// Sends the error of a failed handshake.
-pub(super) async fn flush<B: Backend>(transport: &mut Transport, server: &RpcServer<B>) {
+pub(super) async fn flush(transport: &mut Transport, server: &RpcServer) {
     // The connection closes whether these steps succeed or not.
     let _ = timeout(server.limits.write_timeout, transport.flush()).await;
     let socket = &mut transport.stream.socket;

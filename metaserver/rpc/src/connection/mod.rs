@@ -30,7 +30,7 @@ mod wrapping_tests;
 
 use std::time::Duration;
 
-use metafs_frontend::{Backend, Connection, HaService};
+use metafs_frontend::Connection;
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
@@ -59,10 +59,10 @@ async fn until_shutdown<F: Future>(shutdown: &CancellationToken, work: F) -> Opt
 }
 
 /// Serves a connection until it closes.
-pub(crate) async fn serve<B: Backend + HaService>(
+pub(crate) async fn serve(
     stream: TcpStream,
     connection: &Connection,
-    server: &RpcServer<B>,
+    server: &RpcServer,
     audience: Audience,
     shutdown: &CancellationToken,
 ) {

@@ -15,7 +15,7 @@ use metafs_frontend::data_transfer::BlockAccess;
 use metafs_frontend::data_transfer::framing::{
     self, BLOCK_CHECKSUM, CHECKSUM, PACKET_DATA, READ_BLOCK, read_message,
 };
-use metafs_frontend::{AuthMethod, Backend, Client, MemoryReservation, audit};
+use metafs_frontend::{AuthMethod, Client, MemoryReservation, audit};
 use prost::Message as _;
 use tokio::io::{
     AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, BufReader, Chain, Join,
@@ -73,10 +73,10 @@ impl ReadError {
 }
 
 /// Serves requests until the connection closes or is idle. `received`: its first bytes.
-pub(crate) async fn serve<B: Backend>(
+pub(crate) async fn serve(
     stream: &mut TcpStream,
     received: &[u8],
-    server: &RpcServer<B>,
+    server: &RpcServer,
     client: &Client,
 ) -> io::Result<()> {
     let (input, output) = stream.split();
@@ -116,7 +116,7 @@ pub(crate) async fn serve<B: Backend>(
 }
 
 /// Audits a client without valid credentials.
-fn audit_failure<B: Backend>(server: &RpcServer<B>, client: &Client) {
+fn audit_failure(server: &RpcServer, client: &Client) {
     if server.backend.settings().is_ok_and(|settings| settings.audit_log) {
         audit::log_unauthenticated(None, AuthMethod::Token, client.peer().ip(), "data");
     }
@@ -139,13 +139,13 @@ fn whole_chunks(offset: u64, length: u64, block_length: usize) -> Option<Range<u
     Some(start..end.next_multiple_of(BYTES_PER_CRC).min(block_length))
 }
 
-struct Responder<'a, B> {
-    server: &'a RpcServer<B>,
+struct Responder<'a> {
+    server: &'a RpcServer,
     client: &'a Client,
     stream: BufReader<Protected<Socket<'a>>>,
 }
 
-impl<B: Backend> Responder<'_, B> {
+impl Responder<'_> {
     async fn respond(&mut self, request: Request) -> Result<(), ReadError> {
         let (started, _in_progress) = (Instant::now(), self.client.begin_request());
         let (method, result) = match request {

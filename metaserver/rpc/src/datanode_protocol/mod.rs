@@ -52,15 +52,15 @@ method_table! {
 }
 
 /// Returns what identifies the cluster. DataNodes ask before they register.
-async fn version<B: Backend>(call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+async fn version(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     // A DataNode repeats this call until it succeeds. So it waits here for the first block keys.
     BlockAccess::of(call.backend())?;
     encode(&VersionResponseProto { info: namespace_info(call.backend()).await? })
 }
 
 /// Checks that the DataNode belongs to this cluster. Returns the id of the block pool.
-async fn check_cluster<B: Backend>(
-    call: &Call<'_, B>,
+async fn check_cluster(
+    call: &Call<'_>,
     registration: &DatanodeRegistrationProto,
 ) -> Result<String, RpcError> {
     let BlockPool { namespace_id, cluster_id, pool_id, .. } = call.backend().block_pool().await?;
@@ -82,7 +82,7 @@ async fn check_cluster<B: Backend>(
 }
 
 /// Registers a DataNode with the address of its connection.
-async fn register<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+async fn register(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let RegisterDatanodeRequestProto { mut registration } = decode_nested(request)?;
     check_cluster(call, &registration).await?;
     registration.keys = BlockAccess::of(call.backend())?.export();
@@ -97,7 +97,7 @@ async fn register<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallRes
     encode(&RegisterDatanodeResponseProto { registration })
 }
 
-async fn heartbeat<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+async fn heartbeat(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let request: HeartbeatRequestProto = decode_nested(request)?;
     let pool = check_cluster(call, &request.registration).await?;
     let backend = call.backend();
@@ -145,7 +145,7 @@ const KEY_REPETITION: Duration = Duration::from_secs(600);
 
 /// Returns the block keys if they are due. Only the leader sends them: a server that is behind
 /// would make the DataNode sign with an old key.
-fn key_update(backend: &impl Backend, uuid: &str, term: u64) -> Option<DatanodeCommandProto> {
+fn key_update(backend: &dyn Backend, uuid: &str, term: u64) -> Option<DatanodeCommandProto> {
     let access = BlockAccess::of(backend).ok()?;
     let version = access.version()?;
     let repeat = KEY_REPETITION.min(backend.security().block_tokens.key_interval / 4);
@@ -154,7 +154,7 @@ fn key_update(backend: &impl Backend, uuid: &str, term: u64) -> Option<DatanodeC
 }
 
 /// Marks the replicas that a DataNode has found damaged. Only the active server accepts it.
-async fn report_bad_blocks<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+async fn report_bad_blocks(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let ReportBadBlocksRequestProto { blocks } = decode_nested(request)?;
     call.read_active(|_, _| Ok(())).await?;
     blocks.iter().for_each(|block| datanodes::mark_damaged(call, block));
@@ -162,7 +162,7 @@ async fn report_bad_blocks<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -
 }
 
 /// Does nothing: there is no centralized cache.
-async fn cache_report<B: Backend>(_call: &mut Call<'_, B>, _request: &[u8]) -> CallResult {
+async fn cache_report(_call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     Ok(Vec::new())
 }
 
@@ -170,7 +170,7 @@ async fn cache_report<B: Backend>(_call: &mut Call<'_, B>, _request: &[u8]) -> C
 const FATAL_DISK_ERROR: u32 = 3;
 
 /// Logs a problem of a DataNode. After a fatal one it is dead, so its replicas are replaced.
-async fn error_report<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+async fn error_report(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let ErrorReportRequestProto { registartion, error_code, msg } = decode_nested(request)?;
     let uuid = &registartion.datanode_id.datanode_uuid;
     tracing::warn!(ip = %call.context.ip, uuid, error_code, msg, "a DataNode reports an error");
@@ -182,10 +182,7 @@ async fn error_report<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> Cal
 }
 
 /// Commits the result of a block's recovery.
-async fn commit_block_synchronization<B: Backend>(
-    call: &mut Call<'_, B>,
-    request: &[u8],
-) -> CallResult {
+async fn commit_block_synchronization(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let request: CommitBlockSynchronizationRequestProto = decode_nested(request)?;
     let (before, known) = (datanodes::block(&request.block), call.backend().datanodes());
     let length = if request.delete_block { 0 } else { request.new_length };

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use metafs_datanodes::{
     Datanodes, FullReportError, NotRegistered, Replica, ReplicaEvent, ReplicaState, report,
 };
-use metafs_frontend::{Backend, Role};
+use metafs_frontend::Role;
 use prost::Message as _;
 
 use super::{check_cluster, register_command};
@@ -65,7 +65,7 @@ fn undecodable(error: WireError) -> RpcError {
 }
 
 /// Replaces what is known about the replicas of one or more storages.
-pub(super) async fn full<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn full(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let Report { registration, storages, context } = decode_report(request)?;
     check_cluster(call, &registration).await?;
     let is_large = request.len() > call.server.limits.max_frame;
@@ -144,7 +144,7 @@ fn process_full(
 }
 
 /// Adds and removes replicas.
-pub(super) async fn incremental<B: Backend>(call: &mut Call<'_, B>, request: &[u8]) -> CallResult {
+pub(super) async fn incremental(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let Report { registration, storages, context: _ } = decode_report(request)?;
     check_cluster(call, &registration).await?;
     let (datanodes, uuid) = (call.backend().datanodes(), &registration.datanode_id.datanode_uuid);

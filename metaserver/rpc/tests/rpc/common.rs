@@ -111,10 +111,20 @@ pub fn start_backend(
     let server = RpcServer::new(backend.clone(), limits, metrics.clone());
     let second = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
     let datanode_addr = second.local_addr().unwrap();
-    runtime.spawn(serve_datanodes(second, Connections::new(capacity), server.clone(), pending()));
-    runtime.spawn(serve(listener, Connections::new(capacity), server, async move {
-        let _ = stopped.await;
-    }));
+    runtime.spawn(serve_datanodes(
+        second,
+        Connections::new(capacity),
+        server.clone(),
+        Box::pin(pending()),
+    ));
+    runtime.spawn(serve(
+        listener,
+        Connections::new(capacity),
+        server,
+        Box::pin(async move {
+            let _ = stopped.await;
+        }),
+    ));
     Server { addr, datanode_addr, backend, metrics, stop: Some(stop), runtime: Some(runtime) }
 }
 

@@ -123,7 +123,7 @@ pub async fn transfer_leader(
         Some(id) => Some(id.0),
         None => crate::roles::preferred_successor(&admin.server, node).await,
     };
-    crate::notice::transfer(node, admin.server.peers(), to).await?;
+    crate::state::notice::transfer(node, admin.server.peers(), to).await?;
     Ok(done(node.applied_index()))
 }
 

@@ -39,10 +39,10 @@ pub use members::peer;
 pub use status::readiness;
 pub(crate) use status::server_status;
 
-use crate::certificates;
-use crate::logging::LogFilter;
 use crate::replica::Replica;
 use crate::state::ServerState;
+use crate::state::certificates;
+use crate::telemetry::logging::LogFilter;
 
 /// Maximum size of a request body in bytes. An import is streamed and has no limit.
 const MAX_BODY: usize = 4 << 20;

@@ -1,4 +1,4 @@
-//! Runs what another member relays for its clients: see [`crate::relay`].
+//! Runs what another member relays for its clients: see [`crate::serving::relay`].
 
 use axum::Json;
 use axum::body::Bytes;
@@ -19,7 +19,7 @@ pub async fn post(
         return Ok(Json(Relayed { index: admin.node()?.read().await?, reply: Ok(Reply::Done) }));
     };
     let invalid = || AdminError::new(ErrorCode::BadRequest, "this is no command of a client");
-    match admin.server.propose(crate::relay::decode(&command).ok_or_else(invalid)?).await {
+    match admin.server.propose(crate::serving::relay::decode(&command).ok_or_else(invalid)?).await {
         Ok(Applied { index, reply }) => Ok(Json(Relayed { index, reply })),
         // Only this code tells the caller that nothing was changed.
         Err(ProposeError::Retriable(reason)) => Err(AdminError::new(ErrorCode::NotLeader, reason)),

@@ -12,7 +12,7 @@ use metafs_namespace::reply::Totals;
 use metafs_namespace::settings::DeclaredRole;
 
 use super::{AdminError, AdminState};
-use crate::halted::Halted;
+use crate::damage::halted::Halted;
 use crate::state::ServerState;
 
 /// `GET /v1/status`.
@@ -99,7 +99,7 @@ pub(crate) fn server_status(server: &ServerState) -> Option<Status> {
     let declared = settings.as_ref().map(|settings| settings.role_of(&node.own().name));
     let (phase, role) = phase_and_role(&status, declared);
     let namespace = node.view(|view| view.totals()).and_then(|totals| totals).unwrap_or_default();
-    let space = crate::disk::Space::of(&server.config().data_dir).unwrap_or_default();
+    let space = crate::system::disk::Space::of(&server.config().data_dir).unwrap_or_default();
     let consensus::Status {
         node_id,
         cluster_id,
@@ -139,7 +139,7 @@ pub(crate) fn server_status(server: &ServerState) -> Option<Status> {
         .collect();
     Some(Status {
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        commit: Some(metafs_version::COMMIT.to_owned()),
+        commit: Some(server.commit().to_owned()),
         format_version: node.format(),
         supported_formats: FormatRange::SUPPORTED,
         raft_protocol: consensus::protocol_version(node.format()),
@@ -164,7 +164,7 @@ pub(crate) fn server_status(server: &ServerState) -> Option<Status> {
         namespace: namespace_stats(namespace),
         integrity: server.integrity(),
         backup: crate::backup::backup_status(server, node),
-        disk_used_bytes: crate::disk::usage(&server.config().data_dir),
+        disk_used_bytes: crate::system::disk::usage(&server.config().data_dir),
         disk_free_bytes: space.free,
         uptime_seconds: server.started().elapsed().as_secs(),
     })
@@ -199,7 +199,7 @@ fn halted_status(server: &ServerState, halted: &Halted) -> Status {
     });
     Status {
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        commit: Some(metafs_version::COMMIT.to_owned()),
+        commit: Some(server.commit().to_owned()),
         format_version: identity.format(),
         supported_formats: FormatRange::SUPPORTED,
         raft_protocol: consensus::protocol_version(identity.format()),
@@ -224,8 +224,8 @@ fn halted_status(server: &ServerState, halted: &Halted) -> Status {
         backup: None,
         trash: None,
         undelete: None,
-        disk_used_bytes: crate::disk::usage(identity.dir()),
-        disk_free_bytes: crate::disk::Space::of(identity.dir()).unwrap_or_default().free,
+        disk_used_bytes: crate::system::disk::usage(identity.dir()),
+        disk_free_bytes: crate::system::disk::Space::of(identity.dir()).unwrap_or_default().free,
         uptime_seconds: server.started().elapsed().as_secs(),
     }
 }

@@ -18,9 +18,9 @@ use tokio::sync::MutexGuard;
 
 use super::members::peer;
 use super::{AdminError, AdminState, parse, status};
-use crate::remains::Remains;
+use crate::damage::remains::Remains;
+use crate::damage::succession;
 use crate::state::now_ms;
-use crate::succession;
 
 /// How long one request waits for the verification of the survivor.
 const VERIFICATION_WAIT: Duration = Duration::from_secs(1);

@@ -14,7 +14,7 @@ use metafs_namespace::settings::{BackupSettings, ExistingBackup};
 
 use super::replica::LeaderReplica;
 use super::target_time;
-use crate::live_backup::LiveStatus;
+use crate::state::live_backup::LiveStatus;
 use crate::state::now_ms;
 
 /// Interval between two searches, while the user has to decide.

@@ -32,8 +32,8 @@ use tokio::task::{JoinError, JoinSet};
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use crate::live_backup::{LiveStatus, Publisher};
 use crate::replica::Replica;
+use crate::state::live_backup::{LiveStatus, Publisher};
 use crate::state::{ServerState, now_ms};
 use replica::LeaderReplica;
 use restore::ReplicaSink;

@@ -4,7 +4,8 @@ use std::ffi::OsString;
 use std::io::{ErrorKind, Write as _};
 
 use anyhow::Context as _;
-use clap::Parser as _;
+use clap::{CommandFactory as _, FromArgMatches as _};
+use metafs_metactl::Cli;
 
 /// Returns the arguments. `-detail` becomes `--detail`, as JindoFS has it with one dash.
 fn arguments() -> impl Iterator<Item = OsString> {
@@ -23,7 +24,9 @@ fn print(text: String) -> anyhow::Result<()> {
 }
 
 fn main() -> std::process::ExitCode {
-    match metafs_metactl::run(metafs_metactl::Cli::parse_from(arguments())).and_then(print) {
+    let matches = Cli::command().version(metafs_version::long!()).get_matches_from(arguments());
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    match metafs_metactl::run(cli, metafs_version::commit!()).and_then(print) {
         Ok(()) => std::process::ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("metactl: {error:#}");

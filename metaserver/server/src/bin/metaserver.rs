@@ -1,4 +1,4 @@
-//! The program `metaserver`; see [`metafs_server::run`].
+//! The program `metaserver`; see [`metafs_server::lifecycle::run`].
 
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -10,6 +10,8 @@ use metafs_admin_api::{Build, FormatRange};
 use metafs_config::{Config, Overrides};
 use metafs_server::dev::{self, DevOptions};
 
+const COMMIT: &str = metafs_version::commit!();
+
 /// For Rust's own allocations. RocksDB uses the system's allocator.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -18,7 +20,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 #[derive(Parser, Debug)]
 #[command(
     name = "metaserver",
-    version = metafs_version::LONG,
+    version = metafs_version::long!(),
     max_term_width = 110,
     args_conflicts_with_subcommands = true,
     subcommand_negates_reqs = true
@@ -59,20 +61,20 @@ fn main() -> ExitCode {
 
 fn start(Cli { config, name, data_dir, threads, command }: Cli) -> anyhow::Result<ExitCode> {
     match command {
-        Some(Command::Dev(options)) => return dev::run(options),
+        Some(Command::Dev(options)) => return dev::run(options, COMMIT),
         Some(Command::Version) => return print_version(),
         None => {}
     }
     let config = Config::load(&config.context("pass --config")?, Overrides { name, data_dir })?;
     metafs_server::security::prepare_process(&config)?;
-    let (log_filter, _flush_guard) = metafs_server::logging::start(&config.log)?;
-    Ok(metafs_server::run::run(config, log_filter, threads)?)
+    let (log_filter, _flush_guard) = metafs_server::telemetry::logging::start(&config.log)?;
+    Ok(metafs_server::lifecycle::run::run(config, COMMIT, log_filter, threads)?)
 }
 
 fn print_version() -> anyhow::Result<ExitCode> {
     let build = Build {
-        version: metafs_version::VERSION.to_owned(),
-        commit: Some(metafs_version::COMMIT.to_owned()),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        commit: Some(COMMIT.to_owned()),
         formats: FormatRange::SUPPORTED,
     };
     println!("{}", serde_json::to_string(&build)?);

@@ -12,7 +12,7 @@ use metafs_service_accounts::{ApiServer, ReviewError, Reviewer, Rules};
 use tokio::sync::Notify;
 
 use super::probe;
-use crate::security_problems::{Check, Finding, Problems};
+use crate::state::security_problems::{Check, Finding, Problems};
 
 pub(super) struct Accounts {
     reviewer: Reviewer,

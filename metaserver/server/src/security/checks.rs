@@ -9,8 +9,8 @@ use metafs_namespace::{ErrorKind, Failure, FsError};
 use metafs_sasl::Kerberos;
 
 use super::kerberos::Keytab;
-use crate::security_problems::{Check, Finding};
 use crate::state::ServerState;
+use crate::state::security_problems::{Check, Finding};
 
 const PAUSE: Duration = Duration::from_secs(2);
 /// What Kerberos allows by default.

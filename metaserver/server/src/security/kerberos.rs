@@ -8,7 +8,7 @@ use metafs_config::KerberosConfig;
 use metafs_gssapi::{Acceptor, AcceptorConfig, Error, ErrorKind};
 use metafs_sasl::{AuthToLocal, Kerberos};
 
-use crate::security_problems::Finding;
+use crate::state::security_problems::Finding;
 
 /// It is on the volume, so that a ticket cannot be replayed after a restart of the pod.
 const REPLAY_CACHE: &str = "kerberos-replay-cache";

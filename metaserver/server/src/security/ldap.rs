@@ -12,7 +12,7 @@ use metafs_ldap::{Bind, Directory, GroupCache, Lifetimes};
 use tokio::sync::Notify;
 
 use super::probe;
-use crate::security_problems::{Check, Problems};
+use crate::state::security_problems::{Check, Problems};
 
 /// The user that the probe searches for. It need not exist.
 const PROBE_USER: &str = "metafs-probe";

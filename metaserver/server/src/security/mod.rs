@@ -18,9 +18,9 @@ use metafs_frontend::groups::GroupSource;
 use metafs_frontend::security::{BlockTokenPolicy, Keyring, Security, TokenPolicy};
 use metafs_sasl::Protection;
 
-use crate::security_problems::Check;
 use crate::state::ServerState;
-use crate::tasks::Tasks;
+use crate::state::security_problems::Check;
+use crate::system::tasks::Tasks;
 use accounts::Accounts;
 use checks::Checks;
 use ldap::LdapGroups;

@@ -8,7 +8,7 @@ pub use tls::{TlsError, acceptor};
 
 use std::future::Future;
 use std::io;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
@@ -34,6 +34,15 @@ const MAX_BODY_READ: usize = 32 << 20;
 #[derive(Debug, thiserror::Error)]
 #[error("closed without a response")]
 struct CloseConnection;
+
+/// Serves without TLS. The future is boxed, so that it is not compiled again in the caller's crate.
+#[inline(never)]
+pub fn serve_forever(
+    listener: TcpListener,
+    service: Arc<Service>,
+) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    Box::pin(serve(listener, None, service, std::future::pending()))
+}
 
 /// Serves until `stop` is ready, and then closes the connections.
 ///

@@ -4,8 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use http::header::{SET_COOKIE, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderName, HeaderValue};
-use metafs_frontend::Security;
-use metafs_frontend::security::TokenBackend;
+use metafs_frontend::{Backend, Security};
 
 use super::credentials::{Credentials, KERBEROS_COOKIE, TOKEN_COOKIE};
 use super::routes::Route;
@@ -41,7 +40,7 @@ impl Session<'_> {
         self.add(SET_COOKIE, cookie);
     }
 
-    pub fn start(&mut self, backend: &dyn TokenBackend, sender: &Sender<'_>) {
+    pub fn start(&mut self, backend: &dyn Backend, sender: &Sender<'_>) {
         let signs_in = self.route == Route::SignIn;
         match sender.credentials {
             Credentials::Negotiate(_) => {

@@ -6,8 +6,8 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use http::HeaderValue;
-use metafs_frontend::security::{self, Token, TokenBackend, tokens};
-use metafs_frontend::{AuthMethod, Identity};
+use metafs_frontend::security::{self, Token, tokens};
+use metafs_frontend::{AuthMethod, Backend, Identity};
 use metafs_namespace::principal::short_name;
 use metafs_namespace::{ErrorKind, FsError};
 use subtle::ConstantTimeEq as _;
@@ -41,8 +41,8 @@ fn denied(message: impl Into<String>) -> WebHdfsError {
     FsError::new(ErrorKind::AccessControl, message).into()
 }
 
-fn missing(backend: &dyn TokenBackend) -> WebHdfsError {
-    WebHdfsError::unauthenticated(match backend.policy().kerberos {
+fn missing(backend: &dyn Backend) -> WebHdfsError {
+    WebHdfsError::unauthenticated(match backend.security().kerberos {
         Some(_) => "Authentication required: send a Kerberos ticket by SPNEGO, or a token",
         None => "Authentication required: send a delegation token, or that of a ServiceAccount",
     })
@@ -62,13 +62,13 @@ pub(crate) fn identity_of(
 impl<'a> Sender<'a> {
     /// As in HDFS, `user.name` has no effect. The caller checks [`Self::claims_proxy`].
     pub async fn verify(
-        backend: &dyn TokenBackend,
+        backend: &dyn Backend,
         route: Route,
         credentials: Credentials<'a>,
         params: &Params<'_>,
         peer: IpAddr,
     ) -> Result<Self, WebHdfsError> {
-        let (policy, doas, mut reply) = (backend.policy(), params.get("doas"), Vec::new());
+        let (policy, doas, mut reply) = (backend.security(), params.get("doas"), Vec::new());
         let identity = match (credentials, &policy.kerberos, &policy.service_accounts) {
             (Credentials::Delegation(text), ..) => token_owner(backend, route, text).await?,
             (Credentials::Account(text), _, Some(accounts)) => {
@@ -128,12 +128,16 @@ impl<'a> Sender<'a> {
     }
 
     /// `None`: this server has no keys yet.
-    pub(super) fn sign(&self, backend: &dyn TokenBackend, kind: Kind) -> Option<String> {
-        Some(kind.sign(&security::keys(backend).ok()?.delegation, &self.identity, backend.now_ms()))
+    pub(super) fn sign(&self, backend: &dyn Backend, kind: Kind) -> Option<String> {
+        Some(kind.sign(
+            &security::keys(backend).ok()?.delegation,
+            &self.identity,
+            backend.time_ms(),
+        ))
     }
 
     /// See [`metafs_frontend::Visitor::pass`]. A pass does not get a newer one.
-    pub fn pass(&self, backend: &dyn TokenBackend) -> Option<HeaderValue> {
+    pub fn pass(&self, backend: &dyn Backend) -> Option<HeaderValue> {
         let text = match self.credentials {
             Credentials::Pass(_) => return None,
             // The leader may know that it is cancelled.
@@ -148,7 +152,7 @@ impl<'a> Sender<'a> {
     /// `None`: the web page sends its pass again, and must not get a token for it.
     pub async fn redirect_tokens(
         &self,
-        backend: &dyn TokenBackend,
+        backend: &dyn Backend,
     ) -> Result<Option<Box<RedirectTokens>>, FsError> {
         let issue = |lifetime| tokens::issue_for_redirect(backend, &self.identity, lifetime);
         let (own, datanode) = match self.credentials {
@@ -160,17 +164,13 @@ impl<'a> Sender<'a> {
     }
 }
 
-fn signed(backend: &dyn TokenBackend, kind: Kind, text: &str) -> Result<Identity, WebHdfsError> {
+fn signed(backend: &dyn Backend, kind: Kind, text: &str) -> Result<Identity, WebHdfsError> {
     let keys = security::keys(backend).ok();
-    keys.and_then(|keys| kind.verify(&keys.delegation, text, backend.now_ms()))
+    keys.and_then(|keys| kind.verify(&keys.delegation, text, backend.time_ms()))
         .ok_or_else(|| WebHdfsError::unauthenticated("The session is invalid, or has expired"))
 }
 
-async fn token_owner(
-    backend: &dyn TokenBackend,
-    route: Route,
-    text: &str,
-) -> Result<Identity, FsError> {
+async fn token_owner(backend: &dyn Backend, route: Route, text: &str) -> Result<Identity, FsError> {
     let token = Token::from_url(text)?;
     if route == Route::Files {
         return tokens::verify(backend, &token).await;

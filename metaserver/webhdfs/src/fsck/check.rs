@@ -16,8 +16,8 @@ use super::options::{Mode, Options};
 use super::output::Output;
 use super::report::{self, CheckedBlock, Totals};
 
-pub(super) struct Fsck<B> {
-    pub(super) backend: Arc<B>,
+pub(super) struct Fsck {
+    pub(super) backend: Arc<dyn Backend>,
     pub(super) settings: Arc<Settings>,
     pub(super) identity: Identity,
     pub(super) caller: Caller,
@@ -37,7 +37,7 @@ pub(super) fn require_superuser(caller: &Caller, settings: &Settings) -> Result<
     Err(FsError::new(ErrorKind::AccessControl, message))
 }
 
-impl<B: Backend> Fsck<B> {
+impl Fsck {
     pub(super) async fn run(&self, mut out: Output) {
         let path = &self.options.path;
         let result = self.report(&mut out).await;

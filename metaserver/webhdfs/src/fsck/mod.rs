@@ -13,7 +13,7 @@ use std::sync::Arc;
 use http::Method;
 use http::request::Parts;
 use metafs_frontend::port::catch_panic;
-use metafs_frontend::{Backend, Client, Freshness, Identity, audit, groups};
+use metafs_frontend::{Client, Freshness, Identity, audit, groups};
 
 use crate::csrf;
 use crate::error::WebHdfsError;
@@ -28,8 +28,8 @@ use output::Output;
 const MEMORY: usize = 2 << 20;
 
 /// Checks a request, and starts the task that produces its report.
-pub(crate) async fn start<B: Backend>(
-    server: &WebHdfsServer<B>,
+pub(crate) async fn start(
+    server: &WebHdfsServer,
     request: &Parts,
     params: &Params<'_>,
     identity: Identity,

@@ -38,15 +38,15 @@ const MEMORY: usize = 1 << 20;
 const KEEP_ALIVE_SECONDS: u32 = 20;
 
 /// One transfer, with its share of the server's resources.
-struct Transfer<B> {
-    backend: Arc<B>,
+struct Transfer {
+    backend: Arc<dyn Backend>,
     caller: Caller,
     pool: String,
     _resources: (Permit, MemoryReservation),
 }
 
-impl<B: Backend> Transfer<B> {
-    async fn start(call: &Call<'_, B>) -> Result<Box<Self>, WebHdfsError> {
+impl Transfer {
+    async fn start(call: &Call<'_>) -> Result<Box<Self>, WebHdfsError> {
         let max_wait = call.server.limits.memory_timeout;
         let permit = timeout(max_wait, call.server.transfers.admit(&call.caller.user)).await;
         let busy = || WebHdfsError::busy("The server relays too many files; try again");
@@ -62,7 +62,7 @@ impl<B: Backend> Transfer<B> {
     }
 }
 
-impl<B: Backend> Cluster for Transfer<B> {
+impl Cluster for Transfer {
     fn datanodes(&self) -> &Datanodes {
         self.backend.datanodes()
     }
@@ -100,8 +100,8 @@ impl<B: Backend> Cluster for Transfer<B> {
 }
 
 /// Runs OPEN or GETFILECHECKSUM for a file on DataNodes.
-pub(crate) async fn download<B: Backend>(
-    call: &Call<'_, B>,
+pub(crate) async fn download(
+    call: &Call<'_>,
     offset: u64,
     length: Option<u64>,
 ) -> Result<Outcome, WebHdfsError> {
@@ -164,8 +164,8 @@ async fn stream(
 }
 
 /// Runs CREATE or APPEND. A task of its own closes the file even if the connection closes.
-pub(crate) async fn upload<B: Backend>(
-    call: &Call<'_, B>,
+pub(crate) async fn upload(
+    call: &Call<'_>,
     body: &mut Option<Incoming>,
 ) -> Result<Outcome, WebHdfsError> {
     let options = (call.op == Op::Create).then(|| write::create_options(call)).transpose()?;

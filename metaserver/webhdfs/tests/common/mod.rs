@@ -79,13 +79,18 @@ pub fn start_backend(backend: MemoryBackend, limits: Limits, capacity: Capacity)
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let backend = Arc::new(backend);
     let metrics = WebMetrics::default();
-    let server = WebHdfsServer::new(Arc::clone(&backend), limits, metrics.clone());
+    let server = WebHdfsServer::new(backend.clone(), limits, metrics.clone());
     let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
     let addr = listener.local_addr().unwrap();
     let (stop, stopped) = oneshot::channel();
-    runtime.spawn(serve(listener, Connections::new(capacity), server, async {
-        let _ = stopped.await;
-    }));
+    runtime.spawn(serve(
+        listener,
+        Connections::new(capacity),
+        server,
+        Box::pin(async {
+            let _ = stopped.await;
+        }),
+    ));
     Server { addr, backend, metrics, stop: Some(stop), runtime: Some(runtime) }
 }
 

@@ -1,6 +1,5 @@
 //! `dfsadmin -rollingUpgrade`, and what DataNodes hear of it.
 
-use metafs_frontend::Backend as _;
 use metafs_namespace::command::{RestoreAction, RestoreStep};
 use metafs_namespace::settings::{BackupMode, BackupSettings, DirectoryLocation, Location};
 use metafs_namespace::{Format, Op, Settings};

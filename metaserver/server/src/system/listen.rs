@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::TcpListener;
 
-use crate::run_error::RunError;
+use crate::lifecycle::run_error::RunError;
 
 /// Maximum number of connections that wait to be accepted. The kernel may lower it.
 const BACKLOG: i32 = 4096;

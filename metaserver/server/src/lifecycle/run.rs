@@ -27,30 +27,31 @@ use tokio::sync::watch;
 
 use crate::admin::{self, AdminState};
 use crate::backup::{self, BackupMetrics};
-use crate::certificates::{self, Certificates};
 use crate::clock::Leadership;
-use crate::datanode_metrics::DatanodeMetrics;
-use crate::disk::Space;
-use crate::frontends::open_frontends;
-use crate::halted::Halted;
-use crate::healing;
-use crate::health::{self, HealthPort};
-use crate::listen::listen_for;
-use crate::logging::LogFilter;
-use crate::mode::{Mode, is_damage};
-use crate::process::{self, ProcessCollector};
-use crate::read_wait_queue::ObserverMetrics;
+use crate::damage::halted::Halted;
+use crate::damage::healing;
+use crate::damage::mode::{Mode, is_damage};
+use crate::damage::{salvage, succession};
+use crate::leader::{block_manager, housekeeping, survey, trash};
+pub use crate::lifecycle::run_error::RunError;
+use crate::lifecycle::shutdown::{self, Frontends};
 use crate::replica::{Replica, purge_stopped};
-use crate::resources::{self, Resources};
-pub use crate::run_error::RunError;
-use crate::server_metrics::ServerMetrics;
-use crate::shutdown::{self, Frontends};
+use crate::serving::frontends::open_frontends;
+use crate::serving::read_wait_queue::ObserverMetrics;
 use crate::state::ServerState;
-use crate::tasks::Tasks;
-use crate::verifier_metrics::VerifierMetrics;
-use crate::{
-    block_manager, housekeeping, http_port, roles, salvage, security, succession, survey, trash,
-};
+use crate::state::certificates::{self, Certificates};
+use crate::system::disk::Space;
+use crate::system::http_port;
+use crate::system::listen::listen_for;
+use crate::system::process::{self, ProcessCollector};
+use crate::system::resources::{self, Resources};
+use crate::system::tasks::Tasks;
+use crate::telemetry::datanode_metrics::DatanodeMetrics;
+use crate::telemetry::health::{self, HealthPort};
+use crate::telemetry::logging::LogFilter;
+use crate::telemetry::server_metrics::ServerMetrics;
+use crate::telemetry::verifier_metrics::VerifierMetrics;
+use crate::{roles, security};
 
 /// Interval at which the free space of the volume is checked.
 const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -64,20 +65,22 @@ const TERMINATION_LOG: &str = "/dev/termination-log";
 /// This function is not async. Otherwise the server would be compiled again in the binary.
 pub fn run(
     config: Config,
+    commit: &'static str,
     log_filter: LogFilter,
     threads: Option<NonZeroUsize>,
 ) -> std::io::Result<ExitCode> {
     let signals = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    Ok(signals.block_on(run_server(config, log_filter, threads)))
+    Ok(signals.block_on(run_server(config, commit, log_filter, threads)))
 }
 
 /// Like [`run`], as a future. Logs the error if the server fails.
 pub(crate) async fn run_server(
     config: Config,
+    commit: &'static str,
     log_filter: LogFilter,
     threads: Option<NonZeroUsize>,
 ) -> ExitCode {
-    match serve_repeatedly(config, log_filter, threads).await {
+    match serve_repeatedly(config, commit, log_filter, threads).await {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             tracing::error!(%error, "server stopped");
@@ -93,6 +96,7 @@ pub(crate) async fn run_server(
 /// Gives each start a runtime of its own, so that no task outlasts its server.
 async fn serve_repeatedly(
     config: Config,
+    commit: &'static str,
     log_filter: LogFilter,
     threads: Option<NonZeroUsize>,
 ) -> Result<(), RunError> {
@@ -100,8 +104,14 @@ async fn serve_repeatedly(
     let (mut mode, mut retries) = (Mode::Normal, 0);
     loop {
         let retry = mode.retry_after(retries);
-        let server =
-            Box::pin(serve(config.clone(), log_filter.clone(), mode, retry, stopping.clone()));
+        let server = Box::pin(serve(
+            config.clone(),
+            commit,
+            log_filter.clone(),
+            mode,
+            retry,
+            stopping.clone(),
+        ));
         let ended = tokio::task::spawn_blocking(move || {
             process::runtime(threads).map_err(RunError::Threads)?.block_on(server)
         });
@@ -127,6 +137,7 @@ async fn wait_until_unlocked(dir: &std::path::Path) {
 /// Runs a server once. Returns the mode in which it must start again, if it must.
 async fn serve(
     config: Config,
+    commit: &'static str,
     log_filter: LogFilter,
     mode: Mode,
     retry_after: Option<Duration>,
@@ -146,7 +157,7 @@ async fn serve(
         // For the admin API of a server that gets no further. A later check reports a failure.
         certificates.reload();
     }
-    let server = Arc::new(ServerState::new(config, certificates));
+    let server = Arc::new(ServerState::new(config, commit, certificates));
     let stopping = signal_or_restart(signal, server.clone());
     let (admin_metrics, health_metrics) = (PortMetrics::default(), PortMetrics::default());
     let registry = {

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use metafs_namespace::{Failure, Op};
 
-use crate::block_ids::leader_term;
 use crate::replica::Replica;
 use crate::state::ServerState;
+use crate::state::block_ids::leader_term;
 
 /// How long a read waits for its access time to be replicated.
 const TIMEOUT: Duration = Duration::from_secs(1);

@@ -16,9 +16,9 @@ use metafs_admin_api::{LearnerRequest, NodeId, Phase, SetAsideRequest, Status, V
 use metafs_consensus::{self as consensus, RaftRole, Space};
 use tokio::time::{sleep, timeout};
 
+use crate::damage::succession;
 use crate::replica::Replica;
 use crate::state::ServerState;
-use crate::succession;
 use plan::{Cluster, Condition, Seen, Step};
 use verification::{Passed, Watch};
 

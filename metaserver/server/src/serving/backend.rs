@@ -6,6 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
+use futures::future::BoxFuture;
 use metafs_consensus::{KeyFile, ProposeError, RaftRole};
 use metafs_datanodes::Datanodes;
 use metafs_frontend::groups::GroupSource;
@@ -15,17 +17,19 @@ use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESER
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
-    CallId, Caller, ErrorKind, Failure, FsError, Mutation, Op, Reply, RowsError, Settings,
+    CallId, Caller, ErrorKind, FsError, Mutation, Op, Reply, RowsError, Settings,
 };
 use uuid::Uuid;
 
-use crate::handover::Handover;
-use crate::read_wait_queue::ReadWaitQueue;
 use crate::replica::Replica;
+use crate::roles;
 use crate::security::Access;
+use crate::serving::handover::Handover;
+use crate::serving::read_wait_queue::ReadWaitQueue;
+use crate::serving::subtree_removal::{self, Removal, RemovalError, WalkLimiter};
+use crate::serving::{access_times, relay};
+use crate::state::block_ids;
 use crate::state::{ServerState, now_ms};
-use crate::subtree_removal::{self, Removal, RemovalError, WalkLimiter};
-use crate::{access_times, block_ids, relay, roles};
 
 /// The namespace that Raft replicates.
 #[derive(Clone)]
@@ -126,13 +130,6 @@ impl RaftBackend {
         if self.is_salvage { Err(FsError::new(ErrorKind::SafeMode, message)) } else { Ok(()) }
     }
 
-    fn committed<T>(
-        &self,
-        f: impl for<'v> FnOnce(&CommittedView<'v>) -> Result<T, Failure>,
-    ) -> Result<T, Failure> {
-        self.node.view(f)?
-    }
-
     async fn propose(&self, op: Op) -> Result<(), FsError> {
         let unavailable = |error| unavailable(error, Category::Write, self.ha_state());
         self.server.propose(op).await.map_err(unavailable)?.reply.map(drop)
@@ -140,7 +137,7 @@ impl RaftBackend {
 
     /// Returns the block pool that this server has applied.
     fn applied_block_pool(&self) -> Result<Option<BlockPool>, FsError> {
-        self.committed(|view| {
+        <dyn Backend>::applied(self, |view| {
             // An import or a restore may bring the block pool of another cluster.
             view.check_readable()?;
             if view.is_importing() {
@@ -149,7 +146,6 @@ impl RaftBackend {
             }
             Ok(view.block_pool()?)
         })
-        .map_err(client_error)
     }
 }
 
@@ -205,19 +201,7 @@ fn unavailable(error: ProposeError, category: Category, state: Role) -> FsError 
     FsError::new(kind, message)
 }
 
-/// Logs a storage error. The client gets no details, and may retry.
-fn storage_error(error: RowsError) -> FsError {
-    tracing::error!(%error, "cannot read the namespace");
-    FsError::new(ErrorKind::Retriable, "The server cannot read its storage; retry")
-}
-
-pub(crate) fn client_error(failure: Failure) -> FsError {
-    match failure {
-        Failure::Fs(error) => error,
-        Failure::Rows(error) => storage_error(error),
-    }
-}
-
+#[async_trait]
 impl Backend for RaftBackend {
     fn settings(&self) -> Result<Arc<Settings>, FsError> {
         self.check_serving()?;
@@ -226,21 +210,18 @@ impl Backend for RaftBackend {
         })
     }
 
-    async fn query<T, F>(&self, freshness: Freshness, f: F) -> Result<T, FsError>
-    where
-        T: Send,
-        F: for<'a> FnOnce(&CommittedView<'a>) -> Result<T, Failure> + Send,
-    {
-        self.check_serving()?;
-        if freshness == Freshness::Confirmed || self.node.leased_read().is_none() {
-            // Boxed, because most reads do not wait, and each call copies its future.
-            Box::pin(self.wait_until_readable(freshness)).await?;
+    fn read_barrier(&self, freshness: Freshness) -> Option<BoxFuture<'_, Result<(), FsError>>> {
+        if let Err(error) = self.check_serving() {
+            return Some(Box::pin(std::future::ready(Err(error))));
         }
-        self.committed(|view| {
-            view.check_readable()?;
-            f(view)
-        })
-        .map_err(client_error)
+        if freshness != Freshness::Confirmed && self.node.leased_read().is_some() {
+            return None;
+        }
+        Some(Box::pin(self.wait_until_readable(freshness)))
+    }
+
+    fn visit(&self, read: &mut dyn FnMut(&CommittedView<'_>)) -> Result<(), RowsError> {
+        self.node.view(read)
     }
 
     async fn mutate(
@@ -301,16 +282,9 @@ impl Backend for RaftBackend {
         access_times::record(&self.server, &self.node, path).await;
     }
 
-    fn peek<T, F>(&self, f: F) -> Option<T>
-    where
-        F: for<'a> FnOnce(&CommittedView<'a>) -> Result<T, Failure>,
-    {
-        self.committed(f).ok()
-    }
-
     fn space(&self) -> Space {
         let dir = &self.server.config().data_dir;
-        let disk = crate::disk::Space::of(dir).unwrap_or_default();
+        let disk = crate::system::disk::Space::of(dir).unwrap_or_default();
         Space {
             capacity: disk.total,
             used: disk.total.saturating_sub(disk.free),

@@ -6,7 +6,7 @@ use metafs_frontend::Backend as _;
 use metafs_frontend::security::{self, housekeeping};
 use metafs_namespace::{ErrorKind, FsError};
 
-use crate::backend::RaftBackend;
+use crate::serving::backend::RaftBackend;
 
 const PAUSE: Duration = Duration::from_secs(1);
 /// Clients of a new cluster wait for its first keys.

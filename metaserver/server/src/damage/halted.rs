@@ -8,7 +8,7 @@ use metafs_consensus::types::{LogId, Membership};
 use metafs_consensus::{StartError, Volume, continuation};
 use metafs_store::{CacheSizes, Store};
 
-use crate::remains::Remains;
+use crate::damage::remains::Remains;
 
 /// The open volume of a halted server.
 pub struct Halted {

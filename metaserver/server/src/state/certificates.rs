@@ -17,7 +17,7 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::metrics::MetricType;
 
-use crate::security_problems::Finding;
+use crate::state::security_problems::Finding;
 
 /// For how long the wrong certificate of another member stays a problem after the last call.
 const REJECTION_PERIOD: Duration = Duration::from_secs(15);

@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use metafs_namespace::{Op, survey};
 
-use crate::block_ids::leader_term;
 use crate::replica::Replica;
 use crate::state::ServerState;
+use crate::state::block_ids::leader_term;
 
 const INODES_PER_STEP: usize = 20_000;
 /// Pause when there is nothing to do.

@@ -6,22 +6,21 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use axum::Router;
-use metafs_frontend::{Backend as _, Role, Space};
+use metafs_frontend::{Backend, Role, Space};
 use metafs_monitoring::{Addresses, Facts, Source};
 use metafs_namespace::{FsError, Settings};
 use metafs_rpc::RpcMetrics;
 
-use crate::backend::RaftBackend;
 use crate::state::{ServerState, now_ms};
 
 struct Monitored {
-    backend: Arc<RaftBackend>,
+    backend: Arc<dyn Backend>,
     server: Arc<ServerState>,
     rpc: RpcMetrics,
     started_ms: i64,
 }
 
-pub fn router(server: Arc<ServerState>, backend: Arc<RaftBackend>, rpc: RpcMetrics) -> Router {
+pub fn router(server: Arc<ServerState>, backend: Arc<dyn Backend>, rpc: RpcMetrics) -> Router {
     let started_ms = now_ms() - i64::try_from(server.started().elapsed().as_millis()).unwrap_or(0);
     metafs_monitoring::router(Arc::new(Monitored { backend, server, rpc, started_ms }))
 }
@@ -97,6 +96,7 @@ impl Source for Monitored {
         let excess = known.iter().map(|node| datanodes.excess_replicas(&node.registration.uuid));
         Facts {
             addresses: self.addresses(),
+            commit: self.server.commit(),
             role,
             is_secure: backend.security().is_on(),
             started_ms: self.started_ms,

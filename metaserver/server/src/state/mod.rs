@@ -1,5 +1,12 @@
 //! The state that all parts of a server share, and the way to propose commands.
 
+pub(crate) mod block_ids;
+pub(crate) mod certificates;
+pub(crate) mod live_backup;
+pub(crate) mod notice;
+pub(crate) mod peers;
+pub(crate) mod security_problems;
+
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -11,20 +18,20 @@ use metafs_datanodes::Datanodes;
 use metafs_namespace::{Command, Op};
 use tokio_util::sync::CancellationToken;
 
-use crate::block_ids;
-use crate::certificates::Certificates;
+use self::certificates::Certificates;
+use self::live_backup::LiveStatus;
+use self::notice::Notice;
+use self::peers::Peers;
+use self::security_problems::Problems;
 use crate::clock::{Clock, Stamp};
-use crate::halted::Halted;
-use crate::live_backup::LiveStatus;
-use crate::notice::Notice;
-use crate::peers::Peers;
+use crate::damage::halted::Halted;
+use crate::damage::verifier::Verifier;
 use crate::replica::{Applied, Replica};
-use crate::security_problems::Problems;
-use crate::verifier::Verifier;
 
 /// The state of one server.
 pub struct ServerState {
     config: Config,
+    commit: &'static str,
     started: Instant,
     node: OnceLock<Arc<Replica>>,
     stopped: parking_lot::RwLock<Option<String>>,
@@ -45,11 +52,16 @@ pub struct ServerState {
 }
 
 impl ServerState {
-    pub(crate) fn new(config: Config, certificates: Option<Certificates>) -> Self {
+    pub(crate) fn new(
+        config: Config,
+        commit: &'static str,
+        certificates: Option<Certificates>,
+    ) -> Self {
         let tls = certificates.as_ref().map(|certificates| certificates.tls().clone());
         Self {
             peers: Peers::new(KeyFile::new(&config.key_file), tls),
             config,
+            commit,
             started: Instant::now(),
             node: OnceLock::new(),
             stopped: parking_lot::RwLock::new(None),
@@ -70,6 +82,11 @@ impl ServerState {
 
     pub fn config(&self) -> &Config {
         &self.config
+    }
+
+    /// The commit that the program was built from.
+    pub fn commit(&self) -> &'static str {
+        self.commit
     }
 
     /// The time at which the process started.
@@ -139,7 +156,7 @@ impl ServerState {
         Integrity {
             halted: halted.is_some(),
             replaces: set_aside::replaced_node(dir).map(NodeId),
-            set_aside_bytes: crate::disk::usage(&set_aside::directory(dir)),
+            set_aside_bytes: crate::system::disk::usage(&set_aside::directory(dir)),
             healing: self.healing.lock().clone(),
             ..found
         }

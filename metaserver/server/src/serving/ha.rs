@@ -3,14 +3,15 @@
 //! A transition to or from *active* transfers the leadership in Raft. Transitions between
 //! *observer* and *standby* change the replicated settings, through the leader.
 
+use async_trait::async_trait;
 use metafs_admin_api::{Client, ClientError, NodeId, Role, RoleRequest, SafeMode, TransferRequest};
 use metafs_consensus::{ClusterError, RaftRole};
 use metafs_frontend::{Backend as _, HaError, HaService};
 use metafs_namespace::settings::DeclaredRole;
 use metafs_namespace::{ErrorKind, FsError, Op, Settings};
 
-use crate::backend::RaftBackend;
-use crate::notice;
+use crate::serving::backend::RaftBackend;
+use crate::state::notice;
 
 /// What to do for a transition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,6 +74,7 @@ fn forced_role(settings: &Settings, name: &str, role: DeclaredRole) -> Option<De
     (declared != role).then_some(role)
 }
 
+#[async_trait]
 impl HaService for RaftBackend {
     fn not_ready_reason(&self) -> Option<String> {
         match self.ha_state() {

@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 
-use crate::certificates::audit_rejection;
+use crate::state::certificates::audit_rejection;
 
 const LIMITS: HttpLimits = HttpLimits {
     max_header_bytes: 16 << 10,

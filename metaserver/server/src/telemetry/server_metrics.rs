@@ -12,8 +12,8 @@ use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::metrics::MetricType;
 
 use crate::admin::readiness;
-use crate::disk::Space;
 use crate::state::ServerState;
+use crate::system::disk::Space;
 
 /// A follower counts as reachable for so long after an answer.
 const REACHABLE_MS: u64 = 10_000;

@@ -14,9 +14,9 @@ use metafs_admin_api::TrashStatus;
 
 use self::checkpoints::Schedule;
 use self::round::Trashes;
-use crate::block_ids::leader_term;
 use crate::replica::Replica;
 use crate::state::ServerState;
+use crate::state::block_ids::leader_term;
 
 /// The longest time until the task notices new settings or a new role.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

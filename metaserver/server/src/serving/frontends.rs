@@ -7,17 +7,18 @@ use metafs_frontend::Connections;
 use metafs_rpc::{RpcMetrics, RpcServer};
 use metafs_webhdfs::{Encryption, WebHdfsServer, WebMetrics, serve_with};
 
-use crate::backend::RaftBackend;
-use crate::listen::listen_for;
-use crate::read_wait_queue::{ObserverMetrics, ReadWaitQueue};
+use crate::leader::token_housekeeping;
+use crate::lifecycle::run_error::RunError;
+use crate::lifecycle::shutdown::Frontends;
 use crate::replica::Replica;
-use crate::run_error::RunError;
 use crate::security::Access;
-use crate::shutdown::Frontends;
+use crate::serving::backend::RaftBackend;
+use crate::serving::monitoring;
+use crate::serving::read_wait_queue::{ObserverMetrics, ReadWaitQueue};
+use crate::serving::web_page::PageHost;
 use crate::state::ServerState;
-use crate::tasks::Tasks;
-use crate::web_page::PageHost;
-use crate::{monitoring, token_housekeeping};
+use crate::system::listen::listen_for;
+use crate::system::tasks::Tasks;
 
 /// What the frontends need in the background goes to `tasks`.
 pub(crate) fn open_frontends(

@@ -15,9 +15,9 @@ use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::TablestoreMode;
 use metafs_namespace::{Op, RowsError, View};
 
-use crate::block_ids::leader_term;
 use crate::replica::Replica;
 use crate::state::ServerState;
+use crate::state::block_ids::leader_term;
 
 /// Pause when there is nothing to do.
 const IDLE_PAUSE: Duration = Duration::from_millis(200);

@@ -9,8 +9,8 @@ use metafs_consensus::ClusterError;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::peers::Peers;
 use crate::replica::Replica;
+use crate::state::peers::Peers;
 
 /// Time in which a client that the successor has sent away reaches the leader.
 const PERIOD: Duration = Duration::from_millis(100);

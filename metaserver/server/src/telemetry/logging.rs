@@ -22,7 +22,7 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Registry, fmt, reload};
 
-use crate::log_writer::{FlushGuard, LogWriter};
+use crate::telemetry::log_writer::{FlushGuard, LogWriter};
 
 /// Why logging cannot start.
 #[derive(Debug, thiserror::Error)]

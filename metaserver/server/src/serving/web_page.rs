@@ -7,16 +7,22 @@ use metafs_admin_api::{Role, Status};
 use metafs_config::TlsMode;
 use metafs_datanodes::Datanodes;
 use metafs_frontend::groups::GroupSource;
-use metafs_frontend::{Backend, Freshness, Security};
+use metafs_frontend::{Backend, Freshness, Security, client_error};
 use metafs_namespace::{Caller, FsError, Mutation, Reply, Rows, Settings, View};
 use metafs_tls::Tls;
 use metafs_web_page::{Credentials, Host, Leader, Scan};
 
 use crate::admin::server_status;
-use crate::backend::{RaftBackend, client_error};
-use crate::certificates::Certificates;
+use crate::serving::backend::RaftBackend;
+use crate::state::certificates::Certificates;
 
 pub(crate) struct PageHost(pub Arc<RaftBackend>);
+
+impl PageHost {
+    fn backend(&self) -> &dyn Backend {
+        &*self.0
+    }
+}
 
 impl Host for PageHost {
     fn settings(&self) -> Result<Arc<Settings>, FsError> {
@@ -62,7 +68,7 @@ impl Host for PageHost {
     }
 
     fn is_in_safe_mode(&self) -> bool {
-        self.0.peek(|view| Ok(view.is_in_safe_mode()?)).unwrap_or(false)
+        self.backend().peek(|view| Ok(view.is_in_safe_mode()?)).unwrap_or(false)
     }
 
     fn datanodes(&self) -> &Datanodes {
@@ -80,7 +86,7 @@ impl Host for PageHost {
     }
 
     fn catch_up(&self) -> BoxFuture<'_, Result<(), FsError>> {
-        Box::pin(self.0.query(Freshness::Relayed, |_| Ok(())))
+        Box::pin(self.backend().catch_up(Freshness::Relayed))
     }
 
     fn mutate<'a>(
@@ -88,7 +94,7 @@ impl Host for PageHost {
         caller: &'a Caller,
         mutation: Mutation,
     ) -> BoxFuture<'a, Result<Reply, FsError>> {
-        Box::pin(self.0.mutate_or_relay(caller, mutation))
+        self.0.mutate_or_relay(caller, mutation)
     }
 
     fn scan(&self, scan: Scan<'_>) -> Result<(), FsError> {

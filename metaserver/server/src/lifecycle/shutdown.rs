@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use metafs_consensus::RaftRole;
 use tokio_util::sync::CancellationToken;
 
 use crate::replica::Replica;
+use crate::roles;
 use crate::state::ServerState;
-use crate::tasks::Tasks;
-use crate::{notice, roles};
+use crate::state::notice;
+use crate::system::tasks::Tasks;
 
 /// How long a former leader accepts connections. It has just named itself in redirects, and as the
 /// location of inline files.
@@ -23,8 +25,8 @@ pub(crate) struct Frontends {
 
 impl Frontends {
     /// Resolves when a frontend must close.
-    pub(crate) fn closing(&self) -> impl Future<Output = ()> + use<> {
-        self.closing.clone().cancelled_owned()
+    pub(crate) fn closing(&self) -> BoxFuture<'static, ()> {
+        Box::pin(self.closing.clone().cancelled_owned())
     }
 
     /// Accepts no more connections, and waits for the requests in progress.

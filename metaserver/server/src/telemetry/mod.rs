@@ -1,0 +1,8 @@
+//! Logs, probes and metrics.
+
+pub(crate) mod datanode_metrics;
+pub mod health;
+pub(crate) mod log_writer;
+pub mod logging;
+pub(crate) mod server_metrics;
+pub(crate) mod verifier_metrics;
