@@ -16,9 +16,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.2.0
+    helm.sh/chart: metafs-operator-0.3.0
 ---
 # Source: metafs-operator/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -4083,9 +4083,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.2.0
+    helm.sh/chart: metafs-operator-0.3.0
 rules:
   # The operator reads the resource, sets its finalizer and annotations, and writes its status.
   - apiGroups: [metafs.dev]
@@ -4157,9 +4157,9 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.2.0
+    helm.sh/chart: metafs-operator-0.3.0
 rules:
   - apiGroups: [metafs.dev]
     resources: [metadataclusters, metadataclusters/scale]
@@ -4174,9 +4174,9 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.2.0
+    helm.sh/chart: metafs-operator-0.3.0
 rules:
   - apiGroups: [metafs.dev]
     resources: [metadataclusters, metadataclusters/status]
@@ -4190,9 +4190,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.2.0
+    helm.sh/chart: metafs-operator-0.3.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -4212,9 +4212,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.2.0
+    helm.sh/chart: metafs-operator-0.3.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -4229,9 +4229,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.2.0
+    helm.sh/chart: metafs-operator-0.3.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -4250,9 +4250,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.2.0
+    helm.sh/chart: metafs-operator-0.3.0
 spec:
   replicas: 1
   selector:
@@ -4264,9 +4264,9 @@ spec:
       labels:
         app.kubernetes.io/name: metafs-operator
         app.kubernetes.io/instance: metafs-operator
-        app.kubernetes.io/version: "0.2.0"
+        app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: metafs-operator-0.2.0
+        helm.sh/chart: metafs-operator-0.3.0
     spec:
       serviceAccountName: metafs-operator
       securityContext:
