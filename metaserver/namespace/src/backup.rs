@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::admission::Admission;
 use crate::error::{ErrorKind, FsError, RowsError};
-use crate::keys::{self, table};
+use crate::keys;
+pub use crate::keys::is_backed_up;
 use crate::rows::{Rows, read_row};
 use crate::settings::{BackupMode, OnRecovered, Settings};
 
@@ -69,32 +70,6 @@ pub struct UploadProgress {
     pub epoch: u64,
     /// Log index.
     pub index: u64,
-}
-
-/// Tags of the tables that are backed up, sorted.
-///
-/// Leases are not among them. A restore creates new ones for the open files.
-pub const BACKED_UP_TABLES: [u8; 9] = [
-    table::DENTRY,
-    table::INODE,
-    table::XATTR,
-    table::CONTENT,
-    table::REAP,
-    table::ACL,
-    table::BLOCK,
-    table::BLOCK_OWNER,
-    table::KEPT,
-];
-
-/// Whether the backup contains the row: those of [`BACKED_UP_TABLES`], and
-/// [`crate::View::block_pool_rows`], which precede them.
-pub fn is_backed_up(key: &[u8]) -> bool {
-    match key.first() {
-        Some(&table::META) => {
-            keys::block_pool_prefixes().iter().any(|prefix| key.starts_with(prefix))
-        }
-        tag => tag.is_some_and(|tag| BACKED_UP_TABLES.contains(tag)),
-    }
 }
 
 /// Returns the mode in force.

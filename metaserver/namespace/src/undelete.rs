@@ -11,7 +11,6 @@ use metafs_format::Format;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{FsError, RowsError};
-use crate::features::UNDELETE;
 use crate::inode::{Kind, MAX_NUMBER, Usage};
 use crate::keys;
 use crate::path;
@@ -171,12 +170,6 @@ pub(crate) fn check_row(
     value: Option<&Bytes>,
 ) -> Result<(), RowsError> {
     let invalid = |reason: &str| Err(keys::corrupt(key, reason.into()));
-    if !format.has(UNDELETE) {
-        return invalid("unknown table");
-    }
-    if key.len() != keys::KEPT_TOTALS_KEY.len() {
-        return invalid("key length");
-    }
     let Some(value) = value else { return Ok(()) };
     if key == keys::KEPT_TOTALS_KEY {
         let totals: KeptTotals = keys::decode_in(format, key, value)?;

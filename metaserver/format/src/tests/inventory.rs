@@ -69,8 +69,8 @@ fn describe(item: &Item) -> Vec<String> {
             let format = feature.split(['{', ',', '}']).find(|part| part.starts_with("format:"));
             vec![format!("{} needs {}", item.ident, format.unwrap().trim_start_matches("format:"))]
         }
-        // These two grow with the tables, which have lines of their own.
-        Item::Const(item) if item.ident == "LAST" || item.ident == "BACKED_UP_TABLES" => Vec::new(),
+        // It grows with the tables, which have lines of their own.
+        Item::Const(item) if item.ident == "LAST" => Vec::new(),
         // Bytes are tags and keys.
         Item::Const(item) if text(&item.ty).contains("u8") => {
             vec![format!("{} = {}", item.ident, text(&item.expr))]
@@ -81,6 +81,13 @@ fn describe(item: &Item) -> Vec<String> {
             let (name, tail) = (parts.next().unwrap(), parts.next().unwrap_or_default());
             let fields = tail.split_terminator(',');
             fields.map(|field| format!("{name} tail {}", field.trim())).collect()
+        }
+        Item::Macro(item) if item.mac.path.is_ident("kinds") => {
+            let all = item.mac.tokens.to_string();
+            let words: Vec<_> = all.split([' ', ',']).collect();
+            let is_key = |word: &str| word.starts_with("0x") || word.starts_with("b\"");
+            let keys = words.windows(3).filter(|words| words[1] == "=" && is_key(words[2]));
+            keys.map(|words| words.join(" ")).collect()
         }
         Item::Mod(item) if !attributes(&item.attrs, "cfg").contains("test") => {
             item.content.iter().flat_map(|(_, items)| items).flat_map(describe).collect()

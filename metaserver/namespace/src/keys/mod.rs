@@ -6,6 +6,8 @@
 //!
 //! A change of a format needs a new format version. The tests contain the expected bytes.
 
+mod decode;
+mod kinds;
 #[cfg(test)]
 mod tests;
 
@@ -13,6 +15,8 @@ use bytes::Bytes;
 use metafs_format::{Form, Format};
 use xxhash_rust::xxh3::xxh3_128;
 
+pub(crate) use self::decode::{Origin, Row};
+pub use self::kinds::*;
 use crate::caller::CallId;
 use crate::error::RowsError;
 use crate::xattr::{XAttrName, XAttrNamespace};
@@ -23,99 +27,14 @@ pub const FORMAT_VERSION: u8 = 1;
 /// A buffer of this size holds most encoded values.
 const USUAL_VALUE: usize = 96;
 
-/// Tags of the tables: the first byte of each key.
-pub mod table {
-    /// State, settings, retry cache, tokens and backup; not in the checksum.
-    pub const META: u8 = 0x00;
-    /// (parent, name) -> dentry.
-    pub const DENTRY: u8 = 0x01;
-    /// id -> inode.
-    pub const INODE: u8 = 0x02;
-    /// (id, namespace, name) -> xattr value.
-    pub const XATTR: u8 = 0x03;
-    /// id -> a file's content; only for files that are not empty.
-    pub const CONTENT: u8 = 0x04;
-    /// holder -> lease.
-    pub const LEASE: u8 = 0x05;
-    /// (holder, id) -> nothing: the open files of a holder.
-    pub const LEASE_FILE: u8 = 0x06;
-    /// id -> the last removed name: the reap queue, with the roots of deleted trees.
-    pub const REAP: u8 = 0x07;
-    /// (time of the last renewal, holder) -> nothing.
-    pub const LEASE_TIME: u8 = 0x08;
-    /// id -> the entries of a large ACL; small ones are part of the inode.
-    pub const ACL: u8 = 0x09;
-    /// (id, index) -> a block of a file on DataNodes.
-    pub const BLOCK: u8 = 0x0A;
-    /// block id -> the block's file, and its index there.
-    pub const BLOCK_OWNER: u8 = 0x0B;
-    /// id of a deletion -> its record; see [`crate::undelete`].
-    pub const KEPT: u8 = 0x0C;
-    /// The last tag of the namespace.
-    pub const LAST: u8 = KEPT;
-    /// The first tag for the crate that stores the rows.
-    pub const STORAGE: u8 = 0xF0;
-}
-
-/// Key of [`crate::state::State`].
-pub const STATE_KEY: &[u8] = b"\x00state";
-/// Key of the replicated settings.
-pub const SETTINGS_KEY: &[u8] = b"\x00settings";
-/// Key of [`crate::backup::RestoreState`].
-pub const RESTORE_KEY: &[u8] = b"\x00recovery";
-/// Key of [`crate::backup::UploadProgress`].
-pub const UPLOAD_KEY: &[u8] = b"\x00uploaded";
-/// Key of [`crate::blocks::BlockPool`].
-///
-/// It is not in the checksum, but in exports and in the backup: DataNodes only serve a cluster that
-/// has the identity of their blocks.
-pub const BLOCK_POOL_KEY: &[u8] = b"\x00blocks";
-/// Key of the list of [`crate::block_ids::Jump`], in ascending order.
-///
-/// It is apart from the block pool, which is read for every located block.
-pub const JUMPS_KEY: &[u8] = b"\x00jumps";
-/// Prefix of the keys of [`cut_back`].
-pub(crate) const CUT_BACK_PREFIX: &[u8] = b"\x00cut";
-/// Key of [`crate::settings::DatanodeSettings`].
-pub const DATANODES_KEY: &[u8] = b"\x00datanodes";
-/// Key of a row that exists while an administrator has turned safe mode on.
-pub const SAFE_MODE_KEY: &[u8] = b"\x00safemode";
-/// Prefix of the keys of the marks of directories; see [`crate::differences`].
-pub const DIFFERENCES_PREFIX: &[u8] = b"\x00differences";
-/// Key of the position of the [`crate::survey`].
-pub const SURVEY_KEY: &[u8] = b"\x00survey";
-/// Key of a row that exists if the trash is emptied by default; see [`crate::View::empties_trash`].
-pub(crate) const TRASH_KEY: &[u8] = b"\x00trash";
-/// Key of the start time of a rolling upgrade, while one is in progress.
-pub(crate) const ROLLING_UPGRADE_KEY: &[u8] = b"\x00rollingupgrade";
-/// Key of the sealed [`crate::token_keys::Keys`].
-pub const SEALED_KEYS_KEY: &[u8] = b"\x00sealed";
-/// Prefix of the keys of [`token`].
-const TOKEN_PREFIX: &[u8] = b"\x00tokenid";
-/// Prefix of the keys of [`token_expiry`].
-pub(crate) const TOKEN_EXPIRY_PREFIX: &[u8] = b"\x00tokenexpiry";
-/// Prefix of the keys of [`token_count`].
-const TOKEN_COUNT_PREFIX: &[u8] = b"\x00tokencount";
-/// Prefix of the keys of the retry cache.
-pub const RETRY_PREFIX: &[u8] = b"\x00retry";
 /// Key of [`crate::undelete::KeptTotals`]: that of a [`deletion`] with the id 0.
 pub const KEPT_TOTALS_KEY: &[u8] = &[table::KEPT, 0, 0, 0, 0, 0, 0, 0, 0];
 /// Value of rows whose key contains all information.
 pub(crate) const PRESENT: Bytes = Bytes::from_static(&[FORMAT_VERSION]);
 
-/// Prefixes of the rows of [`table::META`] that exports and backups contain, in order.
-pub(crate) fn block_pool_prefixes() -> [&'static [u8]; 4] {
-    [BLOCK_POOL_KEY, CUT_BACK_PREFIX, JUMPS_KEY, ROLLING_UPGRADE_KEY]
-}
-
 /// Key of a directory's mark; see [`crate::differences`].
 pub(crate) fn differences(directory: u64) -> Vec<u8> {
     [DIFFERENCES_PREFIX, &directory.to_be_bytes()].concat()
-}
-
-/// Whether it is a key of [`cut_back`].
-pub(crate) fn is_cut_back(key: &[u8]) -> bool {
-    key.strip_prefix(CUT_BACK_PREFIX).is_some_and(|id| id.len() == 8)
 }
 
 /// Key of a row that exists if a block was cut back; see [`crate::View::is_cut_back`].
@@ -388,22 +307,7 @@ pub(crate) fn raw_body<'v>(key: &[u8], value: &'v [u8]) -> Result<&'v [u8], Rows
 /// The error for a corrupt row.
 pub(crate) fn corrupt(key: &[u8], reason: String) -> RowsError {
     RowsError::Corrupt {
-        table: match key.first().copied() {
-            Some(table::META) => "meta",
-            Some(table::DENTRY) => "dentry",
-            Some(table::INODE) => "inode",
-            Some(table::XATTR) => "xattr",
-            Some(table::CONTENT) => "content",
-            Some(table::LEASE) => "lease",
-            Some(table::LEASE_FILE) => "lease file",
-            Some(table::REAP) => "reap queue",
-            Some(table::LEASE_TIME) => "lease time",
-            Some(table::ACL) => "acl",
-            Some(table::BLOCK) => "block",
-            Some(table::BLOCK_OWNER) => "block owner",
-            Some(table::KEPT) => "kept",
-            _ => "unknown",
-        },
+        table: Kind::of(key).map_or("unknown", |kind| kind.name),
         key: key.iter().map(|b| format!("{b:02x}")).collect(),
         reason,
     }
@@ -412,12 +316,6 @@ pub(crate) fn corrupt(key: &[u8], reason: String) -> RowsError {
 /// The error for a directory entry whose inode does not exist.
 pub(crate) fn dangling(parent: u64, name: &[u8], child: u64) -> RowsError {
     corrupt(&dentry(parent, name), format!("its inode {child} is missing"))
-}
-
-/// Whether checksum and exports cover the row's table.
-#[inline]
-pub fn is_covered(key: &[u8]) -> bool {
-    matches!(key.first(), Some(&tag) if tag > table::META && tag <= table::LAST)
 }
 
 /// Computes a row's part of the checksum. Callers reuse `scratch` to save allocations.

@@ -5,39 +5,24 @@
 //! The block pool of the export replaces that of the cluster. So the DataNodes that have the blocks
 //! of the imported files can register. Those that registered before the import cannot any more.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use metafs_format::{Feature, Format};
 
 use super::fail;
-use crate::acl::AclEntry;
 use crate::batch::Batch;
-use crate::block_ids::Jump;
-use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::ImportChunk;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
-use crate::features::{BLOCK_FLOOR, CUT_BACK, EMPTY_TRASH, LARGE_ACL_IN_INODE, ROLLING_UPGRADE};
-use crate::inode::{Dentry, Inode, ROOT};
-use crate::keys::{self, row_hash, table};
+use crate::features::{EMPTY_TRASH, LARGE_ACL_IN_INODE};
+use crate::inode::{Inode, ROOT};
+use crate::keys::{self, Origin, Row, row_hash, table};
 use crate::reply::Reply;
 use crate::resolve::not_formed;
 use crate::rows::Rows;
-use crate::state::{ImportProgress, Lease};
-use crate::undelete;
+use crate::state::ImportProgress;
 
-/// A row of an export. Inodes and directory entries are decoded for the overlay.
-enum Row {
-    Inode(Arc<Inode>),
-    Dentry(u64, Vec<u8>, Dentry),
-    Raw,
-}
-
-impl Row {
-    fn needs(&self) -> Option<Feature> {
-        let Self::Inode(inode) = self else { return None };
-        inode.acl.as_ref()?.is_large_in_inode().then_some(LARGE_ACL_IN_INODE)
-    }
+fn needs(row: &Row) -> Option<Feature> {
+    let Row::Inode(_, Some(inode)) = row else { return None };
+    inode.acl.as_ref()?.is_large_in_inode().then_some(LARGE_ACL_IN_INODE)
 }
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
@@ -66,7 +51,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         let rows = check_rows(self.state.format, &progress.last_key, &chunk.rows)?;
         if !self.in_format_1 {
-            self.state.format.require(rows.iter().find_map(Row::needs)).map_err(FsError::from)?;
+            self.state.format.require(rows.iter().find_map(needs)).map_err(FsError::from)?;
         }
         if let Some(expected) = chunk.finish {
             let checksum = self.checksum_with(&chunk.rows)?;
@@ -120,24 +105,19 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     fn import_row(&mut self, row: Row, key: &Bytes, value: &Bytes) -> Result<(), RowsError> {
         match row {
-            Row::Inode(inode) => {
-                let id = inode.id;
+            Row::Inode(id, inode) => {
                 self.state.next_inode = self.state.next_inode.max(id + 1);
-                return self.overlay.set_inode(id, Some(inode));
+                return self.overlay.set_inode(id, inode);
             }
-            Row::Dentry(parent, name, entry) => {
-                return self.overlay.set_dentry(parent, &name, Some(entry));
+            Row::Dentry(parent, entry) => {
+                return self.overlay.set_dentry(parent, keys::dentry_name(key), entry);
             }
-            Row::Raw => {}
-        }
-        match key.first() {
-            Some(&table::LEASE_FILE) => self.state.open_files += 1,
-            Some(&table::REAP) => {
-                let id = keys::trailing_id(key).unwrap_or_default();
+            Row::Reap(id) => {
                 self.state.reap_roots += 1;
                 self.state.reap_from = self.state.reap_from.min(id);
             }
-            _ => {}
+            Row::Raw if key.first() == Some(&table::LEASE_FILE) => self.state.open_files += 1,
+            Row::Raw => {}
         }
         self.overlay.set_raw(key, Some(value.clone()))
     }
@@ -175,95 +155,10 @@ fn check_rows(
             return fail(ErrorKind::Io, message);
         }
         last = key;
-        match decode_row(format, key, value) {
+        match Row::decode(Origin::Export, format, key, Some(value)) {
             Ok(row) => decoded.push(row),
             Err(error) => return fail(ErrorKind::Io, format!("Invalid import: {error}")),
         }
     }
     Ok(decoded)
-}
-
-fn decode_row(format: Format, key: &Bytes, value: &Bytes) -> Result<Row, RowsError> {
-    let invalid = |reason: &str| keys::corrupt(key, reason.into());
-    let exact = |encoded: Bytes| match encoded == *value {
-        true => Ok(()),
-        false => Err(invalid("not encoded as this version does")),
-    };
-    let id = |key: &[u8]| match key.len() {
-        9 => keys::trailing_id(key).ok_or_else(|| invalid("no id")),
-        _ => Err(invalid("key length")),
-    };
-    match key.first().copied() {
-        Some(table::INODE) => {
-            let inode: Inode = keys::decode_in(format, key, value)?;
-            exact(keys::encode(&inode)?)?;
-            if inode.id != id(key)? {
-                return Err(invalid("another inode's id"));
-            }
-            if !inode.is_plausible() {
-                return Err(invalid("a number that is too large"));
-            }
-            return Ok(Row::Inode(Arc::new(inode)));
-        }
-        Some(table::DENTRY) => {
-            let entry: Dentry = keys::decode_in(format, key, value)?;
-            exact(keys::encode(&entry)?)?;
-            let parent = key.get(1..9).and_then(keys::trailing_id);
-            let name = keys::dentry_name(key);
-            if name.is_empty() {
-                return Err(invalid("no name"));
-            }
-            let parent = parent.ok_or_else(|| invalid("no parent"))?;
-            return Ok(Row::Dentry(parent, name.to_vec(), entry));
-        }
-        Some(table::XATTR) => {
-            keys::decode_raw(key, value)?;
-            keys::xattr_name(key).ok_or_else(|| invalid("no name"))?;
-        }
-        Some(table::CONTENT) => {
-            id(key)?;
-            keys::decode_raw(key, value)?;
-        }
-        Some(table::LEASE) => {
-            let lease: Lease = keys::decode_in(format, key, value)?;
-            exact(keys::encode(&lease)?)?;
-        }
-        Some(table::LEASE_FILE) => exact(keys::PRESENT)?,
-        Some(table::LEASE_TIME) => {
-            exact(keys::PRESENT)?;
-            keys::lease_time_parts(key).ok_or_else(|| invalid("no time"))?;
-        }
-        Some(table::REAP) => {
-            id(key)?;
-            keys::decode_raw(key, value)?;
-        }
-        Some(table::ACL) => {
-            id(key)?;
-            let entries: Vec<AclEntry> = keys::decode_in(format, key, value)?;
-            exact(keys::encode(&entries)?)?;
-        }
-        Some(table::BLOCK) if key.len() == 13 => {
-            let block: FileBlock = keys::decode_in(format, key, value)?;
-            exact(keys::encode(&block)?)?;
-        }
-        Some(table::BLOCK_OWNER) => {
-            id(key)?;
-            let owner: BlockOwner = keys::decode_in(format, key, value)?;
-            exact(keys::encode(&owner)?)?;
-        }
-        Some(table::KEPT) => undelete::check_row(format, key, Some(value))?,
-        _ if **key == *keys::ROLLING_UPGRADE_KEY && format.has(ROLLING_UPGRADE) => {
-            exact(keys::encode(&keys::decode::<u64>(key, value)?)?)?;
-        }
-        _ if keys::is_cut_back(key) && format.has(CUT_BACK) => exact(keys::PRESENT)?,
-        _ if **key == *keys::JUMPS_KEY && format.has(BLOCK_FLOOR) => {
-            exact(keys::encode(&keys::decode::<Vec<Jump>>(key, value)?)?)?;
-        }
-        _ if **key == *keys::BLOCK_POOL_KEY => {
-            let pool: BlockPool = keys::decode_in(format, key, value)?;
-            exact(keys::encode(&pool)?)?;
-        }
-        _ => return Err(invalid("unknown table")),
-    }
-    Ok(Row::Raw)
 }

@@ -6,7 +6,8 @@
 //! hard limit if their holders do not renew them.
 //!
 //! The restored cluster has the block pool of the former one, so that DataNodes serve it. Blocks
-//! that clients wrote after the last upload belong to no file; see [`BlockPool::gaps`].
+//! that clients wrote after the last upload belong to no file; see
+//! [`crate::blocks::BlockPool::gaps`].
 
 use std::sync::Arc;
 
@@ -14,18 +15,15 @@ use bytes::Bytes;
 use metafs_format::Format;
 
 use super::fail;
-use crate::acl::AclEntry;
 use crate::admission::Admission;
 use crate::backup::{self, BackupTotals, RestorePhase, RestoreState, UploadProgress};
 use crate::batch::Batch;
-use crate::block_ids::Jump;
-use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::checksum::{RowEncoder, append_raw};
 use crate::command::{RestoreAction, RestoreStep};
 use crate::error::{ErrorKind, Failure, RowsError};
-use crate::features::{BLOCK_FLOOR, CUT_BACK, LARGE_ACL_IN_INODE, ROLLING_UPGRADE};
-use crate::inode::{Dentry, Inode, MAX_NUMBER, ROOT};
-use crate::keys::{self, table};
+use crate::features::LARGE_ACL_IN_INODE;
+use crate::inode::{Inode, MAX_NUMBER, ROOT};
+use crate::keys::{self, Origin, Row};
 use crate::reply::Reply;
 use crate::resolve::not_formed;
 use crate::rows::Rows;
@@ -247,7 +245,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     fn copy_rows(&mut self, rows: &[(Bytes, Bytes)]) -> Result<(), Failure> {
         let (mut copied, mut others) = (RowEncoder::new(rows.len(), false), Vec::new());
         for (key, value) in rows {
-            let row = decode(self.state.format, key, Some(value)).or_else(invalid_backup)?;
+            let row = decode(self.state.format, key, Some(value))?;
             let is_plain = match &row {
                 Row::Inode(id, Some(inode)) => {
                     *id != ROOT && inode.file().is_none_or(|file| file.lease.is_none())
@@ -402,95 +400,18 @@ fn new_restore(started_ms: i64) -> RestoreState {
     }
 }
 
-/// A row of the backup. Inodes and directory entries are decoded for the overlay.
-enum Row {
-    Inode(u64, Option<Arc<Inode>>),
-    Dentry(u64, Option<Dentry>),
-    Reap(u64),
-    Raw,
-}
-
 fn decode_all<'r>(
     format: Format,
     rows: impl Iterator<Item = (&'r Bytes, Option<&'r Bytes>)>,
 ) -> Result<Vec<Row>, Failure> {
     let mut decoded = Vec::with_capacity(rows.size_hint().0);
     for (key, value) in rows {
-        decoded.push(decode(format, key, value).or_else(invalid_backup)?);
+        decoded.push(decode(format, key, value)?);
     }
     Ok(decoded)
 }
 
-fn invalid_backup(error: RowsError) -> Result<Row, Failure> {
-    fail(ErrorKind::Io, format!("Invalid backup: {error}"))
-}
-
-fn decode(format: Format, key: &Bytes, value: Option<&Bytes>) -> Result<Row, RowsError> {
-    let invalid = |reason: &str| keys::corrupt(key, reason.into());
-    let id = || match key.len() {
-        9 => keys::trailing_id(key).ok_or_else(|| invalid("no id")),
-        _ => Err(invalid("key length")),
-    };
-    if let Some(value) = value {
-        keys::raw_body(key, value)?;
-    }
-    match key.first().copied() {
-        Some(table::INODE) => {
-            let id = id()?;
-            let inode: Option<Inode> =
-                value.map(|value| keys::decode_in(format, key, value)).transpose()?;
-            if inode.as_ref().is_some_and(|inode| inode.id != id) {
-                return Err(invalid("another inode's id"));
-            }
-            if inode.as_ref().is_some_and(|inode| !inode.is_plausible()) {
-                return Err(invalid("a number that is too large"));
-            }
-            Ok(Row::Inode(id, inode.map(Arc::new)))
-        }
-        Some(table::DENTRY) => {
-            let parent = key.get(1..9).and_then(keys::trailing_id);
-            let parent = parent.ok_or_else(|| invalid("no parent"))?;
-            let name = keys::dentry_name(key);
-            if name.is_empty() {
-                return Err(invalid("no name"));
-            }
-            let entry = value.map(|value| keys::decode_in(format, key, value)).transpose()?;
-            Ok(Row::Dentry(parent, entry))
-        }
-        Some(table::REAP) => Ok(Row::Reap(id()?)),
-        Some(table::KEPT) => crate::undelete::check_row(format, key, value).map(|()| Row::Raw),
-        Some(table::CONTENT) => id().map(|_| Row::Raw),
-        Some(table::ACL) => {
-            id()?;
-            value.map(|value| keys::decode_in::<Vec<AclEntry>>(format, key, value)).transpose()?;
-            Ok(Row::Raw)
-        }
-        Some(table::XATTR) => match keys::xattr_name(key) {
-            Some(_) => Ok(Row::Raw),
-            None => Err(invalid("no name")),
-        },
-        Some(table::BLOCK) if key.len() == 13 => {
-            value.map(|value| keys::decode_in::<FileBlock>(format, key, value)).transpose()?;
-            Ok(Row::Raw)
-        }
-        Some(table::BLOCK_OWNER) => {
-            id()?;
-            value.map(|value| keys::decode_in::<BlockOwner>(format, key, value)).transpose()?;
-            Ok(Row::Raw)
-        }
-        _ if **key == *keys::ROLLING_UPGRADE_KEY && format.has(ROLLING_UPGRADE) => {
-            value.map(|value| keys::decode::<u64>(key, value)).transpose()?;
-            Ok(Row::Raw)
-        }
-        _ if keys::is_cut_back(key) && format.has(CUT_BACK) => Ok(Row::Raw),
-        _ if **key == *keys::JUMPS_KEY && format.has(BLOCK_FLOOR) => {
-            value.map(|value| keys::decode::<Vec<Jump>>(key, value)).transpose()?;
-            Ok(Row::Raw)
-        }
-        _ if **key == *keys::BLOCK_POOL_KEY => {
-            value.map(|value| keys::decode_in::<BlockPool>(format, key, value)).transpose()?;
-            Ok(Row::Raw)
-        }
-        _ => Err(invalid("unknown table")),
-    }
+fn decode(format: Format, key: &Bytes, value: Option<&Bytes>) -> Result<Row, Failure> {
+    Row::decode(Origin::Backup, format, key, value)
+        .or_else(|error| fail(ErrorKind::Io, format!("Invalid backup: {error}")))
 }

@@ -126,7 +126,7 @@ impl Snapshot for ReplicaSnapshot<'_> {
             }
         }
         let first = after.and_then(|key| key.first().copied()).unwrap_or_default();
-        for tag in backup::BACKED_UP_TABLES.into_iter().filter(|tag| *tag >= first) {
+        for tag in keys::backed_up_tables().filter(|tag| *tag >= first) {
             let from = match after {
                 Some(key) if tag == first => Bound::Excluded(key),
                 _ => Bound::Unbounded,

@@ -1,0 +1,153 @@
+//! Decodes and checks the rows that come from an export or a backup.
+//!
+//! What is accepted here is a replicated rule.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use metafs_format::{Form, Format};
+
+use super::kinds::{Kind, Scope};
+use crate::blocks::FileBlock;
+use crate::error::RowsError;
+use crate::inode::{Dentry, Inode};
+use crate::{keys, undelete};
+
+/// Where a row comes from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Origin {
+    /// Its values must be encoded exactly as this version does.
+    Export,
+    Backup,
+}
+
+/// A checked row. Inodes and directory entries are decoded for the overlay. `None`: it is deleted.
+pub(crate) enum Row {
+    Inode(u64, Option<Arc<Inode>>),
+    /// With the id of the parent.
+    Dentry(u64, Option<Dentry>),
+    Reap(u64),
+    Raw,
+}
+
+impl Row {
+    /// Decodes a row for a cluster of this format.
+    pub fn decode(origin: Origin, format: Format, key: &[u8], value: Option<&Bytes>) -> Decoded {
+        let unknown = || keys::corrupt(key, "unknown table".into());
+        let kind = Kind::of(key).filter(|kind| kind.needs.iter().all(|new| format.has(*new)));
+        let kind = kind.ok_or_else(unknown)?;
+        let decoder = match (kind.scope, origin) {
+            (Scope::Backup(decoder), _) | (Scope::Export(decoder), Origin::Export) => decoder,
+            (Scope::Export(_), Origin::Backup) | (Scope::Cluster, _) => return Err(unknown()),
+        };
+        if let Some(value) = value {
+            keys::raw_body(key, value)?;
+        }
+        decoder(&Input { origin, format, key, rest: &key[kind.prefix.len()..], value })
+    }
+}
+
+type Decoded = Result<Row, RowsError>;
+pub(super) type Decoder = fn(&Input<'_>) -> Decoded;
+
+pub(super) struct Input<'a> {
+    origin: Origin,
+    format: Format,
+    key: &'a [u8],
+    /// The key without the prefix of its kind.
+    rest: &'a [u8],
+    value: Option<&'a Bytes>,
+}
+
+impl Input<'_> {
+    fn ensure(&self, holds: bool, otherwise: &str) -> Result<(), RowsError> {
+        if holds { Ok(()) } else { Err(keys::corrupt(self.key, otherwise.into())) }
+    }
+
+    fn id(&self) -> Result<u64, RowsError> {
+        let id = self.rest.try_into().map(u64::from_be_bytes);
+        id.map_err(|_| keys::corrupt(self.key, "key length".into()))
+    }
+
+    fn form<T: Form>(&self) -> Result<Option<T>, RowsError> {
+        let Some(value) = self.value else { return Ok(None) };
+        let decoded = keys::decode_in(self.format, self.key, value)?;
+        self.check_exact(|| keys::encode(&decoded))?;
+        Ok(Some(decoded))
+    }
+
+    fn check_exact(&self, encode: impl Fn() -> Result<Bytes, RowsError>) -> Result<(), RowsError> {
+        let is_accepted = self.origin == Origin::Backup || self.value == Some(&encode()?);
+        self.ensure(is_accepted, "not encoded as this version does")
+    }
+}
+
+/// A `T` under any key.
+pub(super) fn by_name<T: Form>(row: &Input<'_>) -> Decoded {
+    row.form::<T>().map(|_| Row::Raw)
+}
+
+/// A `T` under an id.
+pub(super) fn by_id<T: Form>(row: &Input<'_>) -> Decoded {
+    row.id()?;
+    by_name::<T>(row)
+}
+
+/// A `T` in the only row of its kind.
+pub(super) fn singleton<T: Form>(row: &Input<'_>) -> Decoded {
+    row.ensure(row.rest.is_empty(), "key length")?;
+    by_name::<T>(row)
+}
+
+/// A row whose key contains all information.
+pub(super) fn mark(row: &Input<'_>) -> Decoded {
+    row.check_exact(|| Ok(keys::PRESENT)).map(|()| Row::Raw)
+}
+
+pub(super) fn inode(row: &Input<'_>) -> Decoded {
+    let (id, inode) = (row.id()?, row.form::<Inode>()?);
+    if let Some(inode) = &inode {
+        row.ensure(inode.id == id, "another inode's id")?;
+        row.ensure(inode.is_plausible(), "a number that is too large")?;
+    }
+    Ok(Row::Inode(id, inode.map(Arc::new)))
+}
+
+pub(super) fn dentry(row: &Input<'_>) -> Decoded {
+    let parent = keys::dentry_parent(row.key);
+    let parent = parent.ok_or_else(|| keys::corrupt(row.key, "no parent".into()))?;
+    row.ensure(!keys::dentry_name(row.key).is_empty(), "no name")?;
+    Ok(Row::Dentry(parent, row.form()?))
+}
+
+pub(super) fn xattr(row: &Input<'_>) -> Decoded {
+    row.ensure(keys::xattr_name(row.key).is_some(), "no name").map(|()| Row::Raw)
+}
+
+pub(super) fn content(row: &Input<'_>) -> Decoded {
+    row.id().map(|_| Row::Raw)
+}
+
+pub(super) fn reap(row: &Input<'_>) -> Decoded {
+    row.id().map(Row::Reap)
+}
+
+pub(super) fn lease_time(row: &Input<'_>) -> Decoded {
+    row.ensure(keys::lease_time_parts(row.key).is_some(), "no time")?;
+    mark(row)
+}
+
+pub(super) fn block(row: &Input<'_>) -> Decoded {
+    row.ensure(row.rest.len() == size_of::<u64>() + size_of::<u32>(), "key length")?;
+    by_name::<FileBlock>(row)
+}
+
+pub(super) fn kept(row: &Input<'_>) -> Decoded {
+    row.id()?;
+    undelete::check_row(row.format, row.key, row.value).map(|()| Row::Raw)
+}
+
+pub(super) fn cut_back(row: &Input<'_>) -> Decoded {
+    row.id()?;
+    mark(row)
+}

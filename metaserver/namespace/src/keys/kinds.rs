@@ -1,0 +1,213 @@
+//! Declares each kind of row. The checksum, exports, backups and their decoder derive from this.
+//!
+//! A kind is a table, or a prefix within the table [`table::META`]. Its line says how far its rows
+//! travel. Rows that leave the cluster need a decoder, and a new kind needs its feature.
+
+use metafs_format::Feature;
+
+use self::Scope::{Backup, Cluster, Export};
+use super::decode::{self, Decoder};
+use crate::acl::AclEntry;
+use crate::block_ids::Jump;
+use crate::blocks::{BlockOwner, BlockPool};
+use crate::features::{BLOCK_FLOOR, CUT_BACK, ROLLING_UPGRADE, UNDELETE};
+use crate::state::Lease;
+
+/// How far the rows of a kind travel. Volumes and Raft snapshots contain all kinds.
+#[derive(Clone, Copy)]
+pub(super) enum Scope {
+    /// They stay in their cluster.
+    Cluster,
+    /// Exports contain them. A restore derives them from other rows.
+    Export(Decoder),
+    /// Exports and backups contain them.
+    Backup(Decoder),
+}
+
+pub(super) struct Kind {
+    /// For messages.
+    pub name: &'static str,
+    pub prefix: &'static [u8],
+    pub scope: Scope,
+    /// What a cluster needs to accept such a row.
+    pub needs: &'static [Feature],
+}
+
+macro_rules! kinds {
+    (
+        tables {$(
+            $(#[$table_doc:meta])*
+            $table:ident = $tag:literal, $name:literal, $table_scope:expr $(, since $new:ident)?;
+        )*}
+        meta {$(
+            $(#[$doc:meta])* $key:ident = $prefix:literal, $scope:expr $(, since $feature:ident)?;
+        )*}
+    ) => {
+        pub(super) mod tags {
+            $($(#[$table_doc])* pub const $table: u8 = $tag;)*
+        }
+        $($(#[$doc])* pub const $key: &[u8] = $prefix;)*
+
+        const TABLES: &[Kind] =
+            &[$(Kind { name: $name, prefix: &[$tag], scope: $table_scope, needs: &[$($new)?] }),*];
+        const META_KINDS: &[Kind] =
+            &[$(Kind { name: "meta", prefix: $key, scope: $scope, needs: &[$($feature)?] }),*];
+    };
+}
+
+kinds! {
+    tables {
+        /// (parent, name) -> dentry.
+        DENTRY = 0x01, "dentry", Backup(decode::dentry);
+        /// id -> inode.
+        INODE = 0x02, "inode", Backup(decode::inode);
+        /// (id, namespace, name) -> xattr value.
+        XATTR = 0x03, "xattr", Backup(decode::xattr);
+        /// id -> a file's content; only for files that are not empty.
+        CONTENT = 0x04, "content", Backup(decode::content);
+        /// holder -> lease.
+        LEASE = 0x05, "lease", Export(decode::by_name::<Lease>);
+        /// (holder, id) -> nothing: the open files of a holder.
+        LEASE_FILE = 0x06, "lease file", Export(decode::mark);
+        /// id -> the last removed name: the reap queue, with the roots of deleted trees.
+        REAP = 0x07, "reap queue", Backup(decode::reap);
+        /// (time of the last renewal, holder) -> nothing.
+        LEASE_TIME = 0x08, "lease time", Export(decode::lease_time);
+        /// id -> the entries of a large ACL; small ones are part of the inode.
+        ACL = 0x09, "acl", Backup(decode::by_id::<Vec<AclEntry>>);
+        /// (id, index) -> a block of a file on DataNodes.
+        BLOCK = 0x0A, "block", Backup(decode::block);
+        /// block id -> the block's file, and its index there.
+        BLOCK_OWNER = 0x0B, "block owner", Backup(decode::by_id::<BlockOwner>);
+        /// id of a deletion -> its record; see [`crate::undelete`].
+        KEPT = 0x0C, "kept", Backup(decode::kept), since UNDELETE;
+    }
+    meta {
+        /// Key of [`crate::state::State`].
+        STATE_KEY = b"\x00state", Cluster;
+        /// Key of the replicated settings.
+        SETTINGS_KEY = b"\x00settings", Cluster;
+        /// Key of [`crate::backup::RestoreState`].
+        RESTORE_KEY = b"\x00recovery", Cluster;
+        /// Key of [`crate::backup::UploadProgress`].
+        UPLOAD_KEY = b"\x00uploaded", Cluster;
+        /// Key of [`crate::blocks::BlockPool`].
+        ///
+        /// It is not in the checksum, but in exports and in the backup: DataNodes only serve a
+        /// cluster that has the identity of their blocks.
+        BLOCK_POOL_KEY = b"\x00blocks", Backup(decode::singleton::<BlockPool>);
+        /// Key of the list of [`crate::block_ids::Jump`], in ascending order.
+        ///
+        /// It is apart from the block pool, which is read for every located block.
+        JUMPS_KEY = b"\x00jumps",
+            Backup(decode::singleton::<Vec<Jump>>), since BLOCK_FLOOR;
+        /// Prefix of the keys of `keys::cut_back`.
+        CUT_BACK_PREFIX = b"\x00cut", Backup(decode::cut_back), since CUT_BACK;
+        /// Key of [`crate::settings::DatanodeSettings`].
+        DATANODES_KEY = b"\x00datanodes", Cluster;
+        /// Key of a row that exists while an administrator has turned safe mode on.
+        SAFE_MODE_KEY = b"\x00safemode", Cluster;
+        /// Prefix of the keys of the marks of directories; see [`crate::differences`].
+        DIFFERENCES_PREFIX = b"\x00differences", Cluster;
+        /// Key of the position of the [`crate::survey`].
+        SURVEY_KEY = b"\x00survey", Cluster;
+        /// Key of a row that exists if the trash is emptied by default; see
+        /// [`crate::View::empties_trash`].
+        TRASH_KEY = b"\x00trash", Cluster;
+        /// Key of the start time of a rolling upgrade, while one is in progress.
+        ROLLING_UPGRADE_KEY = b"\x00rollingupgrade",
+            Backup(decode::singleton::<u64>), since ROLLING_UPGRADE;
+        /// Key of the sealed [`crate::token_keys::Keys`].
+        SEALED_KEYS_KEY = b"\x00sealed", Cluster;
+        /// Prefix of the keys of `keys::token`.
+        TOKEN_PREFIX = b"\x00tokenid", Cluster;
+        /// Prefix of the keys of `keys::token_expiry`.
+        TOKEN_EXPIRY_PREFIX = b"\x00tokenexpiry", Cluster;
+        /// Prefix of the keys of `keys::token_count`.
+        TOKEN_COUNT_PREFIX = b"\x00tokencount", Cluster;
+        /// Prefix of the keys of the retry cache.
+        RETRY_PREFIX = b"\x00retry", Cluster;
+    }
+}
+
+/// Tags of the tables: the first byte of each key.
+pub mod table {
+    pub use super::tags::*;
+
+    /// State, settings, retry cache, tokens and backup; not in the checksum.
+    pub const META: u8 = 0x00;
+    /// The last tag of the namespace.
+    pub const LAST: u8 = super::TABLES.len() as u8;
+    /// The first tag for the crate that stores the rows.
+    pub const STORAGE: u8 = 0xF0;
+}
+
+const _: () = {
+    let mut at = 0;
+    while at < TABLES.len() {
+        assert!(TABLES[at].prefix[0] as usize == at + 1, "a new table takes the next tag");
+        assert!(!matches!(TABLES[at].scope, Cluster), "an export needs all rows of the checksum");
+        let is_new = TABLES[at].prefix[0] > table::BLOCK_OWNER;
+        assert!(!is_new || !TABLES[at].needs.is_empty(), "a new table needs `since FEATURE`");
+        at += 1;
+    }
+    at = 0;
+    while at < META_KINDS.len() {
+        assert!(META_KINDS[at].prefix[0] == table::META);
+        assert!(!matches!(META_KINDS[at].scope, Export(_)), "no restore derives a row of META");
+        at += 1;
+    }
+};
+
+impl Kind {
+    #[inline]
+    pub fn of(key: &[u8]) -> Option<&'static Self> {
+        match *key.first()? {
+            table::META => META_KINDS.iter().find(|kind| key.starts_with(kind.prefix)),
+            tag => TABLES.get(usize::from(tag) - 1),
+        }
+    }
+
+    #[inline]
+    fn is_backed_up(&self) -> bool {
+        matches!(self.scope, Backup(_))
+    }
+}
+
+/// Whether checksum and exports cover the row's table.
+#[inline]
+pub fn is_covered(key: &[u8]) -> bool {
+    matches!(key.first(), Some(&tag) if tag > table::META && tag <= table::LAST)
+}
+
+/// Whether the backup contains the row.
+#[inline]
+pub fn is_backed_up(key: &[u8]) -> bool {
+    Kind::of(key).is_some_and(Kind::is_backed_up)
+}
+
+/// Tags of the tables that are backed up, in order.
+pub fn backed_up_tables() -> impl Iterator<Item = u8> {
+    TABLES.iter().filter(|kind| kind.is_backed_up()).map(|kind| kind.prefix[0])
+}
+
+/// Prefixes of the rows of [`table::META`] that exports and backups contain, in order.
+pub(crate) fn block_pool_prefixes() -> Vec<&'static [u8]> {
+    let kinds = META_KINDS.iter().filter(|kind| kind.is_backed_up());
+    let mut prefixes: Vec<_> = kinds.map(|kind| kind.prefix).collect();
+    prefixes.sort_unstable();
+    prefixes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_key_is_of_two_kinds() {
+        for kind in META_KINDS {
+            let matching = META_KINDS.iter().filter(|other| kind.prefix.starts_with(other.prefix));
+            assert_eq!(matching.count(), 1, "{}", kind.prefix.escape_ascii());
+        }
+    }
+}
