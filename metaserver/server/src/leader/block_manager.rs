@@ -15,6 +15,7 @@ use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::TablestoreMode;
 use metafs_namespace::{Op, RowsError, View};
 
+use super::runner::{Duty, Member, Step, Term};
 use crate::replica::Replica;
 use crate::state::ServerState;
 use crate::state::block_ids::leader_term;
@@ -22,23 +23,13 @@ use crate::state::block_ids::leader_term;
 /// Pause when there is nothing to do.
 const IDLE_PAUSE: Duration = Duration::from_millis(200);
 
-/// Pause after an error.
-const ERROR_PAUSE: Duration = Duration::from_secs(5);
-
 /// After a sweep, work for the next one collects for so many times as long, unless it is urgent.
 const SWEEP_PAUSE_FACTOR: u32 = 19;
 /// A sweep that has removed much says nothing about the time of the next one.
 const MAX_SWEEP_PAUSE: Duration = Duration::from_secs(60);
 
 /// Runs until the server stops.
-pub async fn run(server: Arc<ServerState>, node: Arc<Replica>) {
-    tokio::select! {
-        () = sweep(server.datanodes().clone()) => {}
-        () = manage(server, node) => {}
-    }
-}
-
-async fn sweep(datanodes: Arc<Datanodes>) {
+pub(super) async fn sweep(datanodes: Arc<Datanodes>) {
     let mut due = Instant::now();
     loop {
         tokio::time::sleep(IDLE_PAUSE).await;
@@ -50,29 +41,36 @@ async fn sweep(datanodes: Arc<Datanodes>) {
     }
 }
 
-async fn manage(server: Arc<ServerState>, node: Arc<Replica>) {
-    let (mut manager, mut role) = (None, node.role());
-    let has_datanodes = || server.datanodes().capacity(Instant::now()).capacity > 0;
-    loop {
-        let pause = match advance(&server, &node, &mut manager).await {
-            Ok(true) => Duration::ZERO,
-            Ok(false) => IDLE_PAUSE,
-            Err(error) => {
-                tracing::error!(%error, "cannot read the blocks of the namespace");
-                manager = None;
-                ERROR_PAUSE
-            }
-        };
-        match tokio::time::timeout(pause, role.changed()).await {
-            // While it was cut off, this leader answered heartbeats as a standby. DataNodes obey it
-            // again only with a higher state id, which any log entry gives it.
-            Ok(Ok(())) if leader_term(&node).is_some() && has_datanodes() => {
-                propose(&server, Op::RestartLeases).await;
-            }
-            Ok(Err(_)) => return,
-            Ok(Ok(())) | Err(_) => {}
+#[derive(Default)]
+pub(super) struct Blocks(Option<Manager>);
+
+impl Duty for Blocks {
+    const NAME: &'static str = "the block manager";
+    const ERROR_PAUSE: Duration = Duration::from_secs(5);
+
+    async fn lead(&mut self, Member { server, node }: &Member, term: Term) -> Step {
+        // While it was cut off, this leader answered heartbeats as a standby. DataNodes obey it
+        // again only with a higher state id, which any log entry gives it.
+        if term.is_regained && server.datanodes().capacity(Instant::now()).capacity > 0 {
+            propose(server, Op::RestartLeases).await;
         }
+        let has_more =
+            advance(server, node, term.number, &mut self.0).await.inspect_err(|_| self.0 = None)?;
+        Ok(if has_more { Duration::ZERO } else { IDLE_PAUSE })
     }
+
+    async fn follow(&mut self, Member { server, node }: &Member) -> Step {
+        // A new manager starts with a check of all blocks.
+        node.take_block_changes();
+        update_registry(server, node)?;
+        Ok(IDLE_PAUSE)
+    }
+}
+
+fn update_registry(server: &ServerState, node: &Replica) -> Result<(), RowsError> {
+    server.datanodes().configure(node.view(|view| view.datanode_settings())??);
+    server.datanodes().forget_replaced(Instant::now());
+    Ok(())
 }
 
 /// Jumps before a client needs it. That also raises the state id, without which running DataNodes
@@ -95,18 +93,18 @@ async fn jump(server: &ServerState, node: &Replica, term: u64) -> Result<(), Row
 async fn advance(
     server: &Arc<ServerState>,
     node: &Arc<Replica>,
+    term: u64,
     manager: &mut Option<Manager>,
 ) -> Result<bool, RowsError> {
     let changes = node.take_block_changes();
-    let (settings, pool) = node.view(|view| (view.datanode_settings(), view.block_pool()))?;
-    server.datanodes().configure(settings?);
-    server.datanodes().forget_replaced(Instant::now());
+    update_registry(server, node)?;
     // The snapshot of each step would make a restore write its rows in small pieces.
-    let is_readable = node.view(|view| view.check_readable().is_ok())?;
-    let term = pool?.and(leader_term(node)).filter(|_| is_readable);
-    // This drops the manager of another term before a new one starts.
-    let running = manager.take().filter(|running| Some(running.term()) == term);
-    let Some(term) = term else { return Ok(false) };
+    let (pool, is_readable) =
+        node.view(|view| (view.block_pool(), view.check_readable().is_ok()))?;
+    let running = manager.take();
+    if pool?.is_none() || !is_readable || leader_term(node) != Some(term) {
+        return Ok(false);
+    }
     let mut running =
         running.unwrap_or_else(|| Manager::new(server.datanodes().clone(), term, Instant::now()));
     let stepping = run_blocking({

@@ -1,15 +1,14 @@
 //! The leader's periodic work: removes deleted trees, at once or after their retention, and closes
 //! files whose writers cannot.
 //!
-//! [`next_task`] decides and is pure. [`run`] carries the tasks out while this server leads. On
-//! every member, it also synchronises the clock with the cluster time.
-
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+//! [`next_task`] decides and is pure. On every member, the task also synchronises the clock with
+//! the cluster time.
 
 use metafs_consensus::RaftRole;
 use metafs_namespace::{Op, Reply, RowsError};
 
+use super::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
+use super::standing::Standing;
 use crate::clock::Leadership;
 use crate::replica::Replica;
 use crate::state::ServerState;
@@ -18,43 +17,29 @@ use crate::state::ServerState;
 const REAP_BATCH: u32 = 512;
 /// Maximum number of files that one command closes.
 const LEASE_BATCH: u32 = 256;
-/// Pause when there is nothing to do.
-const IDLE_PAUSE: Duration = Duration::from_secs(1);
 
 /// The input of [`next_task`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Observed {
-    /// This server is the confirmed leader.
-    is_leader: bool,
-    /// The namespace must not change.
-    is_read_only: bool,
+    standing: Standing,
     /// Deleted trees are not removed yet.
     reap_pending: bool,
     /// A lease has passed the hard limit.
     leases_expired: bool,
     /// A kept tree has passed its retention.
     kept_expired: bool,
-    /// The namespace may be older than the DataNodes, so its kept trees may have been undeleted.
-    may_be_behind: bool,
 }
 
 /// Returns the next command to propose. Leases come first, as clients may wait for them.
 fn next_task(observed: Observed) -> Option<Op> {
-    let Observed {
-        is_leader,
-        is_read_only,
-        reap_pending,
-        leases_expired,
-        kept_expired,
-        may_be_behind,
-    } = observed;
-    if !is_leader || is_read_only {
+    let Observed { standing, reap_pending, leases_expired, kept_expired } = observed;
+    if standing.is_read_only {
         None
     } else if leases_expired {
         Some(Op::ExpireLeases { max_files: LEASE_BATCH })
     } else if reap_pending {
         Some(Op::Reap { max_inodes: REAP_BATCH })
-    } else if kept_expired && !may_be_behind {
+    } else if kept_expired && standing.may_destroy() {
         Some(Op::ExpireKept)
     } else {
         None
@@ -88,22 +73,15 @@ async fn synchronise_clock(server: &ServerState, node: &Replica) -> Result<(), R
     Ok(())
 }
 
-fn observe(server: &ServerState, node: &Replica) -> Result<Observed, RowsError> {
-    let is_leader = matches!(node.raft_role(), RaftRole::Leader { confirmed: true });
-    if !is_leader {
-        return Ok(Observed::default());
-    }
-    let awaits_reports = server.datanodes().awaits_reports(Instant::now());
-    let is_behind = server.datanodes().is_namespace_behind();
+fn observe(member @ Member { server, node }: &Member) -> Result<Observed, RowsError> {
+    let standing = member.standing()?;
     node.view(|view| {
         let now_ms = server.clock().time(view.time_ms());
         Ok(Observed {
-            is_leader,
-            is_read_only: view.is_read_only()?,
+            standing,
             reap_pending: view.pending_reap(),
             leases_expired: view.leases_expired(now_ms)?,
             kept_expired: view.next_kept_expiry_ms()?.is_some_and(|due_ms| due_ms <= now_ms),
-            may_be_behind: is_behind || (awaits_reports && view.block_pool()?.is_some()),
         })
     })?
 }
@@ -116,9 +94,7 @@ async fn close_kept_files(
     node: &Replica,
     cursor: &mut Vec<u8>,
 ) -> Result<(), RowsError> {
-    if !matches!(node.raft_role(), RaftRole::Leader { confirmed: true })
-        || node.view(|view| view.is_read_only())??
-    {
+    if node.view(|view| view.is_read_only())?? {
         return Ok(());
     }
     let files = node.view(|view| view.open_kept_files(cursor, LEASE_BATCH as usize))??;
@@ -130,52 +106,36 @@ async fn close_kept_files(
     Ok(())
 }
 
-/// Runs until the server stops.
-pub async fn run(server: Arc<ServerState>, node: Arc<Replica>) {
-    let mut pause = tokio::time::interval(IDLE_PAUSE);
-    pause.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let mut open_files = Vec::new();
-    loop {
-        pause.tick().await;
+#[derive(Default)]
+pub(super) struct Housekeeping {
+    /// The cursor of [`close_kept_files`].
+    open_files: Vec<u8>,
+}
+
+impl Duty for Housekeeping {
+    const NAME: &'static str = "housekeeping";
+
+    async fn lead(&mut self, member @ Member { server, node }: &Member, _: Term) -> Step {
         loop {
-            if let Err(error) = synchronise_clock(&server, &node).await {
-                tracing::error!(%error, "cannot read the cluster time");
-            }
-            let task = match observe(&server, &node) {
-                Ok(observed) => next_task(observed),
-                Err(error) => {
-                    tracing::error!(%error, "housekeeping cannot read the namespace");
-                    None
-                }
-            };
-            let Some(op) = task else { break };
+            synchronise_clock(server, node).await?;
+            let Some(op) = next_task(observe(member)?) else { break };
             let is_expiry = op == Op::ExpireKept;
-            match server.propose(op).await {
-                Ok(applied) => match applied.reply {
-                    Ok(Reply::Progress { done, more }) => {
-                        tracing::debug!(done, more, "housekeeping task done");
-                        if is_expiry && !more {
-                            // Otherwise a steady stream of deletions would expire one by one.
-                            break;
-                        }
-                        // Lets commands of clients go between the tasks.
-                        tokio::task::yield_now().await;
-                    }
-                    Ok(_) => break,
-                    Err(error) => {
-                        tracing::warn!(%error, "housekeeping task failed");
-                        break;
-                    }
-                },
-                Err(error) => {
-                    tracing::debug!(%error, "housekeeping task postponed");
-                    break;
-                }
+            let Reply::Progress { done, more } = server.propose(op).await?.reply? else { break };
+            tracing::debug!(done, more, "housekeeping task done");
+            if is_expiry && !more {
+                // Otherwise a steady stream of deletions would expire one by one.
+                break;
             }
+            // Lets commands of clients go between the tasks.
+            tokio::task::yield_now().await;
         }
-        if let Err(error) = close_kept_files(&server, &node, &mut open_files).await {
-            tracing::error!(%error, "housekeeping cannot read the open files");
-        }
+        close_kept_files(server, node, &mut self.open_files).await?;
+        Ok(IDLE_PAUSE)
+    }
+
+    async fn follow(&mut self, Member { server, node }: &Member) -> Step {
+        synchronise_clock(server, node).await?;
+        Ok(IDLE_PAUSE)
     }
 }
 
@@ -184,23 +144,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_leader_has_tasks_and_leases_come_first() {
+    fn leases_come_first_and_kept_trees_expire_only_in_a_trusted_namespace() {
         let all = Observed {
-            is_leader: true,
-            is_read_only: false,
+            standing: Standing::default(),
             reap_pending: true,
             leases_expired: true,
             kept_expired: true,
-            may_be_behind: false,
         };
-        assert_eq!(next_task(Observed { is_leader: false, ..all }), None);
         assert!(matches!(next_task(all), Some(Op::ExpireLeases { .. })));
         let no_leases = Observed { leases_expired: false, ..all };
         assert!(matches!(next_task(no_leases), Some(Op::Reap { .. })));
         let only_kept = Observed { reap_pending: false, ..no_leases };
         assert_eq!(next_task(only_kept), Some(Op::ExpireKept));
         assert_eq!(next_task(Observed { kept_expired: false, ..only_kept }), None);
-        assert_eq!(next_task(Observed { may_be_behind: true, ..only_kept }), None);
-        assert_eq!(next_task(Observed { is_read_only: true, ..all }), None);
+        let standing = Standing { is_behind: true, ..all.standing };
+        assert_eq!(next_task(Observed { standing, ..only_kept }), None);
+        let standing = Standing { is_read_only: true, ..all.standing };
+        assert_eq!(next_task(Observed { standing, ..all }), None);
     }
 }

@@ -1,7 +1,48 @@
 //! What a server does while it leads.
+//!
+//! Each task is a `Duty`, which the `runner` calls in steps. Before a task destroys anything, it
+//! asks `Standing::may_destroy`.
 
-pub mod block_manager;
-pub mod housekeeping;
-pub(crate) mod survey;
-pub(crate) mod token_housekeeping;
-pub(crate) mod trash;
+mod block_manager;
+mod housekeeping;
+mod runner;
+mod standing;
+mod survey;
+mod token_housekeeping;
+mod trash;
+
+use std::sync::Arc;
+
+use metafs_frontend::Backend;
+
+use self::runner::{Duty, Member};
+use crate::replica::Replica;
+use crate::state::ServerState;
+use crate::system::tasks::Tasks;
+
+/// Starts the tasks that look after the namespace and the blocks.
+pub(crate) fn start(server: &Arc<ServerState>, node: &Arc<Replica>, tasks: &mut Tasks) {
+    let member = Member { server: server.clone(), node: node.clone() };
+    spawn(tasks, &member, housekeeping::Housekeeping::default);
+    spawn(tasks, &member, || survey::Survey);
+    spawn(tasks, &member, trash::Trash::default);
+    spawn(tasks, &member, block_manager::Blocks::default);
+    tasks.spawn("the sweep of replicas", block_manager::sweep(server.datanodes().clone()));
+}
+
+/// Starts the task that looks after tokens, if the frontends authenticate.
+pub(crate) fn start_for_tokens(
+    server: &Arc<ServerState>,
+    node: &Arc<Replica>,
+    backend: Arc<dyn Backend>,
+    tasks: &mut Tasks,
+) {
+    if backend.security().is_on() {
+        let member = Member { server: server.clone(), node: node.clone() };
+        spawn(tasks, &member, move || token_housekeeping::Tokens(backend.clone()));
+    }
+}
+
+fn spawn<D: Duty>(tasks: &mut Tasks, member: &Member, new: impl Fn() -> D + Send + 'static) {
+    tasks.spawn(D::NAME, runner::run(member.clone(), new));
+}

@@ -1,35 +1,29 @@
 //! Runs the survey of directories while this server leads; see [`metafs_namespace::survey`].
 
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use metafs_namespace::{Op, survey};
 
-use crate::replica::Replica;
-use crate::state::ServerState;
-use crate::state::block_ids::leader_term;
+use super::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
 
 const INODES_PER_STEP: usize = 20_000;
-/// Pause when there is nothing to do.
-const IDLE_PAUSE: Duration = Duration::from_secs(1);
 
-/// Runs until the server stops.
-pub async fn run(server: Arc<ServerState>, node: Arc<Replica>) {
-    loop {
+pub(super) struct Survey;
+
+impl Duty for Survey {
+    const NAME: &'static str = "the survey";
+
+    async fn lead(&mut self, member: &Member, _: Term) -> Step {
         let start = Instant::now();
-        let has_more = step(&server, &node).await.unwrap_or_else(|error| {
-            tracing::debug!(%error, "the survey of directories is postponed");
-            false
-        });
         // So the survey takes half a core at most.
-        tokio::time::sleep(if has_more { start.elapsed() } else { IDLE_PAUSE }).await;
+        Ok(if step(member).await? { start.elapsed() } else { IDLE_PAUSE })
     }
 }
 
 /// Takes the next step, if there is one. Returns whether another one follows.
-async fn step(server: &ServerState, node: &Arc<Replica>) -> anyhow::Result<bool> {
+async fn step(Member { server, node }: &Member) -> anyhow::Result<bool> {
     #[allow(clippy::redundant_closure, reason = "the function is not generic over the lifetime")]
-    if leader_term(node).is_none() || node.view(|view| survey::pending(view))??.is_none() {
+    if node.view(|view| survey::pending(view))??.is_none() {
         return Ok(false);
     }
     let node = node.clone();

@@ -32,7 +32,7 @@ use crate::damage::halted::Halted;
 use crate::damage::healing;
 use crate::damage::mode::{Mode, is_damage};
 use crate::damage::{salvage, succession};
-use crate::leader::{block_manager, housekeeping, survey, trash};
+use crate::leader;
 pub use crate::lifecycle::run_error::RunError;
 use crate::lifecycle::shutdown::{self, Frontends};
 use crate::replica::{Replica, purge_stopped};
@@ -288,10 +288,7 @@ async fn serve(
         )
         .await;
     }
-    tasks.spawn("housekeeping", housekeeping::run(server.clone(), node.clone()));
-    tasks.spawn("the survey", survey::run(server.clone(), node.clone()));
-    tasks.spawn("the trash", trash::run(server.clone(), node.clone()));
-    tasks.spawn("the block manager", block_manager::run(server.clone(), node.clone()));
+    leader::start(&server, &node, &mut tasks);
     let backup = backup::run(
         server.clone(),
         node.clone(),

@@ -7,7 +7,7 @@ use metafs_frontend::Connections;
 use metafs_rpc::{RpcMetrics, RpcServer};
 use metafs_webhdfs::{Encryption, WebHdfsServer, WebMetrics, serve_with};
 
-use crate::leader::token_housekeeping;
+use crate::leader;
 use crate::lifecycle::run_error::RunError;
 use crate::lifecycle::shutdown::Frontends;
 use crate::replica::Replica;
@@ -40,8 +40,8 @@ pub(crate) fn open_frontends(
     let datanode_listener = config.datanodes.map(|at| listen_for("DataNodes", at)).transpose()?;
     tracing::info!(name = config.own.name, id = format!("{:016x}", node.id()), "serving");
     let backend = RaftBackend::new(server.clone(), node.clone(), key, access, waiting_reads);
-    tasks.spawn("the housekeeping of tokens", token_housekeeping::run(backend.clone()));
     let backend = Arc::new(backend);
+    leader::start_for_tokens(server, node, backend.clone(), tasks);
     let web_limits = metafs_webhdfs::Limits {
         rest_csrf: config.webhdfs.rest_csrf_enabled,
         ports: (config.web.port(), config.rpc.port()),

@@ -7,19 +7,14 @@
 mod checkpoints;
 mod round;
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use metafs_admin_api::TrashStatus;
 
 use self::checkpoints::Schedule;
 use self::round::Trashes;
-use crate::replica::Replica;
-use crate::state::ServerState;
-use crate::state::block_ids::leader_term;
+use super::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
 
-/// The longest time until the task notices new settings or a new role.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The shortest time between two measurements.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(10);
 /// A new leader makes up for a round that was due so shortly before its election.
@@ -33,30 +28,33 @@ struct Progress {
     size: TrashStatus,
 }
 
-/// Runs until the server stops.
-pub async fn run(server: Arc<ServerState>, node: Arc<Replica>) {
-    let mut progress = None;
-    loop {
-        let pause = step(&server, &node, &mut progress).await.unwrap_or_else(|error| {
-            tracing::warn!(%error, "the work on the trash is postponed");
-            MEASURE_INTERVAL
-        });
-        *server.trash().lock() = progress.as_ref().map(|progress| progress.size);
-        tokio::time::sleep(pause).await;
+#[derive(Default)]
+pub(super) struct Trash(Option<Progress>);
+
+impl Duty for Trash {
+    const NAME: &'static str = "the trash";
+    const ERROR_PAUSE: Duration = MEASURE_INTERVAL;
+
+    async fn lead(&mut self, member: &Member, _: Term) -> Step {
+        let pause = step(member, &mut self.0).await;
+        *member.server.trash().lock() = self.0.as_ref().map(|progress| progress.size);
+        pause
+    }
+
+    async fn follow(&mut self, member: &Member) -> Step {
+        *member.server.trash().lock() = None;
+        Ok(IDLE_PAUSE)
     }
 }
 
-/// Does what is due. Returns the pause until the next call.
-async fn step(
-    server: &ServerState,
-    node: &Replica,
-    progress: &mut Option<Progress>,
-) -> anyhow::Result<Duration> {
-    let settings = node.settings().filter(|_| leader_term(node).is_some());
+/// Does what is due.
+async fn step(member: &Member, progress: &mut Option<Progress>) -> Step {
+    let Member { server, node } = member;
+    let settings = node.settings();
     let Some((schedule, settings)) = settings.as_deref().and_then(Schedule::of).zip(settings)
     else {
         *progress = None;
-        return Ok(POLL_INTERVAL);
+        return Ok(IDLE_PAUSE);
     };
     let now = || node.view(|view| server.clock().time(view.time_ms()));
     let now_ms = now()?;
@@ -65,17 +63,11 @@ async fn step(
         next_measurement: Instant::now(),
         size: TrashStatus::default(),
     });
-    let (is_loading, emptied) = node.view(|view| {
-        (view.is_importing() || view.check_readable().is_err(), view.empties_trash())
-    })?;
-    progress.size.emptied = emptied?;
-    // Only the reports show whether the namespace is older than the DataNodes.
-    let awaits_reports = server.datanodes().awaits_reports(Instant::now())
-        && node.view(|view| view.block_pool())??.is_some();
-    if is_loading || awaits_reports {
-        return Ok(POLL_INTERVAL);
+    progress.size.emptied = node.view(|view| view.empties_trash())??;
+    if member.standing()?.is_unsettled() {
+        return Ok(IDLE_PAUSE);
     }
-    let trashes = Trashes::new(server, node, settings);
+    let trashes = Trashes::new(member, settings);
     if schedule.round_after(progress.done_ms) <= now_ms && trashes.may_change()? {
         trashes.empty(schedule, now_ms).await?;
     }
@@ -88,5 +80,5 @@ async fn step(
     }
     // A checkpoint that is made a second late would live for one more round.
     let left_ms = (schedule.round_after(now_ms) - now()?).max(1);
-    Ok(POLL_INTERVAL.min(Duration::from_millis(left_ms.unsigned_abs())))
+    Ok(IDLE_PAUSE.min(Duration::from_millis(left_ms.unsigned_abs())))
 }

@@ -12,8 +12,7 @@ use metafs_namespace::{
 };
 
 use super::checkpoints::{self, Schedule};
-use crate::replica::Replica;
-use crate::state::ServerState;
+use crate::leader::runner::Member;
 
 const HOMES: &str = "/user";
 /// Number of entries that are read at once.
@@ -21,28 +20,26 @@ const PAGE: usize = 64;
 
 /// The trashes of all users.
 pub struct Trashes<'a> {
-    server: &'a ServerState,
-    node: &'a Replica,
+    member: &'a Member,
     settings: Arc<Settings>,
     superuser: Caller,
     zone: TimeZone,
 }
 
 impl<'a> Trashes<'a> {
-    pub fn new(server: &'a ServerState, node: &'a Replica, settings: Arc<Settings>) -> Self {
+    pub fn new(member: &'a Member, settings: Arc<Settings>) -> Self {
         let superuser = settings.caller(&settings.superuser);
-        Self { server, node, settings, superuser, zone: TimeZone::system() }
+        Self { member, settings, superuser, zone: TimeZone::system() }
     }
 
     /// Whether the trash is to be emptied, and still by the settings with which the round began.
     pub fn may_change(&self) -> Result<bool, RowsError> {
-        if self.server.datanodes().is_namespace_behind() {
-            // Users may since have taken files out of the checkpoints that this namespace has.
+        if !self.member.standing()?.may_destroy() {
             return Ok(false);
         }
-        self.node.view(|view| {
+        self.member.node.view(|view| {
             let has_same_settings = view.settings().as_ref() == Some(&self.settings);
-            Ok(has_same_settings && view.empties_trash()? && !view.is_read_only()?)
+            Ok(has_same_settings && view.empties_trash()?)
         })?
     }
 
@@ -113,12 +110,12 @@ impl<'a> Trashes<'a> {
     /// The outer error ends the round.
     async fn mutate(&self, mutation: Mutation) -> anyhow::Result<Result<Reply, FsError>> {
         ensure!(self.may_change()?, "the settings have changed, or the namespace is read-only");
-        Ok(self.server.propose(Op::Client(self.superuser.clone(), mutation)).await?.reply)
+        Ok(self.member.server.propose(Op::Client(self.superuser.clone(), mutation)).await?.reply)
     }
 
     /// `None`: the path is no directory.
     fn usage_below(&self, path: &str) -> Result<Option<Usage>, Failure> {
-        let found = self.node.view(|view| view.find(&self.superuser, path))??;
+        let found = self.member.node.view(|view| view.find(&self.superuser, path))??;
         Ok(found.and_then(|inode| Some(inode.directory()?.below)))
     }
 
@@ -126,7 +123,8 @@ impl<'a> Trashes<'a> {
     async fn next_page(&self, directory: &str, names: &mut Vec<String>) -> Result<bool, Failure> {
         tokio::task::yield_now().await;
         let after = names.last().map(String::as_bytes);
-        let page = self.node.view(|view| view.list(&self.superuser, directory, after, PAGE))??;
+        let page =
+            self.member.node.view(|view| view.list(&self.superuser, directory, after, PAGE))??;
         let entries = page.into_iter().flat_map(|page| page.entries);
         // A file lists itself without a name.
         *names = entries.map(|entry| entry.name).filter(|name| !name.is_empty()).collect();
