@@ -9,7 +9,7 @@ source "$LIB/tablestore.sh"
 
 # The pages use the namespace "default", and these names.
 NAMESPACE=default
-CLUSTERS='demo restored'
+CLUSTERS='demo drill restored'
 
 # remove_clusters: the pages create them. Volumes and Secrets outlive a MetadataCluster.
 remove_clusters() {
@@ -23,7 +23,7 @@ remove_clusters() {
     kubectl -n default delete pvc -l "metafs.dev/datanodes=$cluster" --timeout=120s
     kubectl -n default delete secret "$cluster-cluster" --ignore-not-found
   done
-  kubectl -n default delete secret tablestore-keys --ignore-not-found
+  kubectl -n default delete secret backup-keys --ignore-not-found
 }
 # start_again: removes what earlier tests have installed.
 start_again() {

@@ -1,5 +1,5 @@
 # The cluster of s3-backup.yaml as it was at an earlier time. It needs new volumes for its servers:
-# docs/operate/datanodes-on-kubernetes.md has the steps under "Go back in time".
+# docs/operate/disaster-recovery.md has the steps under "Point-in-time restore".
 # With the same name and spec.dataNodes, it finds the volumes of the former DataNodes.
 # Clients can only read until you change the mode:
 #   kubectl wait mdc/warehouse --for=condition=Recovered --timeout=30m
