@@ -1,7 +1,9 @@
 # Image of the operator. It is also the image of all servers whose MetadataCluster sets no
 # spec.image. So an upgrade of this chart upgrades these servers, one pod at a time.
 image:
+  # Registry and name of the image.
   repository: localhost/metafs
+  # Tag of the image. Give each build its own, because the operator knows an image by its name.
   tag: dev
   # Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
@@ -53,10 +55,13 @@ resources:
   limits:
     memory: 256Mi
 
-# Scheduling of the operator's pod.
+# Labels that the node of the operator's pod must have.
 nodeSelector: {}
+# Taints that the operator's pod tolerates.
 tolerations: []
+# Affinity of the operator's pod.
 affinity: {}
+# Priority class of the operator's pod.
 priorityClassName: ""
 
 # Annotations for the operator's pod.
@@ -64,6 +69,7 @@ podAnnotations: {}
 
 # PodMonitors for the servers, the DataNodes and the operator. They need the Prometheus operator.
 podMonitor:
+  # Whether the chart creates the PodMonitors.
   enabled: false
   # Whether DataNodes are scraped too. They serve their metrics from their next start.
   dataNodes: true
@@ -74,6 +80,7 @@ podMonitor:
 
 # A ConfigMap with a dashboard, which Grafana's sidecar loads. It needs the PodMonitors.
 grafanaDashboard:
+  # Whether the chart creates the ConfigMap.
   enabled: false
   # Namespace of the ConfigMap. If empty, that of the release.
   namespace: ""
@@ -85,6 +92,7 @@ grafanaDashboard:
 # Alerts about the servers, the backup and the DataNodes; docs/runbooks lists them. They need the
 # Prometheus operator.
 prometheusRules:
+  # Whether the chart creates the alerts.
   enabled: false
   # How long the backup may be behind before the alert fires.
   notSyncedFor: 10m

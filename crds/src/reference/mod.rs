@@ -21,7 +21,7 @@ const KUBERNETES_TYPES: [&str; 8] = [
 
 /// These texts are copied into docs/reference/resource.md, so their links start from there.
 const INTRODUCTION: &str = include_str!("introduction.md");
-const CONDITIONS: &str = include_str!("conditions.md");
+const OBJECTS: &str = include_str!("objects.md");
 
 /// Returns the reference as Markdown.
 ///
@@ -50,7 +50,7 @@ pub fn metadatacluster_markdown() -> Result<String, DefinitionError> {
     for message in messages {
         let _ = writeln!(out, "- {message}");
     }
-    out.push_str(CONDITIONS);
+    out.push_str(OBJECTS);
     Ok(out)
 }
 
