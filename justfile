@@ -13,6 +13,8 @@ check: _rocksdb
     .ci/check-words
     cargo clippy --locked --workspace --all-targets -- -D warnings
     manifests/check.sh
+    e2e/docs/references --check
+    e2e/docs/site
     cargo run --locked --quiet -p metafs-protogen -- --check
 
 # Run cargo's tests that need no root and no tools, or for example `just test -p metafs-namespace`
@@ -27,9 +29,10 @@ dev *options:
 dist:
     metaserver/dist/build
 
-# Write the generated files: resource, its reference, install manifest, protocols (needs Helm)
+# Write the generated files: resource, references, install manifest, protocols (needs Helm)
 generate: _rocksdb
     manifests/check.sh --write
+    e2e/docs/references
     cargo run --locked --quiet -p metafs-protogen
 
 # Run the tests on Kubernetes (needs root): all, or for example `just e2e 10-install 30-leader-loss`
