@@ -2,6 +2,8 @@
 //!
 //! Each directory knows its totals, so one without subdirectories is never listed. The search takes
 //! the largest directories first, and stops at a budget.
+//!
+//! A table with many small files stands for its partitions, unless the search starts at the table.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -51,15 +53,19 @@ fn has_small_files(usage: &Usage) -> bool {
     usage.files >= MANY_FILES && usage.bytes / usage.files < SMALL_BYTES
 }
 
+/// Whether a directory is named like `day=3` or `2025-01-03`.
+fn is_partition(name: &str) -> bool {
+    name.contains('=') || name.starts_with(|first: char| first.is_ascii_digit())
+}
+
 /// Stands for totals that the caller may not see. The search descends, but this is no finding.
 fn hidden(directories: u64) -> Usage {
     Usage { directories, ..Usage::default() }
 }
 
 impl Findings {
-    /// `explained`: the files of the largest subdirectory that has many small files itself. If they
-    /// are the majority, that subdirectory is the better finding.
-    fn judge(&mut self, path: &str, usage: Usage, explained: u64) {
+    /// `is_covered`: another directory is the better finding for the small files of this one.
+    fn judge(&mut self, path: &str, usage: Usage, is_covered: bool) {
         let add = |list: &mut Vec<Found>, rank: fn(&Usage) -> u128| {
             list.push(Found { path: path.to_owned(), usage });
             list.sort_by_key(|found| Reverse(rank(&found.usage)));
@@ -68,30 +74,39 @@ impl Findings {
         if quota_percent(&usage) >= NEAR_PERCENT {
             add(&mut self.near_quota, quota_percent);
         }
-        if has_small_files(&usage) && explained <= usage.files / 2 {
+        if has_small_files(&usage) && !is_covered {
             add(&mut self.small_files, |usage| usage.files.into());
         }
     }
+}
+
+/// Where a directory is in the tree that is searched.
+#[derive(Clone, Copy, PartialEq)]
+enum Place {
+    Top,
+    Below,
+    /// It is a partition of a table with many small files, or inside such a partition.
+    InTable,
 }
 
 #[derive(Default)]
 struct Search {
     findings: Findings,
     /// Directories with subdirectories, by their number of files and their path.
-    waiting: BTreeMap<(u64, String), Usage>,
+    waiting: BTreeMap<(u64, String), (Usage, Place)>,
     cost: usize,
 }
 
 impl Search {
-    fn add(&mut self, path: String, usage: Usage) {
+    fn add(&mut self, path: String, usage: Usage, place: Place) {
         if usage.directories <= 1 {
-            return self.findings.judge(&path, usage, 0);
+            return self.findings.judge(&path, usage, place == Place::InTable);
         }
-        self.waiting.insert((usage.files, path), usage);
+        self.waiting.insert((usage.files, path), (usage, place));
         if self.waiting.len() > MAX_WAITING
-            && let Some(((_, path), usage)) = self.waiting.pop_first()
+            && let Some(((_, path), (usage, place))) = self.waiting.pop_first()
         {
-            self.findings.judge(&path, usage, 0);
+            self.findings.judge(&path, usage, place == Place::InTable);
             self.findings.partial = true;
         }
     }
@@ -108,8 +123,16 @@ impl Search {
     }
 
     /// Judges a directory, and adds its subdirectories until the cost reaches `limit`.
-    fn visit(&mut self, at: Scope<'_, '_>, usage: Usage, limit: usize) -> Result<(), Failure> {
+    fn visit(
+        &mut self,
+        at: Scope<'_, '_>,
+        usage: Usage,
+        place: Place,
+        limit: usize,
+    ) -> Result<(), Failure> {
         let (mut unseen, mut explained, mut last) = (usage.directories - 1, 0, String::new());
+        let (may_be_table, mut is_table) =
+            (place == Place::Below && has_small_files(&usage), false);
         while unseen > 0
             && self.cost < limit
             && let Some(page) = at.view.page(at.caller, at.path, Some(last.as_bytes()), BATCH)?
@@ -124,15 +147,20 @@ impl Search {
                 if inode.is_directory()
                     && let Some(below) = self.usage(at, inode)?
                 {
+                    let in_table = place == Place::InTable || (may_be_table && is_partition(name));
                     if has_small_files(&below) {
+                        is_table |= in_table;
                         explained = below.files.max(explained);
                     }
-                    self.add(path::join(at.path, name), below);
+                    let place = if in_table { Place::InTable } else { Place::Below };
+                    self.add(path::join(at.path, name), below, place);
                 }
             }
         }
         self.findings.partial |= unseen > 0;
-        self.findings.judge(at.path, usage, explained);
+        // One subdirectory has most of the files, and is a finding itself.
+        let is_explained = !is_table && explained > usage.files / 2;
+        self.findings.judge(at.path, usage, is_explained || place == Place::InTable);
         Ok(())
     }
 }
@@ -140,11 +168,11 @@ impl Search {
 pub(crate) fn search(at: Scope<'_, '_>, budget: usize) -> Result<Findings, Failure> {
     let directories = at.view.content_summary(at.caller, at.path)?.directories;
     let mut search = Search::default();
-    search.add(at.path.to_owned(), Usage::of(at)?.unwrap_or(hidden(directories)));
-    while let Some(((_, path), usage)) = search.waiting.pop_last() {
+    search.add(at.path.to_owned(), Usage::of(at)?.unwrap_or(hidden(directories)), Place::Top);
+    while let Some(((_, path), (usage, place))) = search.waiting.pop_last() {
         // One huge directory must leave something for the others.
         let limit = budget.min(search.cost + budget / 2);
-        search.visit(Scope { path: &path, ..at }, usage, limit)?;
+        search.visit(Scope { path: &path, ..at }, usage, place, limit)?;
     }
     Ok(search.findings)
 }

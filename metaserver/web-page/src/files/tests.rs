@@ -142,3 +142,15 @@ fn findings_name_the_directory_that_is_the_cause_and_admit_a_cut_search() {
     let cut = tree.read("/", |at| findings::search(at, 2));
     assert_eq!((paths(&cut.small_files), cut.partial), (vec!["/a"], true));
 }
+
+#[test]
+fn a_table_stands_for_its_partitions_unless_the_search_starts_at_it() {
+    let tree = Tree::new();
+    for partition in ["day=1/00", "day=1/01", "day=2/00"] {
+        tree.fill(&format!("/db/events/{partition}"), 100);
+    }
+    tree.fill("/db/users", 100);
+    let search = |path| tree.read(path, |at| findings::search(at, findings::BUDGET)).small_files;
+    assert_eq!(paths(&search("/")), ["/db/events", "/db/users"]);
+    assert_eq!(paths(&search("/db/events")), ["/db/events/day=1", "/db/events/day=2"]);
+}
