@@ -82,8 +82,15 @@ impl CallMetrics {
 
     /// Counts all calls so far by their duration.
     pub fn buckets(&self) -> [u64; BOUNDS.len()] {
+        self.buckets_of(|_| true)
+    }
+
+    /// The same for the operations that `counts` selects.
+    pub fn buckets_of(&self, counts: impl Fn(&str) -> bool) -> [u64; BOUNDS.len()] {
+        let series = Vec::from_iter(self.series.lock().values().copied());
         let mut all = Durations::default();
-        self.series.lock().values().for_each(|(.., durations)| all.add(durations));
+        let selected = series.iter().filter(|(operation, ..)| counts(operation));
+        selected.for_each(|(.., durations)| all.add(durations));
         all.buckets
     }
 

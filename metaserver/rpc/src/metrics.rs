@@ -4,6 +4,8 @@ use metafs_frontend::{ActiveGauge, CallMetricNames, CallMetrics, PortMetrics};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::Registry;
 
+use crate::protocols::Protocol;
+
 const NAMES: CallMetricNames = CallMetricNames {
     label: "method",
     counter: ("calls", "Calls of Hadoop RPC by result (ok, refused, failover)."),
@@ -37,6 +39,14 @@ impl Default for RpcMetrics {
 impl RpcMetrics {
     pub fn calls(&self) -> &CallMetrics {
         &self.calls
+    }
+
+    /// Counts the calls by their duration, without those that only DataNodes make.
+    pub fn buckets_of_clients(&self) -> [u64; CallMetrics::BOUNDS.len()] {
+        self.calls.buckets_of(|name| {
+            let has = |protocol: Protocol| protocol.methods().iter().any(|own| own.name == name);
+            !has(Protocol::Datanode) || has(Protocol::Client)
+        })
     }
 
     /// Adds the metrics to `registry`.

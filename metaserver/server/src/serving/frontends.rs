@@ -48,7 +48,8 @@ pub(crate) fn open_frontends(
         ..Default::default()
     };
     let activity = Arc::new(metafs_web_page::Activity::default());
-    let calls = [rpc_metrics.calls().clone(), web_metrics.calls().clone()];
+    let (of_rpc, of_web) = (rpc_metrics.clone(), web_metrics.calls().clone());
+    let calls = move || [of_rpc.buckets_of_clients(), of_web.buckets()];
     tasks.spawn("the charts of the web page", activity.clone().record(calls));
     let pages = metafs_web_page::router(Arc::new(PageHost(backend.clone())), activity);
     let pages =

@@ -32,12 +32,12 @@ pub(crate) struct Point {
 }
 
 impl Activity {
-    /// Samples the calls of Hadoop RPC and of WebHDFS, until the server stops.
-    pub async fn record(self: Arc<Self>, calls: [CallMetrics; 2]) {
+    /// Samples the calls of clients over Hadoop RPC and WebHDFS, until the server stops.
+    pub async fn record(self: Arc<Self>, calls: impl Fn() -> Sample) {
         let (mut before, mut ticks) = (Sample::default(), tokio::time::interval(INTERVAL));
         loop {
             ticks.tick().await;
-            let now = calls.each_ref().map(CallMetrics::buckets);
+            let now = calls();
             let mut samples = self.0.lock();
             samples.push_front([0, 1].map(|i| combine(now[i], before[i], u64::saturating_sub)));
             samples.truncate(SAMPLES);
