@@ -65,6 +65,9 @@ fn namesystem(facts: &Facts) -> Attributes {
         "MissingReplOneBlocks": risks.map(|risks| risks.missing_unreplicated),
         "HighestPriorityLowRedundancyReplicatedBlocks": risks.map(|risks| risks.last_replica),
         "CorruptBlocks": blocks.map(|blocks| blocks.corrupt),
+        // Hadoop's Router reads these. There is no satisfier of policies, and no provided storage.
+        "PendingSPSPaths": 0,
+        "ProvidedCapacityTotal": 0,
     });
     vec![own, shared(facts), replicated_blocks(facts)]
 }
@@ -89,7 +92,7 @@ fn shared(facts: &Facts) -> Value {
         "CapacityUsed": facts.space.used,
         "CapacityRemaining": facts.space.remaining,
         "FilesTotal": facts.totals.as_ref().map(|totals| totals.files + totals.directories),
-        "BlocksTotal": facts.reported_blocks,
+        "BlocksTotal": facts.total_blocks,
         "TotalLoad": sum_of_live(facts, |node| node.transfers.into()),
         "VolumeFailuresTotal": sum_of_live(facts, |node| node.failed_volumes.into()),
         "NumLiveDataNodes": count(true, None),
@@ -104,6 +107,7 @@ fn shared(facts: &Facts) -> Value {
         "LowRedundancyBlocks": blocks.map(|blocks| blocks.under_replicated),
         "PendingReplicationBlocks": blocks.map(|blocks| blocks.pending_copies),
         "PendingReconstructionBlocks": blocks.map(|blocks| blocks.pending_copies),
+        "ScheduledReplicationBlocks": blocks.map(|blocks| blocks.pending_copies),
         "PendingDeletionBlocks": blocks.map(|blocks| blocks.pending_deletions),
     })
 }
@@ -111,7 +115,7 @@ fn shared(facts: &Facts) -> Value {
 fn replicated_blocks(facts: &Facts) -> Value {
     let (blocks, risks) = facts.blocks.unzip();
     json!({
-        "TotalReplicatedBlocks": facts.reported_blocks,
+        "TotalReplicatedBlocks": facts.total_blocks,
         "LowRedundancyReplicatedBlocks": blocks.map(|blocks| blocks.under_replicated),
         "CorruptReplicatedBlocks": blocks.map(|blocks| blocks.corrupt),
         "MissingReplicatedBlocks": blocks.map(|blocks| blocks.missing),
@@ -140,10 +144,13 @@ fn info(facts: &Facts) -> Attributes {
         "PercentUsed": percent(used, capacity),
         "PercentRemaining": percent(remaining, capacity),
         "PercentBlockPoolUsed": percent(pool_used, capacity),
-        "TotalBlocks": facts.reported_blocks,
+        "TotalBlocks": facts.total_blocks,
         "NumberOfMissingBlocks": blocks.map(|blocks| blocks.missing),
         "NumberOfMissingBlocksWithReplicationFactorOne": risks.map(|r| r.missing_unreplicated),
         "HighestPriorityLowRedundancyReplicatedBlocks": risks.map(|risks| risks.last_replica),
+        "HighestPriorityLowRedundancyECBlocks": 0,
+        // Despite the name, a NameNode counts a file once for each of its lost blocks.
+        "CorruptFilesCount": blocks.map(|blocks| blocks.missing),
     });
     vec![own, datanodes::lists(&facts.datanodes)]
 }

@@ -57,7 +57,7 @@ pub struct Facts {
     pub pool: Option<BlockPool>,
     pub space: Space,
     pub datanodes: Vec<DatanodeInfo>,
-    pub reported_blocks: u64,
+    pub total_blocks: u64,
     pub excess_replicas: usize,
     pub blocks: Option<(BlocksStatus, BlockRisks)>,
     pub rpc: RpcMetrics,

@@ -22,7 +22,7 @@ fn facts() -> Facts {
         pool: None,
         space: Space { capacity: 0, used: 0, remaining: 0 },
         datanodes: Vec::new(),
-        reported_blocks: 0,
+        total_blocks: 0,
         excess_replicas: 0,
         blocks: None,
         rpc: Default::default(),
@@ -70,6 +70,26 @@ fn a_leader_shows_counts_of_blocks_only_after_it_has_checked_them() {
     for (name, count) in [("MissingBlocks", 1), ("CorruptBlocks", 2), ("UnderReplicatedBlocks", 3)]
     {
         assert_eq!(shown[name], count, "{name}");
+    }
+}
+
+#[test]
+fn each_number_that_hadoops_router_reads_is_in_its_bean() {
+    let known = Facts { totals: Some(Default::default()), ..facts() };
+    let known = Facts { blocks: Some(Default::default()), ..known };
+    let namesystem = "CapacityRemaining CapacityTotal FilesTotal BlocksTotal MissingBlocks \
+        PendingReplicationBlocks UnderReplicatedBlocks PendingDeletionBlocks \
+        ProvidedCapacityTotal PendingSPSPaths";
+    let state = "NumLiveDataNodes NumDeadDataNodes NumStaleDataNodes NumDecommissioningDataNodes \
+        NumDecomLiveDataNodes NumDecomDeadDataNodes NumInMaintenanceLiveDataNodes \
+        NumInMaintenanceDeadDataNodes NumEnteringMaintenanceDataNodes ScheduledReplicationBlocks";
+    let info = "CorruptFilesCount NumberOfMissingBlocksWithReplicationFactorOne \
+        HighestPriorityLowRedundancyReplicatedBlocks HighestPriorityLowRedundancyECBlocks";
+    for (name, attributes) in
+        [("FSNamesystem", namesystem), ("FSNamesystemState", state), ("NameNodeInfo", info)]
+    {
+        let shown = bean(&known, name);
+        attributes.split(' ').for_each(|each| assert_eq!(shown[each], 0, "{name}: {each}"));
     }
 }
 

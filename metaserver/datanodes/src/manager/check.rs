@@ -71,6 +71,9 @@ impl Manager {
         if stored.is_some_and(|own| own.replication == 1) && self.findings.missing.contains(id) {
             self.findings.missing_unreplicated.insert(id);
         }
+        if self.findings.missing.contains(id) && state.replicas_of(id).next().is_none() {
+            self.findings.unreported.insert(id);
+        }
     }
 
     fn check_removed(&mut self, state: &mut State, round: &Round, id: u64, holders: &[Holder]) {
@@ -162,6 +165,7 @@ impl Findings {
             last_replica,
             missing,
             missing_unreplicated,
+            unreported,
             corrupt,
             orphaned,
             future,
@@ -173,6 +177,7 @@ impl Findings {
         }
         last_replica.remove(id);
         missing_unreplicated.remove(id);
+        unreported.remove(id);
         throttled.blocks.remove(id);
         future.remove(&id);
     }

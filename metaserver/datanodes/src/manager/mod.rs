@@ -116,6 +116,7 @@ struct Findings {
     missing: BlockSet,
     /// Those of `missing` with the replication factor 1.
     missing_unreplicated: BlockSet,
+    unreported: BlockSet,
     corrupt: BlockSet,
     orphaned: BlockSet,
     /// Blocks that seem newer than the namespace, with their generation stamps.
@@ -382,6 +383,7 @@ impl Manager {
             leadership.status = is_reliable.then_some(status);
             leadership.risks = BlockRisks {
                 missing_unreplicated: self.findings.missing_unreplicated.len(),
+                unreported: self.findings.unreported.len(),
                 last_replica: self.findings.last_replica.len(),
             };
             let queued = [&self.urgent, &self.backlog, &self.lost].map(|queue| queue.blocks.len());

@@ -93,6 +93,11 @@ impl Datanodes {
             || state.datanodes.iter().any(|(uuid, d)| !d.is_live(now) && !counted.contains(uuid))
     }
 
+    /// Counts the reported blocks. The leader adds the missing ones that no DataNode has reported.
+    pub fn total_blocks(&self) -> u64 {
+        self.block_load().reported + self.block_risks().map_or(0, |risks| risks.unreported)
+    }
+
     pub fn block_load(&self) -> BlockLoad {
         let state = self.state.read();
         let (unchecked, checks) =

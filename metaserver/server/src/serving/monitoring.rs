@@ -107,7 +107,7 @@ impl Source for Monitored {
             space: Space::for_files(backend),
             excess_replicas: excess.sum(),
             datanodes: known,
-            reported_blocks: datanodes.block_load().reported,
+            total_blocks: datanodes.total_blocks(),
             blocks,
             rpc: self.rpc.clone(),
         }
