@@ -39,8 +39,9 @@ pub fn explanation(cluster: &str, format: Format) -> Option<String> {
     let secret = names::secret(cluster);
     (format > Format::V3).then(|| {
         format!(
-            "Operators that do not know format version {format} leave this cluster alone. If \
-             operator 0.1.0 advises you to delete Secret {secret}, do not: upgrade the operator."
+            "This is normal: operators that do not know format version {format} leave this \
+             cluster alone. After a rollback, keep Secret {secret} whatever an older operator \
+             advises, and upgrade the operator."
         )
     })
 }
