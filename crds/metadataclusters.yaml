@@ -47,17 +47,20 @@ spec:
       jsonPath: .status.files
       name: Files
       type: integer
+    - description: Ready DataNodes and declared DataNodes, as in 3/3
+      jsonPath: .status.dataNodes.ready
+      name: DataNodes
+      type: string
+    - description: Healthy, or the worst problem; status.health lists all problems
+      jsonPath: .status.health.summary
+      name: Health
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
     - description: Cluster whose backup was found and is not replaced
       jsonPath: .status['backup','tablestore'].existingBackup.clusterName
       name: Backup
-      priority: 1
-      type: string
-    - description: Ready DataNodes and declared DataNodes, as in 3/3
-      jsonPath: .status.dataNodes.ready
-      name: DataNodes
       priority: 1
       type: string
     - description: Raft term; it increases with each election
@@ -3531,6 +3534,44 @@ spec:
                 required:
                 - current
                 - supported
+                type: object
+              health:
+                description: What is wrong with the cluster, the worst first. A cluster whose condition Ready is True can still have problems, such as missing blocks or a damaged backup.
+                properties:
+                  problems:
+                    description: The problems, the worst first. At most 32 are listed.
+                    items:
+                      description: One problem of the cluster.
+                      properties:
+                        level:
+                          description: 'How bad the problem is: critical, warning or notice.'
+                          maxLength: 4096
+                          type: string
+                        message:
+                          description: What is wrong, for people.
+                          maxLength: 4096
+                          type: string
+                        reason:
+                          description: Kind of the problem, for programs.
+                          maxLength: 4096
+                          type: string
+                        runbook:
+                          description: Page of the manual that says what to do about the problem.
+                          maxLength: 4096
+                          type: string
+                      required:
+                      - level
+                      - message
+                      - reason
+                      type: object
+                    maxItems: 32
+                    type: array
+                  summary:
+                    description: Healthy, or else the reason of the worst problem, such as BlocksMissing.
+                    maxLength: 4096
+                    type: string
+                required:
+                - summary
                 type: object
               leader:
                 description: Name of the server that handles writes.

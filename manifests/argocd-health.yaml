@@ -14,6 +14,11 @@ data:
     if conditions.Ready.reason == "Paused" then
       return { status = "Suspended", message = conditions.Ready.message }
     end
+    -- A ready cluster can have lost blocks or a damaged backup.
+    local worst = ((status.health or {}).problems or {})[1]
+    if conditions.Ready.status == "True" and worst ~= nil and worst.level == "critical" then
+      return { status = "Degraded", message = worst.message }
+    end
     -- The first condition with the given status decides.
     for _, rule in ipairs({
       { "Stalled", "True", "Degraded" },

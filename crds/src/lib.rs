@@ -24,8 +24,8 @@ pub use spec::{
 };
 pub use status::{
     BackfillStatus, BackupOwner, BackupStatus, BackupSummary, DataNodeStatus, DataNodesStatus,
-    ForcedRole, FormatVersionStatus, MemberRole, MemberStatus, MetadataClusterStatus,
-    RecoveryState, RecoveryStatus, RestoredStatus, SurvivorStatus, SurvivorsStatus,
+    ForcedRole, FormatVersionStatus, HealthStatus, MemberRole, MemberStatus, MetadataClusterStatus,
+    ProblemStatus, RecoveryState, RecoveryStatus, RestoredStatus, SurvivorStatus, SurvivorsStatus,
     TablestoreStatus, UndeleteStatus, condition,
 };
 

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use metafs_admin_api::verdict::Reason;
+use metafs_crds::HealthStatus;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -22,6 +24,14 @@ struct ResultLabels {
     result: &'static str,
 }
 
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct ProblemLabels {
+    namespace: String,
+    name: String,
+    reason: &'static str,
+    level: &'static str,
+}
+
 #[derive(Debug)]
 pub struct Metrics {
     registry: Registry,
@@ -30,6 +40,7 @@ pub struct Metrics {
     steps: Counter,
     leading: Gauge,
     cluster_ready: Family<ClusterLabels, Gauge>,
+    problems: Family<ProblemLabels, Gauge>,
     backup_verified: Family<ClusterLabels, Gauge>,
 }
 
@@ -58,6 +69,12 @@ impl Default for Metrics {
             "1 if the condition Ready of the MetadataCluster is True",
             cluster_ready.clone(),
         );
+        let problems = Family::default();
+        registry.register(
+            "cluster_problem",
+            "1 for each reason in status.health of the MetadataCluster",
+            problems.clone(),
+        );
         let backup_verified = Family::default();
         registry.register(
             "backup_verified_timestamp_seconds",
@@ -71,6 +88,7 @@ impl Default for Metrics {
             steps,
             leading,
             cluster_ready,
+            problems,
             backup_verified,
         }
     }
@@ -100,7 +118,22 @@ impl Metrics {
             }
             None => {
                 self.cluster_ready.remove(cluster);
+                self.set_problems(cluster, None);
                 self.backup_verified.remove(cluster);
+            }
+        }
+    }
+
+    /// Replaces the problems of a cluster.
+    pub fn set_problems(&self, cluster: &ClusterLabels, health: Option<&HealthStatus>) {
+        for kind in Reason::ALL {
+            let ClusterLabels { namespace, name } = cluster.clone();
+            let (reason, level) = (kind.name(), kind.level().name());
+            let labels = ProblemLabels { namespace, name, reason, level };
+            if health.is_some_and(|health| health.problems.iter().any(|own| own.reason == reason)) {
+                self.problems.get_or_create(&labels).set(1);
+            } else {
+                self.problems.remove(&labels);
             }
         }
     }
@@ -138,6 +171,11 @@ mod tests {
         assert!(metrics.encode().unwrap().contains(line));
         metrics.set_backup_verified(&cluster, Some(1_700_000_000));
         assert!(metrics.encode().unwrap().contains("name=\"demo\"} 1700000000"));
+        let mut health = HealthStatus::default();
+        health.problems.push(Default::default());
+        health.problems[0].reason = "Stalled".into();
+        metrics.set_problems(&cluster, Some(&health));
+        assert!(metrics.encode().unwrap().contains("reason=\"Stalled\",level=\"warning\"} 1"));
         metrics.set_ready(&cluster, None);
         assert!(!metrics.encode().unwrap().contains("demo"));
     }

@@ -103,6 +103,18 @@ pub use tablestore::{CredentialsSecret, Tablestore};
         json_path = ".status.files",
         description = "Number of files in the namespace"
     ),
+    printcolumn(
+        name = "DataNodes",
+        type_ = "string",
+        json_path = ".status.dataNodes.ready",
+        description = "Ready DataNodes and declared DataNodes, as in 3/3"
+    ),
+    printcolumn(
+        name = "Health",
+        type_ = "string",
+        json_path = ".status.health.summary",
+        description = "Healthy, or the worst problem; status.health lists all problems"
+    ),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     printcolumn(
         name = "Backup",
@@ -110,13 +122,6 @@ pub use tablestore::{CredentialsSecret, Tablestore};
         json_path = ".status['backup','tablestore'].existingBackup.clusterName",
         priority = 1,
         description = "Cluster whose backup was found and is not replaced"
-    ),
-    printcolumn(
-        name = "DataNodes",
-        type_ = "string",
-        json_path = ".status.dataNodes.ready",
-        priority = 1,
-        description = "Ready DataNodes and declared DataNodes, as in 3/3"
     ),
     printcolumn(
         name = "Term",

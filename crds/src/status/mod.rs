@@ -6,6 +6,7 @@
 mod backup;
 mod datanodes;
 mod format;
+mod health;
 mod survivors;
 mod undelete;
 
@@ -20,6 +21,7 @@ pub use backup::{
 };
 pub use datanodes::{DataNodeStatus, DataNodesStatus, MAX_LISTED_DATANODES};
 pub use format::FormatVersionStatus;
+pub use health::{HealthStatus, MAX_LISTED_PROBLEMS, ProblemStatus};
 pub use survivors::{SurvivorStatus, SurvivorsStatus};
 pub use undelete::UndeleteStatus;
 
@@ -102,6 +104,11 @@ pub struct MetadataClusterStatus {
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
+
+    /// What is wrong with the cluster, the worst first. A cluster whose condition Ready is True
+    /// can still have problems, such as missing blocks or a damaged backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub health: Option<HealthStatus>,
 
     /// Number of pods, without those of read replicas.
     #[serde(default)]

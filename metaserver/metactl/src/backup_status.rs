@@ -20,7 +20,7 @@ use crate::render::latest_status;
 const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Returns JindoFS's name of a state.
-fn state_name(state: RecoveryState) -> &'static str {
+pub(super) fn state_name(state: RecoveryState) -> &'static str {
     match state {
         RecoveryState::Waiting => "Waiting",
         RecoveryState::Loading => "Loading",

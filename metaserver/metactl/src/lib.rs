@@ -9,6 +9,7 @@ mod datanodes;
 mod export;
 mod format;
 pub mod formation;
+mod health;
 mod output;
 mod progress;
 mod render;
@@ -199,10 +200,17 @@ async fn run_command(cli: Cli, commit: &str) -> anyhow::Result<String> {
     match command {
         Command::Status { detail } => {
             let servers = cluster.all_servers().await?;
+            let facts = health::facts(&cluster, &servers).await;
+            let verdict = metafs_types::verdict::assess(&facts);
+            let problems = health::problems(&verdict);
             Ok(match output {
-                Output::Table if detail => backup_status::detail(&servers),
-                Output::Table => render::status(&servers),
-                Output::Json => pretty(&render::status_json(&servers))?,
+                Output::Table if detail => backup_status::detail(&servers) + &problems,
+                Output::Table => render::status(&servers, facts.storage(), &problems),
+                Output::Json => {
+                    let mut all = render::status_json(&servers);
+                    all["health"] = serde_json::to_value(verdict)?;
+                    pretty(&all)?
+                }
             })
         }
         Command::Members { change: None } => {

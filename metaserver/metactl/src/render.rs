@@ -2,10 +2,12 @@
 
 use std::fmt::Write as _;
 
-use metafs_admin_api::{Format, Phase, Role, Status};
+use metafs_admin_api::{Format, Phase, Role, Status, StorageTotals};
+use metafs_types::verdict::Facts;
 use serde_json::{Value, json};
 
 use crate::cluster_client::ServerReport;
+use crate::health;
 
 /// Formats a table with left-aligned columns.
 pub fn table(header: &[&str], rows: &[Vec<String>]) -> String {
@@ -44,10 +46,7 @@ fn role_name(status: &Status) -> &'static str {
 
 /// Returns the status of the leader, or else of the server that has applied the most log entries.
 pub fn latest_status(servers: &[ServerReport]) -> Option<&Status> {
-    let statuses = || servers.iter().filter_map(|server| server.status.as_ref().ok());
-    statuses()
-        .find(|status| status.role == Role::Active)
-        .or_else(|| statuses().max_by_key(|status| status.applied_index))
+    Facts::new(servers.iter().filter_map(|server| server.status.as_ref().ok())).best()
 }
 
 /// The newest format version that all servers support; `None` if one does not answer.
@@ -82,7 +81,7 @@ pub fn note(Status { health, integrity, .. }: &Status) -> String {
 }
 
 /// Formats the output of `metactl status`.
-pub fn status(servers: &[ServerReport]) -> String {
+pub fn status(servers: &[ServerReport], storage: Option<StorageTotals>, problems: &str) -> String {
     let mut out = String::new();
     if let Some(latest) = latest_status(servers) {
         let leader = match (&latest.leader, latest.role) {
@@ -96,6 +95,7 @@ pub fn status(servers: &[ServerReport]) -> String {
         let namespace = &latest.namespace;
         let _ =
             writeln!(out, "Cluster      {}", latest.cluster_id.as_deref().unwrap_or("not formed"));
+        out.push_str(problems);
         let _ = writeln!(out, "Leader       {leader} (term {})", latest.term);
         let _ =
             writeln!(out, "Version      {}, format {}", version(latest), format_version(servers));
@@ -108,6 +108,8 @@ pub fn status(servers: &[ServerReport]) -> String {
             namespace.open_files,
             if namespace.cleaning_up { ", deleted trees are being removed" } else { "" },
         );
+        let _ = writeln!(out, "Blocks       {}", health::blocks(storage));
+        let _ = writeln!(out, "Backup       {}", health::backup(latest.backup.as_ref()));
         if let Some(trash) = latest.trash.filter(|trash| !trash.emptied) {
             let _ = writeln!(
                 out,
@@ -215,7 +217,7 @@ mod tests {
             name: "n-0".into(),
             status: Err("connection refused".into()),
         }];
-        let text = status(&servers);
+        let text = status(&servers, None, "");
         assert!(text.contains("unreachable") && text.contains("connection refused"), "{text}");
         assert_eq!(status_json(&servers)["members"][0]["error"], "connection refused");
     }

@@ -4,6 +4,7 @@
 //! `metactl` also read the answers of older servers.
 //!
 //! [`token`] has the forms of delegation tokens, which the servers and `metactl` share.
+//! [`verdict`] turns the reports of all servers into the list of a cluster's problems.
 
 #![warn(missing_docs)]
 
@@ -19,6 +20,8 @@ mod status;
 pub mod token;
 mod trash;
 mod undelete;
+pub mod verdict;
+mod vitals;
 pub mod writable;
 
 pub use backup::{
@@ -44,3 +47,4 @@ pub use undelete::{
     DeletedTree, DeletionSearch, Deletions, ReleaseRequest, Released, UndeleteRequest,
     UndeleteStatus,
 };
+pub use vitals::{StorageTotals, Vitals};

@@ -12,6 +12,7 @@ use crate::integrity::Integrity;
 use crate::node_id::NodeId;
 use crate::trash::TrashStatus;
 use crate::undelete::UndeleteStatus;
+use crate::vitals::Vitals;
 
 /// Name and addresses (`host:port`) of a member, as other members and clients reach it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -238,4 +239,16 @@ pub struct Status {
     pub disk_free_bytes: u64,
     /// Seconds since the server started.
     pub uptime_seconds: u64,
+    /// The clock, the security and the DataNodes. Versions before 0.3.0 do not report them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub vitals: Option<Vitals>,
+}
+
+impl Status {
+    /// Committed log entries that this server lacks; `None` if the leader does not know it.
+    pub fn lag_behind(&self, leader: &Status) -> Option<u64> {
+        // The leader's numbers are of one instant, unlike those of two servers.
+        let has = leader.members.get(&self.node_id)?.matched_index.unwrap_or(self.last_log_index);
+        Some(leader.committed_index.saturating_sub(has))
+    }
 }

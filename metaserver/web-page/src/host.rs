@@ -9,7 +9,6 @@ use metafs_frontend::{CommittedView, Role, Security};
 use metafs_namespace::{Caller, Failure, FsError, Mutation, Reply, Settings};
 use metafs_tls::Tls;
 use metafs_types::Status;
-use serde::{Deserialize, Serialize};
 
 /// The member that leads.
 #[derive(Clone, Debug)]
@@ -18,16 +17,6 @@ pub enum Leader {
     ThisServer,
     /// The address of its WebHDFS.
     Other(String),
-}
-
-/// The state of a server's certificates and keytab, and of the services that check its users.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub struct Credentials {
-    /// Until the certificate or its authority expires; negative after that.
-    pub seconds_left: Option<i64>,
-    /// They have no secret and no name of a user.
-    pub problems: Vec<String>,
 }
 
 /// Reads from the namespace.
@@ -41,8 +30,6 @@ pub trait Host: Send + Sync + 'static {
 
     fn security(&self) -> &Security;
 
-    fn credentials(&self) -> Credentials;
-
     fn groups(&self) -> Option<&dyn GroupSource>;
 
     /// For connections to the web ports of members; `None`: they are in clear.
@@ -51,8 +38,6 @@ pub trait Host: Send + Sync + 'static {
     fn role(&self) -> Role;
 
     fn leader(&self) -> Option<Leader>;
-
-    fn is_in_safe_mode(&self) -> bool;
 
     fn datanodes(&self) -> &Datanodes;
 

@@ -22,5 +22,5 @@ mod relay;
 mod routes;
 
 pub use cluster::activity::Activity;
-pub use host::{Credentials, Host, Leader, Scan};
+pub use host::{Host, Leader, Scan};
 pub use routes::router;

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use crate::cluster::activity::Activity;
-use crate::cluster::overview::Overview;
+use crate::cluster::overview::{self, Overview};
 use crate::cluster::storage;
 use crate::error::{self, invalid};
 use crate::files::reader::{Read, Reader};
@@ -106,8 +106,8 @@ async fn api(page: &Page, name: &str, request: Request) -> Result<Response, FsEr
     match (head.method.as_str(), name) {
         ("GET", "overview") => overview.get(&**host, relay, activity, visitor).await,
         ("GET", "activity") => Ok(Json(activity.samples()).into_response()),
-        ("GET", "local/credentials") => Ok(Json(host.credentials()).into_response()),
-        ("GET", "local/storage") => Ok(Json(storage::totals(host.datanodes())).into_response()),
+        ("GET", "local/credentials") => overview::own_credentials(&**host).await,
+        ("GET", "local/storage") => overview::own_storage(&**host).await,
         ("GET", "local/datanodes") => storage::datanodes(host.datanodes(), &visitor.client),
         ("GET", "datanodes") => match relay.ask_leader(visitor, "local/datanodes").await {
             Ok(answer) if answer.status().is_success() => Ok(answer),

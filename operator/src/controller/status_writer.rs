@@ -32,6 +32,7 @@ impl StatusWriter<'_> {
         let is_ready =
             status.conditions.iter().any(|c| c.type_ == condition::READY && c.status == "True");
         context.metrics.set_ready(labels, Some(is_ready));
+        context.metrics.set_problems(labels, status.health.as_ref());
         let verified = status.backup.as_ref().and_then(|backup| backup.last_verified_time.as_ref());
         context.metrics.set_backup_verified(labels, verified.map(|time| time.0.as_second()));
         let interval = context.settings.poll.min(COUNT_INTERVAL);
@@ -71,9 +72,16 @@ impl StatusWriter<'_> {
         self.patch(names::LOCK_MANAGER, json!({ "conditions": lock.as_slice() })).await
     }
 
-    /// Writes the status, or the part of it that the definition of 0.1.0 has. The API server
-    /// rejects a patch with unknown fields.
+    /// Writes the status, or the part of it that an older definition has. The API server rejects
+    /// a patch with unknown fields.
     async fn patch_known_fields(&self, status: &MetadataClusterStatus) -> Result<(), Error> {
+        let status = match self.patch(names::STATUS_MANAGER, json!(status)).await {
+            // The fields of 0.2.0.
+            Err(error) if error.is_unknown_field() => {
+                MetadataClusterStatus { health: None, ..status.clone() }
+            }
+            other => return other,
+        };
         match self.patch(names::STATUS_MANAGER, json!(status)).await {
             Err(error) if error.is_unknown_field() => {
                 warn!(
@@ -88,7 +96,7 @@ impl StatusWriter<'_> {
                     survivors: None,
                     backup: None,
                     undelete: None,
-                    ..status.clone()
+                    ..status
                 };
                 self.patch(names::STATUS_MANAGER, json!(known)).await
             }

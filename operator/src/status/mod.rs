@@ -5,6 +5,7 @@ pub mod condition;
 mod continuation;
 mod datanodes;
 pub mod events;
+mod health;
 mod integrity;
 pub mod observers;
 mod security;
@@ -104,9 +105,11 @@ pub fn status(
     let or_last = |new: Option<u64>, last: fn(&MetadataClusterStatus) -> Option<i64>| {
         new.map(int).or_else(|| previous.and_then(last))
     };
+    let conditions = with_times(cluster.generation, values, previous, now);
     MetadataClusterStatus {
         observed_generation: Some(cluster.generation),
-        conditions: with_times(cluster.generation, values, previous, now),
+        health: Some(health::observed(view, &conditions)),
+        conditions,
         replicas: count(view.voter_group().filter(|member| member.pod.is_some()).count()),
         ready_replicas: count(ready_count),
         ready: Some(format!("{ready_count}/{}", cluster.replicas)),
@@ -264,9 +267,11 @@ pub fn stalled(
         };
         values.push((type_, value));
     }
+    let conditions = with_times(generation, values, previous, now);
     MetadataClusterStatus {
         observed_generation: Some(generation),
-        conditions: with_times(generation, values, previous, now),
+        health: Some(health::unobserved(previous, &conditions)),
+        conditions,
         ..previous.cloned().unwrap_or_default()
     }
 }
@@ -371,6 +376,7 @@ fn without_volatile_numbers(status: &MetadataClusterStatus) -> MetadataClusterSt
         member.disk_used_bytes = None;
     }
     status.data_nodes.iter_mut().for_each(datanodes::remove_volatile_numbers);
+    status.health.iter_mut().for_each(health::remove_volatile_numbers);
     trash::remove_volatile_numbers(&mut status);
     backup_status::remove_volatile_numbers(&mut status);
     status

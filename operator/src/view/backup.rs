@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use metafs_admin_api::verdict::{Facts, Level, Reason, assess};
 use metafs_admin_api::{
     BackupOwner, BackupStatus, BackupVerification, Problem, ProblemReport, RecoveryState,
     RecoveryStatus, RestoredBlocks, Role, Status, UploadPhase, UploadStatus,
@@ -103,6 +104,7 @@ pub fn coarse_percent(percent: u8) -> u8 {
 pub struct TriggerState {
     leads: bool,
     heals: bool,
+    worst_critical: Option<Reason>,
     term: u64,
     settings_generation: Option<u64>,
     mode: Option<TablestoreMode>,
@@ -147,6 +149,11 @@ impl TriggerState {
         Self {
             leads: status.role == Role::Active,
             heals: status.integrity.healing.is_some(),
+            worst_critical: assess(&Facts::new([status]))
+                .problems
+                .first()
+                .map(|worst| worst.reason)
+                .filter(|reason| reason.level() == Level::Critical),
             term: status.term,
             settings_generation: status.settings_generation,
             mode: backup.map(|backup| backup.mode),

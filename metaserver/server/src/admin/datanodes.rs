@@ -26,7 +26,7 @@ pub async fn get(State(admin): State<AdminState>) -> Result<Json<DatanodesStatus
     }))
 }
 
-fn status(datanode: DatanodeInfo) -> DatanodeStatus {
+pub(super) fn status(datanode: DatanodeInfo) -> DatanodeStatus {
     DatanodeStatus {
         capacity_bytes: datanode.total(|storage| storage.capacity),
         used_bytes: datanode.total(|storage| storage.used),

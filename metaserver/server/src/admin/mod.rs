@@ -14,6 +14,7 @@ mod roles;
 mod settings;
 mod status;
 mod undelete;
+mod vitals;
 mod volume;
 
 use std::sync::Arc;

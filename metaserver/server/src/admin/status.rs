@@ -167,6 +167,7 @@ pub(crate) fn server_status(server: &ServerState) -> Option<Status> {
         disk_used_bytes: crate::system::disk::usage(&server.config().data_dir),
         disk_free_bytes: space.free,
         uptime_seconds: server.started().elapsed().as_secs(),
+        vitals: Some(super::vitals::vitals(server)),
     })
 }
 
@@ -227,5 +228,6 @@ fn halted_status(server: &ServerState, halted: &Halted) -> Status {
         disk_used_bytes: crate::system::disk::usage(identity.dir()),
         disk_free_bytes: crate::system::disk::Space::of(identity.dir()).unwrap_or_default().free,
         uptime_seconds: server.started().elapsed().as_secs(),
+        vitals: Some(super::vitals::vitals(server)),
     }
 }

@@ -3,6 +3,7 @@
 //! Each task is a `Duty`, which the `runner` calls in steps. Before a task destroys anything, it
 //! asks `Standing::may_destroy`.
 
+mod assessment;
 mod block_manager;
 mod housekeeping;
 mod runner;
@@ -25,6 +26,7 @@ pub(crate) fn start(server: &Arc<ServerState>, node: &Arc<Replica>, tasks: &mut 
     let member = Member { server: server.clone(), node: node.clone() };
     spawn(tasks, &member, housekeeping::Housekeeping::default);
     spawn(tasks, &member, || survey::Survey);
+    spawn(tasks, &member, || assessment::Assessment);
     spawn(tasks, &member, trash::Trash::default);
     spawn(tasks, &member, block_manager::Blocks::default);
     tasks.spawn("the sweep of replicas", block_manager::sweep(server.datanodes().clone()));

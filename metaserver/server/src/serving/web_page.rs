@@ -10,11 +10,10 @@ use metafs_frontend::groups::GroupSource;
 use metafs_frontend::{Backend, Freshness, Security, client_error};
 use metafs_namespace::{Caller, FsError, Mutation, Reply, Rows, Settings, View};
 use metafs_tls::Tls;
-use metafs_web_page::{Credentials, Host, Leader, Scan};
+use metafs_web_page::{Host, Leader, Scan};
 
 use crate::admin::server_status;
 use crate::serving::backend::RaftBackend;
-use crate::state::certificates::Certificates;
 
 pub(crate) struct PageHost(pub Arc<RaftBackend>);
 
@@ -31,15 +30,6 @@ impl Host for PageHost {
 
     fn security(&self) -> &Security {
         self.0.security()
-    }
-
-    fn credentials(&self) -> Credentials {
-        let server = self.0.server();
-        let problems = server.security_problems().all().into_iter();
-        Credentials {
-            seconds_left: server.certificates().and_then(Certificates::seconds_left),
-            problems: problems.map(|problem| problem.message).collect(),
-        }
     }
 
     fn groups(&self) -> Option<&dyn GroupSource> {
@@ -65,10 +55,6 @@ impl Host for PageHost {
         // A certificate is valid for the advertised name only.
         let is_local = id == self.0.node().id() && self.0.server().peers().tls().is_none();
         Some(if is_local { Leader::ThisServer } else { Leader::Other(peer.web) })
-    }
-
-    fn is_in_safe_mode(&self) -> bool {
-        self.backend().peek(|view| Ok(view.is_in_safe_mode()?)).unwrap_or(false)
     }
 
     fn datanodes(&self) -> &Datanodes {

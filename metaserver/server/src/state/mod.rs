@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use metafs_admin_api::verdict::Verdict;
 use metafs_admin_api::{Integrity, NodeId, TrashStatus};
 use metafs_config::Config;
 use metafs_consensus::{KeyFile, ProposeError, set_aside};
@@ -40,6 +41,7 @@ pub struct ServerState {
     backup: Arc<LiveStatus>,
     datanodes: Arc<Datanodes>,
     trash: parking_lot::Mutex<Option<TrashStatus>>,
+    verdict: parking_lot::Mutex<Option<Verdict>>,
     clock: Clock,
     verifier: Arc<Verifier>,
     peers: Peers,
@@ -69,6 +71,7 @@ impl ServerState {
             backup: Arc::default(),
             datanodes: Arc::default(),
             trash: parking_lot::Mutex::default(),
+            verdict: parking_lot::Mutex::default(),
             clock: Clock::default(),
             verifier: Arc::default(),
             notice: Notice::default(),
@@ -110,6 +113,11 @@ impl ServerState {
     /// The last measurement of the trash, while this server leads.
     pub fn trash(&self) -> &parking_lot::Mutex<Option<TrashStatus>> {
         &self.trash
+    }
+
+    /// The last verdict on the cluster's health, while this server leads.
+    pub(crate) fn verdict(&self) -> &parking_lot::Mutex<Option<Verdict>> {
+        &self.verdict
     }
 
     pub(crate) fn peers(&self) -> &Peers {

@@ -6,13 +6,14 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use metafs_admin_api::verdict::{Reason, Verdict};
 use metafs_consensus::Status;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::metrics::MetricType;
 
 use crate::admin::readiness;
-use crate::state::ServerState;
+use crate::state::{ServerState, now_ms};
 use crate::system::disk::Space;
 
 /// A follower counts as reachable for so long after an answer.
@@ -35,6 +36,8 @@ impl Collector for ServerMetrics {
             gauge("metafs_volume_size_bytes", "Size of the server's volume", total)?;
             gauge("metafs_volume_free_bytes", "Free space on the server's volume", free)?;
         }
+        let seconds = u64::try_from(now_ms() / 1000).unwrap_or(0);
+        gauge("metafs_clock_timestamp_seconds", "Time of this machine's clock", seconds)?;
         let running = self.0.node().map(|node| (node, node.status()));
         let is_ready = running.as_ref().is_some_and(|(node, status)| {
             readiness(status, self.0.stopped_reason(), node.damage()).ready
@@ -57,8 +60,22 @@ impl Collector for ServerMetrics {
             gauge("metafs_undelete_kept_bytes", "Length of kept files", kept.usage.length)?;
             gauge("metafs_undelete_kept_space_bytes", "Kept bytes of replicas", kept.usage.space)?;
         }
+        if let Some(verdict) = &*self.0.verdict().lock() {
+            encode_problems(&mut encoder, verdict)?;
+        }
         encode_followers(&mut encoder, &status)
     }
+}
+
+fn encode_problems(encoder: &mut DescriptorEncoder<'_>, verdict: &Verdict) -> fmt::Result {
+    let (name, help) = ("metafs_health_problems", "Problems of the cluster, on the leader");
+    let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
+    for reason in Reason::ALL {
+        let count = verdict.problems.iter().filter(|problem| problem.reason == *reason).count();
+        let labels = [("reason", reason.name()), ("level", reason.level().name())];
+        family.encode_family(&labels)?.encode_gauge(&(count as u64))?;
+    }
+    Ok(())
 }
 
 fn encode_followers(encoder: &mut DescriptorEncoder<'_>, status: &Status) -> fmt::Result {

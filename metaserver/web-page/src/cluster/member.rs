@@ -1,9 +1,7 @@
 //! The part of a member's status that visitors may see.
 
-use metafs_types::{MemberProgress, Role, Status};
+use metafs_types::{Role, Status};
 use serde::Serialize;
-
-use crate::host::Credentials;
 
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -19,12 +17,6 @@ pub(super) struct Member {
     pub disk_used: u64,
     pub disk_free: u64,
     pub not_ready: Option<String>,
-    #[serde(skip)]
-    pub is_damaged: bool,
-    #[serde(skip)]
-    pub has_files_set_aside: bool,
-    #[serde(skip)]
-    pub credentials: Credentials,
 }
 
 impl Member {
@@ -32,24 +24,16 @@ impl Member {
         let name = name.to_owned();
         let Some(status) = status else { return Self { name, ..Self::default() } };
         let progress = leader.and_then(|leader| leader.members.get(&status.node_id));
-        // The leader's numbers are of one instant, unlike those of two servers.
-        let lag = |(leader, progress): (&Status, &MemberProgress)| {
-            let has = progress.matched_index.unwrap_or(status.last_log_index);
-            leader.committed_index.saturating_sub(has)
-        };
         Self {
             name,
             role: Some(status.role),
-            lag: leader.zip(progress).map(lag),
+            lag: leader.and_then(|leader| status.lag_behind(leader)),
             snapshot_percent: progress.and_then(|progress| progress.snapshot_percent),
             version: status.version.clone(),
             uptime_seconds: status.uptime_seconds,
             disk_used: status.disk_used_bytes,
             disk_free: status.disk_free_bytes,
             not_ready: status.health.reason.clone(),
-            is_damaged: status.integrity.damage.is_some(),
-            has_files_set_aside: status.integrity.set_aside_bytes > 0,
-            credentials: Credentials::default(),
         }
     }
 }

@@ -3,5 +3,4 @@
 pub(crate) mod activity;
 mod member;
 pub(crate) mod overview;
-mod problems;
 pub(crate) mod storage;

@@ -1,23 +1,23 @@
 //! Asks all members for their state. This needs no leader.
 
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
+use axum::Json;
 use axum::body::Bytes;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use futures::future::{join, join_all};
 use metafs_frontend::Visitor;
 use metafs_namespace::FsError;
-use metafs_types::{MemberFields, Phase, Role};
+use metafs_types::verdict::{self, Facts};
+use metafs_types::{MemberFields, Status};
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
 use super::activity::{self, Activity};
 use super::member::Member;
-use super::problems::{self, Facts};
-use super::storage;
 use crate::error::not_now;
-use crate::host::{Credentials, Host};
+use crate::host::Host;
 use crate::relay::Relay;
 
 /// All visitors share an answer for this time, so their number does not matter to the members.
@@ -52,56 +52,56 @@ async fn gather(
     activity: &Activity,
     visitor: &Visitor,
 ) -> Result<Value, FsError> {
-    let own = host.status().await.ok_or_else(|| not_now("The server is starting."))?;
+    let own = own_status(host).await?;
     let mut others: Vec<&MemberFields> = own.members.values().map(|known| &known.member).collect();
     others.retain(|member| member.name != own.own.name);
     let mut questions = Vec::new();
     for MemberFields { admin, web, .. } in &others {
-        let credentials = relay.ask_member::<Credentials>(visitor, web, "local/credentials");
-        let of_page = join(relay.ask_member(visitor, web, "activity"), credentials);
-        questions.push(join(host.status_of(admin), of_page));
+        questions.push(join(host.status_of(admin), relay.ask_member(visitor, web, "activity")));
     }
-    let (statuses, (samples, credentials)): (Vec<_>, (Vec<_>, Vec<_>)) =
-        join_all(questions).await.into_iter().unzip();
-    let all = statuses.iter().flatten().chain([&own]);
-    let leader = all.filter(|status| status.role == Role::Active).max_by_key(|status| status.term);
-    let best = leader.unwrap_or(&own);
-    let remote = match best.node_id == own.node_id {
-        true => None,
-        false => relay.ask_member(visitor, &best.own.web, "local/storage").await,
-    };
-    let storage = remote.unwrap_or_else(|| storage::totals(host.datanodes()));
+    let (statuses, samples): (Vec<_>, Vec<_>) = join_all(questions).await.into_iter().unzip();
+    let mut facts = Facts::new(statuses.iter().flatten().chain([&own]));
+    let (leader, best) = (facts.leader(), facts.best().unwrap_or(&own));
+    if best.vitals.is_none() {
+        facts.older_storage = relay.ask_member(visitor, &best.own.web, "local/storage").await;
+    }
 
-    let this = Member::new(&own.own.name, Some(&own), leader);
-    let mut members = vec![Member { credentials: host.credentials(), ..this }];
-    for ((member, status), credentials) in others.iter().zip(&statuses).zip(credentials) {
-        let credentials = credentials.unwrap_or_default();
-        members.push(Member { credentials, ..Member::new(&member.name, status.as_ref(), leader) });
+    let mut members = vec![Member::new(&own.own.name, Some(&own), leader)];
+    for (member, status) in others.iter().zip(&statuses) {
+        members.push(Member::new(&member.name, status.as_ref(), leader));
     }
     members.sort_by(|a, b| a.name.cmp(&b.name));
-    let facts = Facts {
-        is_outside: own.phase != Phase::Member && !own.integrity.halted,
-        is_in_safe_mode: host.is_in_safe_mode(),
-        members: &members,
-        storage,
-        backup: best.backup.as_ref(),
-        keeps_deletions: best.undelete.is_some_and(|kept| kept.deletions > 0),
-        now_ms: UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as i64,
-    };
     let samples = Vec::from_iter(samples.into_iter().flatten().chain([activity.samples()]));
     Ok(json!({
         "name": host.settings().ok().map(|settings| settings.nameservice.clone()),
         "server": own.own.name,
         "format": best.format_version,
-        "health": problems::assess(&facts),
+        "health": verdict::assess(&facts),
         "members": members,
         "files": best.namespace.files,
         "directories": best.namespace.directories,
         "bytes": best.namespace.bytes,
         "openFiles": best.namespace.open_files,
-        "storage": storage,
+        "storage": facts.storage().unwrap_or_default(),
         "backup": best.backup,
         "undelete": best.undelete,
         "activity": activity::points(&samples),
     }))
+}
+
+async fn own_status(host: &dyn Host) -> Result<Status, FsError> {
+    host.status().await.ok_or_else(|| not_now("The server is starting."))
+}
+
+/// For the page of a member with version 0.2.0, which does not read this from the status.
+pub(crate) async fn own_storage(host: &dyn Host) -> Result<Response, FsError> {
+    Ok(Json(own_status(host).await?.vitals.unwrap_or_default().storage).into_response())
+}
+
+/// Like [`own_storage`].
+pub(crate) async fn own_credentials(host: &dyn Host) -> Result<Response, FsError> {
+    let vitals = own_status(host).await?.vitals.unwrap_or_default();
+    let problems = Vec::from_iter(vitals.security_problems.iter().map(|each| &each.message));
+    let credentials = json!({"secondsLeft": vitals.certificate_seconds_left, "problems": problems});
+    Ok(Json(credentials).into_response())
 }

@@ -3,27 +3,12 @@
 use std::time::Instant;
 
 use axum::response::Response;
-use metafs_datanodes::{AdminState, BlocksStatus, DatanodeInfo, Datanodes};
+use metafs_datanodes::{AdminState, DatanodeInfo, Datanodes};
 use metafs_frontend::Client;
 use metafs_namespace::FsError;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::json;
-
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub(crate) struct Totals {
-    pub live: u64,
-    /// Without those that may be stopped: decommissioned ones, and those in maintenance.
-    pub dead: u64,
-    pub failed_disks: u64,
-    pub capacity: u64,
-    pub used: u64,
-    pub remaining: u64,
-    /// Blocks of which a DataNode has reported a replica.
-    pub reported: u64,
-    pub blocks: Option<BlocksStatus>,
-}
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -49,29 +34,6 @@ struct Disk {
     capacity: u64,
     used: u64,
     remaining: u64,
-}
-
-pub(crate) fn totals(known: &Datanodes) -> Totals {
-    let space = known.capacity_in_service(Instant::now());
-    let mut totals = Totals {
-        capacity: space.capacity,
-        used: space.used,
-        remaining: space.remaining,
-        reported: known.block_load().reported,
-        blocks: known.blocks_status(),
-        ..Totals::default()
-    };
-    for datanode in known.datanodes(Instant::now()) {
-        match datanode.admin_state {
-            _ if datanode.is_live => {
-                totals.live += 1;
-                totals.failed_disks += u64::from(datanode.failed_volumes);
-            }
-            AdminState::Decommissioned | AdminState::InMaintenance => {}
-            _ => totals.dead += 1,
-        }
-    }
-    totals
 }
 
 pub(crate) fn datanodes(known: &Datanodes, client: &Client) -> Result<Response, FsError> {

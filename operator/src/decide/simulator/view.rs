@@ -182,6 +182,7 @@ impl Simulator {
             disk_used_bytes: 0,
             disk_free_bytes: 0,
             uptime_seconds: 60,
+            vitals: Some(Default::default()),
             integrity: volume.integrity.clone(),
         }
     }

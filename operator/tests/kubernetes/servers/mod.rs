@@ -449,6 +449,7 @@ impl Shared {
             disk_used_bytes: 4096,
             disk_free_bytes: 1 << 30,
             uptime_seconds: 60,
+            vitals: Some(Default::default()),
             integrity: volume.integrity.clone(),
         }
     }

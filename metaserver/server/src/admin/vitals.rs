@@ -1,0 +1,39 @@
+//! Reads what the verdict on health needs to know of this server.
+
+use std::time::Instant;
+
+use metafs_admin_api::{StorageTotals, Vitals};
+
+use crate::state::certificates::Certificates;
+use crate::state::{ServerState, now_ms};
+use crate::system::disk::Space;
+
+/// This blocks, as it reads the size of the volume.
+pub(super) fn vitals(server: &ServerState) -> Vitals {
+    let safe_mode = server.node().map(|node| node.view(|view| view.is_in_safe_mode()));
+    Vitals {
+        now_ms: now_ms(),
+        clock_ahead_seconds: server.clock().ahead_seconds(),
+        safe_mode: matches!(safe_mode, Some(Ok(Ok(true)))),
+        volume_bytes: Space::of(&server.config().data_dir).unwrap_or_default().total,
+        certificate_seconds_left: server.certificates().and_then(Certificates::seconds_left),
+        security_problems: server.security_problems().all(),
+        storage: storage(server),
+    }
+}
+
+fn storage(server: &ServerState) -> StorageTotals {
+    let (known, now) = (server.datanodes(), Instant::now());
+    let datanodes = Vec::from_iter(known.datanodes(now).into_iter().map(super::datanodes::status));
+    let pool = server.node().map(|node| node.view(|view| view.block_pool()));
+    StorageTotals {
+        // A pool that cannot be read may exist.
+        has_block_pool: !matches!(pool, Some(Ok(Ok(None)))),
+        // In this order, the counts are never older than the other fields.
+        checking: known.is_checking(now),
+        blocks: known.blocks_status(),
+        reported: known.block_load().reported,
+        total_blocks: Some(known.total_blocks()),
+        ..StorageTotals::of(&datanodes)
+    }
+}

@@ -1,0 +1,110 @@
+//! The problems of the backup and of a restore.
+
+use metafs_namespace::settings::BackupMode;
+
+use super::{Found, Reason};
+use crate::{
+    BackupVerification, Problem, ProblemReport, RecoveryState, RecoveryStatus, Role, Status,
+    UploadPhase, UploadStatus,
+};
+
+/// Stores drop or throttle single requests all the time. That counts after so many seconds.
+const MIN_OUTAGE_SECONDS: u64 = 5;
+
+pub(super) fn check(status: &Status, found: &mut Found) {
+    let Some(backup) = &status.backup else { return };
+    let must_upload = status.role == Role::Active && backup.mode == BackupMode::AsyncUpload;
+    match &backup.upload {
+        Some(upload) => check_upload(upload, found),
+        None if must_upload => found.add(Reason::NotSynced, "The backup has not started yet."),
+        None => {}
+    }
+    if backup.closed && !found.has_any(&[Reason::BackupExists]) {
+        found.add(Reason::LookingForBackup, "The new cluster looks for an existing backup.");
+    }
+    if let Some(restore) = &backup.recovery {
+        check_restore(restore, backup.read_only, found);
+    }
+    if let Some(verification) = &backup.verification {
+        check_verification(verification, status.vitals.as_ref().map(|own| own.now_ms), found);
+    }
+}
+
+fn lasting(problem: Option<&ProblemReport>) -> Option<&ProblemReport> {
+    problem.filter(|problem| {
+        problem.seconds >= MIN_OUTAGE_SECONDS
+            || !matches!(problem.kind, Problem::Unreachable | Problem::Throttled)
+    })
+}
+
+fn check_upload(upload: &UploadStatus, found: &mut Found) {
+    if let Some(ProblemReport { kind, message, .. }) = lasting(upload.problem.as_ref()) {
+        match kind {
+            Problem::BucketMissing
+            | Problem::InstanceMissing
+            | Problem::ForeignTables
+            | Problem::NoCopy
+            | Problem::Damaged => {
+                found.add(Reason::BackupUnusable, format!("There is no usable backup: {message}"));
+            }
+            _ => found.add(Reason::BackupFailing, format!("The backup has an error: {message}")),
+        }
+    }
+    let (reason, text) = match upload.phase {
+        UploadPhase::Fenced => (Reason::RemoteFenced, "Another cluster has taken the backup over."),
+        UploadPhase::BackupExists => {
+            (Reason::BackupExists, "There is a backup of another cluster.")
+        }
+        _ if upload.synced => return,
+        UploadPhase::WaitingForOwner => (Reason::NotSynced, "Another cluster owns the backup."),
+        UploadPhase::Starting | UploadPhase::TakingOver => {
+            (Reason::NotSynced, "The backup has not started yet.")
+        }
+        UploadPhase::Backfill => (Reason::NotSynced, "The base backup is not complete yet."),
+        UploadPhase::Tailing => (Reason::NotSynced, "The backup is behind."),
+    };
+    found.add(reason, text);
+}
+
+fn check_restore(restore: &RecoveryStatus, is_read_only: bool, found: &mut Found) {
+    match (restore.state, lasting(restore.problem.as_ref())) {
+        (RecoveryState::Failed, problem) => {
+            let cause = problem.map(|problem| format!(": {}", problem.message)).unwrap_or_default();
+            found.add(Reason::RecoveryFailed, format!("The restore has failed{cause}"));
+        }
+        (RecoveryState::Finished, _) if !is_read_only => {}
+        (_, Some(ProblemReport { message, .. })) => {
+            found.add(Reason::RecoveryHeldUp, format!("The restore is held up: {message}"));
+        }
+        (RecoveryState::Finished, None) => {
+            found.add(Reason::ReadOnly, "The restored files are read-only until the mode changes.");
+        }
+        (_, None) => found.add(Reason::Recovering, "A restore runs. Clients wait for its end."),
+    }
+    let lost = restore.blocks.map_or(0, |blocks| blocks.files_with_lost_blocks);
+    if lost > 0 {
+        let text = format!("Blocks are lost in {lost} of the restored files.");
+        found.add(Reason::RestoredFilesLost, text);
+    }
+}
+
+fn check_verification(verification: &BackupVerification, now_ms: Option<i64>, found: &mut Found) {
+    if let Some(damage) = &verification.damage {
+        let text = format!("The backup is damaged: {}", damage.message);
+        return found.add(Reason::BackupDamaged, text);
+    }
+    if let Some(problem) = lasting(verification.problem.as_ref()) {
+        let text = format!("The verification cannot read the backup: {}", problem.message);
+        found.add(Reason::BackupUnreadable, text);
+    }
+    let Some(interval_ms) = verification.interval_ms else { return };
+    match verification.last_success_ms {
+        None => found.add(Reason::VerificationPending, "The backup is not verified yet."),
+        Some(last_ms)
+            if now_ms.is_some_and(|now_ms| now_ms.abs_diff(last_ms) / 2 > interval_ms) =>
+        {
+            found.add(Reason::BackupNotVerified, "The verification of the backup is overdue.");
+        }
+        Some(_) => {}
+    }
+}

@@ -1,0 +1,93 @@
+//! The problems of single servers.
+
+use super::{Facts, Found, Reason, is_below};
+use crate::{SecurityReason, Status, Vitals};
+
+/// Log entries that a member may lack. Under load, each follower lacks some.
+const MAX_LAG: u64 = 10_000;
+/// A member that has not answered the leader for so long is unreachable.
+const MAX_SILENCE_MS: u64 = 10_000;
+const MAX_CLOCK_ERROR_SECONDS: u64 = 300;
+const MIN_VALIDITY_SECONDS: i64 = 7 * 24 * 3600;
+/// The space that a stopped server needs to start again, unless its volume is small.
+const RESTART_BYTES: u64 = 192 << 20;
+
+pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
+    let Some(best) = facts.best() else { return };
+    if best.vitals.as_ref().is_some_and(|vitals| vitals.safe_mode) {
+        found.add(Reason::SafeMode, "Safe mode rejects all changes.");
+    }
+    for name in best.members.values().map(|known| &known.member.name) {
+        if facts.servers.iter().all(|status| status.own.name != *name) {
+            found.add(Reason::MemberUnreachable, format!("The server {name} does not answer."));
+        }
+    }
+    for status in &facts.servers {
+        let Status { own, version, .. } = status;
+        if status.integrity.damage.is_some() {
+            found.add(Reason::StoreDamaged, format!("The volume of {} is damaged.", own.name));
+        } else if let Some(leader) = facts.leader() {
+            check_replication(status, leader, found);
+        }
+        check_volume(status, found);
+        match &status.vitals {
+            Some(vitals) => check_vitals(&own.name, vitals, found),
+            None => {
+                let text = format!("Servers of version {version} do not report all problems.");
+                found.add(Reason::NotReported, text);
+            }
+        }
+    }
+}
+
+fn check_replication(status: &Status, leader: &Status, found: &mut Found) {
+    let name = &status.own.name;
+    let silence_ms = leader.members.get(&status.node_id).and_then(|known| known.last_contact_ms);
+    if !status.health.ready {
+        let why = status.health.reason.as_deref().unwrap_or("it gives no reason");
+        found.add(Reason::ServerNotReady, format!("The server {name} is not ready: {why}"));
+    } else if silence_ms.is_some_and(|ms| ms >= MAX_SILENCE_MS) {
+        found.add(Reason::MemberUnreachable, format!("{name} does not answer the leader."));
+    } else if let Some(lag) = status.lag_behind(leader).filter(|lag| *lag > MAX_LAG) {
+        found.add(Reason::MemberBehind, format!("{name} is {lag} log entries behind."));
+    }
+}
+
+fn check_volume(status: &Status, found: &mut Found) {
+    let (name, free) = (&status.own.name, status.disk_free_bytes);
+    // On a disk that is shared, the files of other programs are not the server's space.
+    let usable = status.disk_used_bytes.saturating_add(free);
+    let whole = status.vitals.as_ref().map_or(usable, |vitals| vitals.volume_bytes);
+    if is_below(3, free, usable) || (free < RESTART_BYTES && is_below(20, free, whole)) {
+        found.add(Reason::DiskFull, format!("The volume of {name} is full."));
+    } else if is_below(20, free, usable) {
+        found.add(Reason::DiskFillingUp, format!("The volume of {name} is nearly full."));
+    }
+    if status.integrity.set_aside_bytes > 0 {
+        found.add(Reason::FilesSetAside, format!("{name} has set its former files aside."));
+    }
+}
+
+fn check_vitals(name: &str, vitals: &Vitals, found: &mut Found) {
+    let error = vitals.clock_ahead_seconds.unsigned_abs();
+    if error > MAX_CLOCK_ERROR_SECONDS {
+        let side = if vitals.clock_ahead_seconds > 0 { "ahead of" } else { "behind" };
+        let text =
+            format!("The clock of {name} is {} minutes {side} the cluster time.", error / 60);
+        found.add(Reason::ClockWrong, text);
+    }
+    if let Some(left) = vitals.certificate_seconds_left.filter(|left| *left < MIN_VALIDITY_SECONDS)
+    {
+        let end = if left > 0 { "expires within seven days" } else { "has expired" };
+        let text = format!("The certificate of {name}, or its CA, {end}.");
+        found.add(Reason::CertificateExpiring, text);
+    }
+    for problem in &vitals.security_problems {
+        let reason = match problem.reason {
+            SecurityReason::ClockSkew if error > MAX_CLOCK_ERROR_SECONDS => continue,
+            other if other.name() == "AuthenticationDiffers" => Reason::AuthenticationDiffers,
+            _ => Reason::SecurityProblem,
+        };
+        found.add(reason, format!("{name} reports: {}", problem.message));
+    }
+}

@@ -1,0 +1,42 @@
+//! The problems of blocks and DataNodes.
+
+use super::{Facts, Found, Reason, is_below};
+
+/// Runs after the checks of the servers, whose volumes also hold deleted files.
+pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
+    let storage = facts.storage().unwrap_or_default();
+    let blocks = storage.blocks.unwrap_or_default();
+    let (is, has) = (["block is", "blocks are"], ["block has", "blocks have"]);
+    let (nodes, disks) = (["DataNode is", "DataNodes are"], ["disk has", "disks have"]);
+    for (count, subject, rest, reason) in [
+        (blocks.missing, is, "missing", Reason::BlocksMissing),
+        (blocks.from_future, is, "newer than the namespace", Reason::BlocksFromFuture),
+        (blocks.corrupt, has, "a damaged replica", Reason::BlocksCorrupt),
+        (blocks.under_replicated, has, "too few replicas", Reason::BlocksUnderReplicated),
+        (blocks.orphaned, has, "no file since a restore", Reason::OrphanedBlocks),
+        (storage.dead, nodes, "dead", Reason::DataNodeDead),
+        (storage.stale, nodes, "not sending heartbeats", Reason::DataNodeStale),
+        (storage.failed_disks, disks, "failed on the DataNodes", Reason::DataNodeDiskFailed),
+    ] {
+        if count > 0 {
+            found.add(reason, format!("{count} {} {rest}.", subject[usize::from(count > 1)]));
+        }
+    }
+    let is_unchecked = storage.blocks.is_none() || storage.checking;
+    if facts.leader().is_some() && storage.expects_blocks() && is_unchecked {
+        let text = "The leader has not checked all blocks yet, so a loss may not show.";
+        found.add(Reason::BlocksUnchecked, text);
+    }
+    if blocks.deleting_ahead_of_backup {
+        found.add(Reason::DeletingAheadOfBackup, "Blocks that the backup needs are being deleted.");
+    }
+    if is_below(15, storage.remaining, storage.capacity) {
+        found.add(Reason::DataNodesFull, "The DataNodes are nearly full.");
+    }
+    let lacks_space = is_below(20, storage.remaining, storage.capacity)
+        || found.has_any(&[Reason::DiskFillingUp, Reason::DiskFull]);
+    let kept = facts.best().and_then(|best| best.undelete);
+    if lacks_space && kept.is_some_and(|kept| kept.deletions > 0) {
+        found.add(Reason::KeptSpaceNeeded, "Space is short, and deleted files take some of it.");
+    }
+}

@@ -1,0 +1,95 @@
+//! What a server reports for the [verdict](crate::verdict), besides Raft and the backup.
+
+use serde::{Deserialize, Serialize};
+
+use crate::datanodes::{AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus};
+use crate::security::SecurityProblem;
+
+/// A DataNode without a heartbeat for this long is stale, as in HDFS.
+const STALE_MS: u64 = 30_000;
+
+/// The clock, the security and the DataNodes, as one server sees them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Vitals {
+    /// The machine's clock, in ms since the epoch.
+    pub now_ms: i64,
+    /// By how much the machine's clock is ahead of the cluster time; negative if it is behind.
+    pub clock_ahead_seconds: i64,
+    /// An administrator has turned safe mode on.
+    pub safe_mode: bool,
+    /// Size of the server's volume.
+    pub volume_bytes: u64,
+    /// Time until the certificate or its CA expires; negative after that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub certificate_seconds_left: Option<i64>,
+    /// What the health port reports at `/security`.
+    pub security_problems: Vec<SecurityProblem>,
+    /// The DataNodes and blocks. The leader knows the most.
+    pub storage: StorageTotals,
+}
+
+/// Sums over all DataNodes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct StorageTotals {
+    /// A DataNode has registered with this namespace at some time, so files can have blocks.
+    pub has_block_pool: bool,
+    /// DataNodes that are not dead.
+    pub live: u64,
+    /// Live DataNodes that should send heartbeats, and have sent none for 30 seconds.
+    pub stale: u64,
+    /// Dead DataNodes, without those that are decommissioned or in maintenance.
+    pub dead: u64,
+    /// Failed disks of live DataNodes.
+    pub failed_disks: u64,
+    /// Size of the live DataNodes that are in service, in bytes.
+    pub capacity: u64,
+    /// The part of it that replicas take.
+    pub used: u64,
+    /// The part of it that is free.
+    pub remaining: u64,
+    /// Blocks of which a DataNode has reported a replica.
+    pub reported: u64,
+    /// The reported blocks, and the missing ones that no DataNode has reported.
+    pub total_blocks: Option<u64>,
+    /// See [`DatanodesStatus::blocks`].
+    pub blocks: Option<BlocksStatus>,
+    /// See [`DatanodesStatus::checking`].
+    pub checking: bool,
+}
+
+impl StorageTotals {
+    /// Adds up DataNodes. The fields about blocks keep their defaults.
+    pub fn of(datanodes: &[DatanodeStatus]) -> Self {
+        let mut totals = Self::default();
+        for node in datanodes {
+            let must_run =
+                !matches!(node.admin_state, AdminState::Decommissioned | AdminState::InMaintenance);
+            if !node.live {
+                totals.dead += u64::from(must_run);
+                continue;
+            }
+            totals.live += 1;
+            totals.stale += u64::from(must_run && node.last_contact_ms >= STALE_MS);
+            totals.failed_disks += u64::from(node.failed_volumes);
+            if node.admin_state == AdminState::InService {
+                totals.capacity = totals.capacity.saturating_add(node.capacity_bytes);
+                totals.used = totals.used.saturating_add(node.used_bytes);
+                totals.remaining = totals.remaining.saturating_add(node.remaining_bytes);
+            }
+        }
+        totals
+    }
+
+    /// Whether files can have blocks. Otherwise all contents are inline.
+    pub fn expects_blocks(&self) -> bool {
+        self.has_block_pool || self.live > 0 || self.dead > 0 || self.blocks.is_some()
+    }
+}
+
+impl From<&DatanodesStatus> for StorageTotals {
+    fn from(status: &DatanodesStatus) -> Self {
+        Self { blocks: status.blocks, checking: status.checking, ..Self::of(&status.datanodes) }
+    }
+}
