@@ -53,13 +53,13 @@
  *   bytes: number}} DeletedTree */
 
 /** @typedef {{live: number, dead: number, failedDisks: number, capacity: number, used: number,
- *   remaining: number, reported: number,
+ *   remaining: number, reported: number, totalBlocks: number | null,
  *   blocks: {missing: number, underReplicated: number} | null}} Totals */
 
 /** @typedef {{rpc: number, web: number, median: number | null, slowest: number | null}} Point */
 
 /** @typedef {{level: string, sentence: string,
- *   problems: {level: string, text: string, runbook: string}[]}} Health */
+ *   problems: {reason: string, level: string, text: string, runbook: string}[]}} Health */
 
 /** @typedef {{name: string | null, server: string, format: number, health: Health,
  *   members: Member[], files: number, directories: number, bytes: number, openFiles: number,

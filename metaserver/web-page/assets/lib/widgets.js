@@ -3,7 +3,7 @@
 import { address } from "./address.js";
 import { is } from "./api.js";
 import { div, fill, h, span } from "./dom.js";
-import { reason, visible } from "./format.js";
+import { bytes, reason, visible } from "./format.js";
 import { icon } from "./icons.js";
 
 /** @import { Child } from "./dom.js" */
@@ -35,6 +35,16 @@ export const bar = (share, level = "") =>
 /** A bar that changes its colour when little is left. @param {number} share */
 export const gauge = (share) =>
   bar(share, share >= 0.95 ? "critical" : share >= 0.8 ? "warning" : "");
+
+/** A gauge of disks. The space that is neither free nor taken by replicas is grey.
+ * @param {number} used @param {number} free @param {number} size */
+export function diskGauge(used, free, size) {
+  const [other, whole] = [Math.max(0, size - free - used), gauge(1 - free / size)];
+  /** @param {number} part */
+  const width = (part) => `width: ${(part / size || 0) * 100}%`;
+  fill(whole, h("i", { style: width(used) }), h("i", { class: "other", style: width(other) }));
+  return [whole, other > 0 && div("muted other-use", `${bytes(other)} used by others`)];
+}
 
 /** @param {string} label @param {number} value @param {number} max */
 export const progress = (label, value, max) => h("progress", { "aria-label": label, value, max });

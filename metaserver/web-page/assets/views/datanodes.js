@@ -8,8 +8,8 @@ import { sum } from "../lib/treemap.js";
 import {
   badge,
   card,
+  diskGauge,
   figure,
-  gauge,
   later,
   note,
   pathLink,
@@ -45,7 +45,7 @@ function use(disks) {
   const [used, free] = [sum(disks.map((d) => d.used)), sum(disks.map((d) => d.remaining))];
   const size = sum(disks.map((disk) => disk.capacity));
   const rest = span("muted", ` · ${bytes(free)} of ${bytes(size)} free`);
-  return [bytes(used), rest, gauge(1 - free / size)];
+  return [bytes(used), rest, ...diskGauge(used, free, size)];
 }
 
 /** @param {Datanode} datanode */
@@ -175,16 +175,13 @@ export async function datanodes({ root, query, signal }) {
     );
     draw();
     if (box.isConnected) return;
-    fill(
-      root,
-      div("title", h("h1", {}, "DataNodes")),
-      figures,
-      card("All DataNodes", filter, box),
-      div(
-        "pair",
-        card("Missing blocks", null, paths("missing", "Block", "No block is missing.", signal)),
-        card("Open files", null, paths("open", "Writer", "No file is being written.", signal)),
-      ),
+    const lists = div(
+      "pair",
+      card("Missing blocks", null, paths("missing", "Block", "No block is missing.", signal)),
+      card("Open files", null, paths("open", "Writer", "No file is being written.", signal)),
     );
+    const nodes = card("All DataNodes", filter, box);
+    const cards = storage.blocks?.missing ? [lists, nodes] : [nodes, lists];
+    fill(root, div("title", h("h1", {}, "DataNodes")), figures, ...cards);
   });
 }

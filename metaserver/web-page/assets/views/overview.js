@@ -12,6 +12,9 @@ import { blocksFigure, capacityFigure } from "./figures.js";
 
 /** @import { Member, Overview } from "../lib/types.js" */
 
+const LOSSES = ["BlocksMissing", "RestoredFilesLost"];
+const filesLink = () => h("a", { href: address("datanodes", "") }, "Show the files");
+
 /** @param {Overview} cluster */
 function healthCard({ health: { level, sentence, problems }, server, format }) {
   const items = problems.map((problem) =>
@@ -19,7 +22,7 @@ function healthCard({ health: { level, sentence, problems }, server, format }) {
       "li",
       {},
       badge(problem.level, problem.level),
-      span("", problem.text),
+      span("", problem.text, " ", LOSSES.includes(problem.reason) && filesLink()),
       problem.runbook && h("a", { href: address("runbooks", `/${problem.runbook}`) }, "Runbook"),
     ),
   );
