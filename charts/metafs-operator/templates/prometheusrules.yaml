@@ -97,6 +97,18 @@ spec:
             summary: The certificate of a server expires
             description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the certificate of the {{ $labels.certificate }} expires within seven days. Then the members cannot connect to each other." | quote }}
             runbook_url: {{ printf "%s/certificate-expires.md" $runbooks | quote }}
+        # Only Prometheus can tell that the clocks of all servers are wrong alike.
+        - alert: MetafsClockWrong
+          expr: >-
+            abs(metafs_clock_ahead_seconds) > 300
+            or abs(metafs_clock_timestamp_seconds - timestamp(metafs_clock_timestamp_seconds)) > 300
+          for: 2m
+          labels:
+            severity: warning
+          annotations:
+            summary: The clock of a server is wrong
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: the clock differs by {{ $value | humanizeDuration }} from the cluster time or from the clock of Prometheus." | quote }}
+            runbook_url: {{ printf "%s/clock.md" $runbooks | quote }}
         - alert: MetafsStoreDamaged
           expr: metafs_store_damaged == 1
           for: 5m
@@ -282,4 +294,83 @@ spec:
             summary: Blocks are newer than the namespace
             description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} blocks are newer than the namespace, so no replica is deleted." | quote }}
             runbook_url: {{ printf "%s/unknown-blocks.md" $runbooks | quote }}
+    # Each critical problem and each warning of the verdict has an alert with its name. These have
+    # no other metric.
+    - name: metafs-verdict
+      rules:
+        {{- range list
+          (list "RestoredFilesLost" "critical" "5m" "blocks" "Restored files have lost blocks")
+          (list "AuthenticationDiffers" "critical" "5m" "security-problem" "The members do not authenticate alike")
+          (list "BackupUnusable" "critical" "1m" "not-synced" "The store holds no usable backup")
+          (list "RecoveryHeldUp" "warning" "10m" "recovery-failed" "An error holds a restore up")
+          (list "BackupFailing" "warning" "10m" "not-synced" "The store of the backup is full, down or refuses requests")
+          (list "BackupUnreadable" "warning" "30m" "not-verified" "The verification cannot read the backup")
+          (list "SecurityProblem" "warning" "5m" "security-problem" "A server reports a problem with security")
+          (list "SafeMode" "warning" "30m" "safe-mode" "Safe mode rejects all changes")
+          (list "DataNodeStale" "warning" "15m" "datanode-dead" "A DataNode sends no heartbeats") }}
+        - alert: Metafs{{ index . 0 }}
+          expr: ({{ include "metafs-operator.ofLeader" (list $ (printf `metafs_health_problems{reason=%q}` (index . 0)) "2m") }}) > 0
+          for: {{ index . 2 }}
+          labels:
+            severity: {{ index . 1 }}
+          annotations:
+            summary: {{ index . 4 }}
+            description: {{ printf "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: %s. metactl status has the details." (index . 4) | quote }}
+            runbook_url: {{ printf "%s/%s.md" $runbooks (index . 3) | quote }}
+        {{- end }}
+    - name: metafs-operator
+      rules:
+        {{- $leading := printf "metafs_operator_leading{namespace=%q}" .Release.Namespace }}
+        # Without the PodMonitor, Prometheus may never have scraped the operator.
+        - alert: MetafsOperatorAbsent
+          expr: >-
+            absent({{ $leading }} == 1)
+            {{- if not (.Values.podMonitor).enabled }} and on () count_over_time({{ $leading }}[7d]){{ end }}
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: No operator is running
+            description: {{ "No operator is elected, or Prometheus cannot reach it. Nothing heals the clusters, their status is outdated, and the Service NAME-active does not follow a failover." | quote }}
+            runbook_url: {{ printf "%s/operator.md" $runbooks | quote }}
+        # A reconcile that keeps failing does so at least every four minutes.
+        - alert: MetafsOperatorStalled
+          expr: >-
+            sum by (job, instance, pod) (increase(metafs_operator_passes_total{result="error"}[5m])) > 0
+            or count by (job, instance, pod) (metafs_operator_cluster_ready == 1)
+            unless sum by (job, instance, pod) (increase(metafs_operator_passes_total[15m])) > 0
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: The operator does not finish its work
+            description: {{ "{{ $labels.pod }}: reconciles keep failing, or none ends. The status of a cluster may be outdated. The log of the operator names the cause." | quote }}
+            runbook_url: {{ printf "%s/operator.md" $runbooks | quote }}
+        - alert: MetafsStalled
+          expr: max without (pod, instance) (metafs_operator_cluster_problem{reason="Stalled"}) == 1
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: The operator needs a manual action
+            description: {{ "{{ $labels.name }} in {{ $labels.namespace }}: the spec is not in force. status.health of the MetadataCluster says why." | quote }}
+            runbook_url: {{ printf "%s/operator.md" $runbooks | quote }}
+        - alert: MetafsNotAsDeclared
+          expr: max without (pod, instance) (metafs_operator_cluster_problem{reason="NotAsDeclared"}) == 1
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: A cluster is not as declared
+            description: {{ "{{ $labels.name }} in {{ $labels.namespace }}: the spec is not in force. status.health of the MetadataCluster says why." | quote }}
+            runbook_url: {{ printf "%s/operator.md" $runbooks | quote }}
+        - alert: MetafsSpecWarning
+          expr: max without (pod, instance) (metafs_operator_cluster_problem{reason="SpecWarning"}) == 1
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: A spec has a harmful value
+            description: {{ "{{ $labels.name }} in {{ $labels.namespace }}: a value of the spec is harmful. status.health of the MetadataCluster says why." | quote }}
+            runbook_url: {{ printf "%s/operator.md" $runbooks | quote }}
 {{- end }}

@@ -29,6 +29,7 @@ def run(*command, **options):
 def chart(*values):
     """Returns the chart's objects by their kind."""
     options = [f"--set={value}" for value in ("crds.install=false", *values)]
+    options.append("--namespace=default")
     source = REPO / "charts/metafs-operator"
     text = run("helm", "template", "test", source, "--kube-version=1.34.0", *options)
     kinds = {}

@@ -1,6 +1,7 @@
 """Tests each alert of the chart with promtool."""
 
 import json
+import re
 
 from support import MONITORING, REPO, chart, run
 
@@ -21,6 +22,8 @@ HEALTHY = {
     "volume_size_bytes": 100e9,
     "volume_free_bytes": 21e9,
     "tls_expiry_timestamp_seconds": 8 * 86400,
+    "clock_ahead_seconds": 300,
+    "clock_timestamp_seconds": "300+60",
     "upload_synced": 1,
     # The clock of promtool starts at 0.
     "backup_verified_timestamp_seconds": "-172800+60",
@@ -49,6 +52,18 @@ COUNTS = {
     "blocks_orphaned": ("OrphanedBlocks", 60),
     "blocks_from_future": ("BlocksFromFuture", 5),
 }
+REASONS = {
+    "RestoredFilesLost": 5,
+    "AuthenticationDiffers": 5,
+    "BackupUnusable": 1,
+    "RecoveryHeldUp": 10,
+    "BackupFailing": 10,
+    "BackupUnreadable": 30,
+    "SecurityProblem": 5,
+    "SafeMode": 30,
+    "DataNodeStale": 15,
+}
+COUNTS |= {f'health_problems{{reason="{name}"}}': (name, wait) for name, wait in REASONS.items()}
 HEALTHY |= dict.fromkeys(COUNTS, 0)
 GONE = dict.fromkeys(HEALTHY)
 KEEPS = {"undelete_kept_deletions": 1, "datanodes_remaining_bytes": 20}
@@ -63,6 +78,11 @@ CASES = [
     (GONE | {"up": 0}, {"NoLeader": 2, "ServerNotReady": 15}),
     (GONE | {"operator_cluster_ready": 0}, {"NoLeader": 2}),
     ({"operator_cluster_ready": 0}, {}),
+    ({'operator_cluster_problem{reason="Stalled"}': 1}, {"Stalled": 5}),
+    ({'operator_cluster_problem{reason="NotAsDeclared"}': 1}, {"NotAsDeclared": 30}),
+    ({'operator_cluster_problem{reason="SpecWarning"}': 1}, {"SpecWarning": 30}),
+    ({"clock_ahead_seconds": -301}, {"ClockWrong": 2}),
+    ({"clock_timestamp_seconds": "301+60"}, {"ClockWrong": 2}),
     ({"ready": 0}, {"ServerNotReady": 15}),
     (LAGS, {"MemberBehind": 10}),
     (LAGS | {'raft_follower_reachable{member="demo-1"}': 0}, {"MemberUnreachable": 5}),
@@ -92,6 +112,19 @@ CASES = [
     ({"upload_synced": "0+0x4 stale _", "upload_synced@1": "_x6 0+0"}, {"NotSynced": 10}),
 ]
 
+# The same for the alerts about the operator itself, which belong to no cluster.
+OK, ERRORS = (f'operator_passes_total{{result="{result}"}}' for result in ("ok", "error"))
+OPERATOR = {"operator_leading": 1, "operator_cluster_ready": 1, OK: "0+2"}
+OPERATOR_CASES = [
+    (OPERATOR, {}),
+    ({"operator_leading": 1}, {}),
+    ({}, {"OperatorAbsent": 5}),
+    ({"operator_leading": 0}, {"OperatorAbsent": 5}),
+    (OPERATOR | {ERRORS: "0 1 2 3+0"}, {}),
+    (OPERATOR | {ERRORS: "0+1"}, {"OperatorStalled": 15}),
+    (OPERATOR | {OK: 9}, {"OperatorStalled": 15}),
+]
+
 
 def series(metric, value, namespace, end, cluster="demo"):
     metric, _, ordinal = metric.partition("@")
@@ -99,7 +132,7 @@ def series(metric, value, namespace, end, cluster="demo"):
     name, _, own = metric.rstrip("}").partition("{")
     labels = f'metafs_component="server",metafs_cluster="{cluster}",pod="{pod}",{own}'
     if name.startswith("operator"):
-        labels = f'metafs_component="operator",name="{cluster}"'
+        labels = f'metafs_component="operator",name="{cluster}",{own}'
     name = name if name == "up" else f"metafs_{name}"
     steps = value if isinstance(value, str) else f"{value:.0f}+0"
     return {"series": f'{name}{{namespace="{namespace}",{labels}}}', "values": f"{steps}x{end}"}
@@ -123,15 +156,47 @@ def test_each_problem_fires_its_alerts_in_time_and_no_others(tmp_path):
         inputs.append(series("raft_is_leader", 1, namespace, end, cluster="neighbour"))
         minutes = {end, *alerts.values(), *(after - 1 for after in alerts.values())}
         expected += [firing(minute, alerts, namespace) for minute in minutes]
-    test = {"interval": "1m", "input_series": inputs, "promql_expr_test": expected}
-    (tmp_path / "rules").write_text(json.dumps(RULES))
-    (tmp_path / "tests").write_text(json.dumps({"rule_files": ["rules"], "tests": [test]}))
+    check(tmp_path, RULES, [(inputs, expected)])
+
+
+def operator_case(metrics, alerts):
+    inputs = [series(metric, value, "default", 30) for metric, value in metrics.items()]
+    minutes = {30, *alerts.values(), *(after - 1 for after in alerts.values())}
+    return inputs, [firing(minute, alerts, "") for minute in minutes]
+
+
+def test_an_absent_failing_or_hanging_operator_fires_its_alert(tmp_path):
+    check(tmp_path, RULES, [operator_case(*case) for case in OPERATOR_CASES])
+
+
+def test_without_the_pod_monitor_only_an_operator_that_was_scraped_is_missed(tmp_path):
+    rules = chart("prometheusRules.enabled=true")["PrometheusRule"][0]["spec"]
+    gone = operator_case({"operator_leading": "1 stale _"}, {"OperatorAbsent": 6})
+    check(tmp_path, rules, [operator_case({}, {}), gone])
+
+
+def test_each_problem_of_the_verdict_has_an_alert_with_its_level_and_its_runbook():
+    source = (REPO / "metaserver/types/src/verdict/reason.rs").read_text()
+    reasons = re.findall(r'^ +(Critical|Warning) (\w+) "([\w-]*)"', source, re.MULTILINE)
+    assert len(reasons) > 30
+    # MetafsNoLeader fires for a cluster that is not formed.
+    for level, name, runbook in (each for each in reasons if each[1] != "NotFormed"):
+        rule = ALERTS[f"Metafs{name}"]
+        assert rule["labels"]["severity"] == level.lower(), name
+        assert rule["annotations"]["runbook_url"].endswith(f"/{runbook}.md"), name
+
+
+def check(tmp_path, rules, cases):
+    tests = [{"interval": "1m", "input_series": i, "promql_expr_test": e} for i, e in cases]
+    (tmp_path / "rules").write_text(json.dumps(rules))
+    (tmp_path / "tests").write_text(json.dumps({"rule_files": ["rules"], "tests": tests}))
     run("promtool", "check", "rules", tmp_path / "rules")
     run("promtool", "test", "rules", tmp_path / "tests")
 
 
 def test_each_alert_has_a_case_and_a_runbook():
-    assert {f"Metafs{name}" for _, alerts in CASES for name in alerts} == set(ALERTS)
+    cases = CASES + OPERATOR_CASES
+    assert {f"Metafs{name}" for _, alerts in cases for name in alerts} == set(ALERTS)
     index = (REPO / "docs/runbooks/README.md").read_text()
     for name, rule in ALERTS.items():
         assert (REPO / rule["annotations"]["runbook_url"]).is_file()

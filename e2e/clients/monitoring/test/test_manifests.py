@@ -46,13 +46,23 @@ def test_monitors_follow_the_watched_namespaces_and_switch_datanodes_on(datanode
     ],
 )
 def test_argo_cd_gets_the_health(observed, true, reason, health):
+    assert argo_health(observed, true, reason) == health
+
+
+@pytest.mark.parametrize(("level", "health"), [("critical", "Degraded"), ("warning", "Healthy")])
+def test_argo_cd_calls_a_ready_cluster_with_a_critical_problem_degraded(level, health):
+    verdict = f"{{problems={{{{level='{level}', message='why'}}}}}}"
+    assert argo_health(2, "Ready Available", "Ready", verdict) == health
+
+
+def argo_health(observed, true, reason, verdict="nil"):
     [script] = yaml.safe_load((REPO / "manifests/argocd-health.yaml").read_text())["data"].values()
     conditions = ",".join(
         f"{{type='{name}', status='{name in true}', reason='{reason}', message='why'}}"
         for name in {"Ready", "Available", "Progressing", "Stalled", *true.split()}
     )
-    status = f"{{observedGeneration={observed}, conditions={{{conditions}}}}}"
+    status = f"{{observedGeneration={observed}, health={verdict}, conditions={{{conditions}}}}}"
     resource = f"{{metadata={{generation=2}}, status={status if observed else 'nil'}}}"
     # Argo CD has Lua 5.1, without most of its libraries.
     result = f"setfenv(function() {script} end, {{ipairs=ipairs, obj={resource}}})()"
-    assert run("lua5.1", "-", input=f"io.write({result}.status)") == health
+    return run("lua5.1", "-", input=f"io.write({result}.status)")
