@@ -166,8 +166,8 @@ pub struct BlockPool {
     pub pool_id: String,
     pub last_block: u64,
     pub last_generation_stamp: u64,
-    /// Block ids that were skipped because a former cluster may have used them. Such blocks are
-    /// *orphans*: no file has them, but only an administrator deletes them.
+    /// Block ids that were skipped because a former cluster may have used them, or that were given
+    /// up. Such blocks are *orphans*: no file has them, but only an administrator deletes them.
     pub gaps: Vec<RangeInclusive<u64>>,
 }
 

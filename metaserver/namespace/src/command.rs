@@ -132,6 +132,9 @@ pub enum BlockOp {
     /// Continues with a namespace that is older than the DataNodes, which have reported numbers up
     /// to these. The blocks that it lacks become orphans.
     SkipPast(Counters),
+    /// Closes a file without this version of its unfinished last block. Replicas that appear later
+    /// are orphans. Does nothing if no file has the block.
+    GiveUp(Block),
 }
 
 impl Op {
@@ -435,6 +438,11 @@ pub enum Mutation {
     Undelete(Undelete),
     /// Only for superusers. Returns [`crate::Reply::Progress`].
     Release(Release),
+    /// Opens a file for an append that starts a new block (`CreateFlag.NEW_BLOCK`).
+    AppendNewBlock {
+        path: String,
+        holder: String,
+    },
 }
 
 /// Gives an inline file the blocks of a temporary file with the same bytes, and removes that one.
@@ -491,6 +499,7 @@ impl Mutation {
             }
             Self::Create { holder, .. }
             | Self::Append { holder, .. }
+            | Self::AppendNewBlock { holder, .. }
             | Self::Complete { holder, .. }
             | Self::Abandon { holder, .. }
             | Self::RenewLease { holder }

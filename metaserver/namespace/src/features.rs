@@ -64,6 +64,17 @@ pub const TOKENS: Feature = Feature { format: Format::V4, name: "Authentication 
 pub const UNKNOWN_GROUPS: Feature =
     Feature { format: Format::V4, name: "A change while LDAP does not answer" };
 
+/// [`crate::Mutation::AppendNewBlock`].
+pub const APPEND_NEW_BLOCK: Feature =
+    Feature { format: Format::V5, name: "An append that leaves the last block complete" };
+
+/// [`crate::command::BlockOp::GiveUp`].
+pub const GIVE_UP_BLOCK: Feature = Feature { format: Format::V5, name: "Giving up a block" };
+
+/// The temporary files of moves to DataNodes leave the modification time of `/` as it is.
+pub const UNTIMED_MOVES: Feature =
+    Feature { format: Format::V5, name: "The time of the root during a move" };
+
 /// [`crate::settings::BackupSettings`].
 pub const BACKUP_SETTINGS: Feature = Feature { format: Format::V4, name: "backup" };
 

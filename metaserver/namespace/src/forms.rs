@@ -11,9 +11,9 @@ use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::differences::Differences;
 use crate::features::{
-    ACCESS_TIMES, BACKUP_SETTINGS, BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH, MIN_BLOCK_SIZE,
-    PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE, STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS,
-    TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
+    ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_SETTINGS, BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH,
+    GIVE_UP_BLOCK, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE, STORAGE_POLICY,
+    TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -101,6 +101,7 @@ macro_rules! with_content {
                 | BlockOp::SetSafeMode(_)
                 | BlockOp::Skip(_)
                 | BlockOp::DeleteOrphans
+                | BlockOp::GiveUp(_)
                 | BlockOp::Jump
                 | BlockOp::SkipPast(_),
             ) => $otherwise,
@@ -131,6 +132,7 @@ impl Form for Op {
                 Some(UNKNOWN_GROUPS)
             }
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
+            Op::Blocks(BlockOp::GiveUp(_)) => Some(GIVE_UP_BLOCK),
             Op::Survey(_) => Some(DIFFERENCES),
             Op::RecordAccess { .. } => Some(ACCESS_TIMES),
             Op::Tokens(_) => Some(TOKENS),
@@ -145,6 +147,7 @@ impl Form for Mutation {
     fn needs(&self) -> Option<Feature> {
         match self {
             Self::SetStoragePolicy { .. } => Some(STORAGE_POLICY),
+            Self::AppendNewBlock { .. } => Some(APPEND_NEW_BLOCK),
             Self::SetTypeQuota { .. } => Some(TYPE_QUOTA),
             Self::SetRollingUpgrade { .. } => Some(ROLLING_UPGRADE),
             Self::Undelete(_) | Self::Release(_) => Some(UNDELETE),

@@ -23,6 +23,11 @@ pub const KEPT_PARENT: u64 = 1;
 /// The start of the paths at which servers write the blocks for inline files. They are not kept.
 pub const TEMPORARY_PREFIX: &str = "/.metafs-move-";
 
+/// Whether an entry of the root has a path with [`TEMPORARY_PREFIX`] and an inode id.
+pub(crate) fn is_temporary_name(name: &str) -> bool {
+    name.strip_prefix(&TEMPORARY_PREFIX[1..]).is_some_and(|id| id.parse::<u64>().is_ok())
+}
+
 /// How a tree has lost its path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DeletionCause {

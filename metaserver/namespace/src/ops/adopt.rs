@@ -8,12 +8,22 @@ use super::{fail, ids};
 use crate::batch::{Actor, Batch};
 use crate::command::{Adoption, content_digest};
 use crate::error::{ErrorKind, Failure};
+use crate::features::UNTIMED_MOVES;
+use crate::inode::ROOT;
 use crate::keys;
 use crate::reply::Reply;
 use crate::resolve::{not_found, resolve_path};
 use crate::rows::Rows;
+use crate::undelete::is_temporary_name;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
+    /// Returns the least modification time of a directory that gains or loses an entry.
+    pub(super) fn time_of_entry(&self, directory: u64, name: &str) -> i64 {
+        let is_untimed =
+            directory == ROOT && is_temporary_name(name) && self.state.format.has(UNTIMED_MOVES);
+        if is_untimed { i64::MIN } else { self.now() }
+    }
+
     pub(super) fn adopt_blocks(
         &mut self,
         actor: &Actor<'_>,

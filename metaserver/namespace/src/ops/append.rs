@@ -16,6 +16,13 @@ use crate::resolve::{check_access, not_found, resolve_path};
 use crate::rows::Rows;
 use crate::usage::{Delta, verify_quota, verify_total};
 
+/// Where an append puts its first byte if the last block is not full.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Start {
+    InLastBlock,
+    InNewBlock,
+}
+
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn append(
         &mut self,
@@ -23,6 +30,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         path: &str,
         holder: &String,
         create: Option<&CreateOptions>,
+        start: Start,
     ) -> Result<Reply, Failure> {
         check_holder(holder)?;
         let resolved = resolve_path(self, actor.effective, path, false)?;
@@ -44,7 +52,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let write = Checks { target: Some(Access::WRITE), ..Checks::default() };
         check_access(actor.effective, &resolved, write)?;
         let former_holder = self.check_open(OpenAttempt::Append, path, &inode, holder)?;
-        let unfinished = self.unfinished_block(&inode)?;
+        let unfinished = self.unfinished_block(&inode)?.filter(|_| start == Start::InLastBlock);
         let mut reserved = 0;
         if let (Some((_, block)), Some(file)) = (&unfinished, inode.file()) {
             let rest = file.block_size.saturating_sub(block.block.length);

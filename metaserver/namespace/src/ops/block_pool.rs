@@ -30,6 +30,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         match op {
             BlockOp::StartRecovery(block) => self.housekeeping(|b| b.start_recovery(*block)),
             BlockOp::CommitRecovery(block) => self.housekeeping(|b| b.commit_recovery(*block)),
+            BlockOp::GiveUp(block) => self.housekeeping(|b| b.give_up_block(*block)),
             BlockOp::SetSettings(settings) => {
                 settings.check()?;
                 let value = keys::encode(settings)?;
@@ -99,7 +100,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.find_block_pool()?.map_or_else(|| fail(ErrorKind::Retriable, message.into()), Ok)
     }
 
-    fn set_block_pool(&mut self, pool: &BlockPool) -> Result<(), RowsError> {
+    pub(super) fn set_block_pool(&mut self, pool: &BlockPool) -> Result<(), RowsError> {
         let value = keys::encode(pool)?;
         self.overlay.set_raw(keys::BLOCK_POOL_KEY, Some(value))
     }

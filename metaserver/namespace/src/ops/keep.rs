@@ -12,7 +12,7 @@ use crate::reply::Reply;
 use crate::rows::Rows;
 use crate::settings::Settings;
 use crate::undelete::{
-    Deletion, DeletionCause, KEPT_PARENT, KeptTotals, Release, TEMPORARY_PREFIX,
+    Deletion, DeletionCause, KEPT_PARENT, KeptTotals, Release, is_temporary_name,
 };
 use crate::usage::Delta;
 
@@ -20,8 +20,7 @@ use crate::usage::Delta;
 const MAX_RELEASED: usize = 512;
 
 fn is_temporary(inode: &Inode, path: &str) -> bool {
-    !inode.is_directory()
-        && path.strip_prefix(TEMPORARY_PREFIX).is_some_and(|id| id.parse::<u64>().is_ok())
+    !inode.is_directory() && path.strip_prefix('/').is_some_and(is_temporary_name)
 }
 
 impl<R: Rows + ?Sized> Batch<'_, R> {

@@ -167,7 +167,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let user = actor.caller.user.as_str();
         // Cached inodes then share the memory of a long name.
         let owner = if *parent.owner == *user { parent.owner.clone() } else { user.into() };
-        self.touch_directory(parent.id, 1, now)?;
+        self.touch_directory(parent.id, 1, self.time_of_entry(parent.id, names[0]))?;
         let mut leaf = Some(leaf);
         let mut previous_mode = None;
         let mut first = None;

@@ -120,7 +120,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.create(actor, path, options, &Bytes::new(), Some(holder))
             }
             Mutation::Append { path, holder, create } => {
-                self.append(actor, path, holder, create.as_ref())
+                self.append(actor, path, holder, create.as_ref(), append::Start::InLastBlock)
+            }
+            Mutation::AppendNewBlock { path, holder } => {
+                self.append(actor, path, holder, None, append::Start::InNewBlock)
             }
             Mutation::Complete { path, inode, holder, content } => {
                 self.complete(actor, path, *inode, holder, content)
@@ -251,10 +254,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Removes an inode from its directory, and updates counts and times. Its rows stay.
     fn unlink(&mut self, ancestors: &[u64], inode: &Inode) -> Result<(), RowsError> {
-        let now = self.now();
+        let mtime = self.time_of_entry(inode.parent, &inode.name);
         self.overlay.set_dentry(inode.parent, inode.name.as_bytes(), None)?;
         self.add_usage(ancestors, Delta::of(inode).negated())?;
-        self.touch_directory(inode.parent, -1, now)
+        self.touch_directory(inode.parent, -1, mtime)
     }
 
     /// Removes the rows of an unlinked inode. Directories with entries and files with many blocks

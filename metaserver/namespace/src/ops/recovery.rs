@@ -5,7 +5,7 @@
 //!
 //! Meanwhile [`RECOVERY_HOLDER`] has the lease, so the former writer can change nothing.
 
-use super::blocks::max_length;
+use super::blocks::{WrittenFile, max_length};
 use super::{fail, ids};
 use crate::batch::Batch;
 use crate::blocks::{Block, BlockOwner, FileBlock, RECOVERY_HOLDER, Recovery};
@@ -67,6 +67,44 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(Reply::GenerationStamp(stamp))
     }
 
+    /// Finds the file `id` of a block. Also returns whether it is in a kept tree.
+    fn recovered_file(&mut self, id: u64, block: Block) -> Result<(WrittenFile, bool), Failure> {
+        let (ancestors, is_kept) = if let Some(ancestors) = self.find_ancestors(id)? {
+            (ancestors, false)
+        } else if let Some(part) = kept_trees::find_by_id(self, id)? {
+            (part.above, true)
+        } else {
+            // The file waits in the reap queue.
+            return fail(ErrorKind::FileNotFound, format!("The file of {block} was deleted"));
+        };
+        Ok((self.read_written(ancestors, id)?, is_kept))
+    }
+
+    pub(super) fn give_up_block(&mut self, block: Block) -> Result<Reply, Failure> {
+        if self.overlay.raw(&keys::block_owner(block.id))?.is_none() {
+            return Ok(Reply::Done);
+        }
+        let BlockOwner { file: id, index } = self.block_owner(block.id)?;
+        let stored = self.block(id, index)?;
+        if stored.block != block || !stored.is_being_written() {
+            return fail(ErrorKind::Io, format!("{block} has changed, and was not given up"));
+        }
+        let (file, is_kept) = self.recovered_file(id, block)?;
+        let mut pool = self.block_pool()?;
+        pool.gaps.push(block.id..=block.id);
+        self.set_block_pool(&pool)?;
+        // During a truncation, the file counts more bytes than its blocks have.
+        let length = self.length_of_blocks(&file.inode)?.saturating_sub(block.length);
+        self.keep_blocks(&ids(&file.ancestors), &file.inode, index, length)?;
+        if let Some(open) = &file.body.lease {
+            self.close_file(&open.holder, id)?;
+        }
+        if is_kept {
+            self.kept_file_changed(&file.inode)?;
+        }
+        Ok(Reply::Done)
+    }
+
     pub(super) fn commit_recovery(&mut self, block: Block) -> Result<Reply, Failure> {
         let BlockOwner { file: id, index } = self.block_owner(block.id)?;
         let stored = self.block(id, index)?;
@@ -82,15 +120,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             );
             return fail(ErrorKind::Io, message);
         };
-        let (ancestors, is_kept) = if let Some(ancestors) = self.find_ancestors(id)? {
-            (ancestors, false)
-        } else if let Some(part) = kept_trees::find_by_id(self, id)? {
-            (part.above, true)
-        } else {
-            // The file waits in the reap queue.
-            return fail(ErrorKind::FileNotFound, format!("The file of {block} was deleted"));
-        };
-        let file = self.read_written(ancestors, id)?;
+        let (file, is_kept) = self.recovered_file(id, block)?;
         if block.length > max_length(file.body.block_size)
             || (recovery.truncates && block.length != stored.block.length)
         {

@@ -19,6 +19,7 @@ macro_rules! paths {
             | Mutation::PutFile { path, .. }
             | Mutation::Create { path, .. }
             | Mutation::Append { path, .. }
+            | Mutation::AppendNewBlock { path, .. }
             | Mutation::RecoverLease { path, .. }
             | Mutation::Delete { path, .. }
             | Mutation::Truncate { path, .. }

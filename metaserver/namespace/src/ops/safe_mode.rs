@@ -33,7 +33,7 @@ fn rejected_action(mutation: &Mutation) -> Option<(&'static str, &str)> {
         RenewLease { .. } => return None,
         Mkdirs { path, .. } => ("create directory ", path),
         PutFile { path, .. } | Create { path, .. } => ("create file", path),
-        Append { path, .. } => ("append to file", path),
+        Append { path, .. } | AppendNewBlock { path, .. } => ("append to file", path),
         AdoptBlocks(adoption) => ("append to file", &adoption.path),
         Complete { path, .. } | CompleteBlocks { path, .. } | Abandon { path, .. } => {
             ("complete file ", path)

@@ -2,20 +2,23 @@
 
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::command::{Adoption, Mutation, content_digest};
-use metafs_namespace::{ErrorKind, Op, Reply};
+use metafs_namespace::{ErrorKind, Format, Op, Reply};
 
 use crate::check;
 use crate::fs::*;
 
 /// Creates the inline file `/d/f`, and an open file with a block for its content.
 fn prepare() -> (Fs, Adoption) {
-    let mut fs = Fs::new();
+    prepare_in(Fs::new(), "/t")
+}
+
+fn prepare_in(mut fs: Fs, path: &str) -> (Fs, Adoption) {
     fs.apply(Op::CreateBlockPool(Box::new(block_pool()))).unwrap();
     fs.must(put("/d/f", "hello"));
-    fs.must(Mutation::Create { path: "/t".into(), options: options(), holder: "m".into() });
-    let temporary = fs.status("/t").unwrap().inode;
+    fs.must(Mutation::Create { path: path.into(), options: options(), holder: "m".into() });
+    let temporary = fs.status(path).unwrap().inode;
     let Reply::BlockAdded(added) = fs.must(Mutation::AddBlock {
-        path: "/t".into(),
+        path: path.into(),
         inode: temporary,
         holder: "m".into(),
         previous: None,
@@ -67,5 +70,16 @@ fn a_file_that_has_changed_or_is_open_stays_inline() {
         assert_eq!(fs.mutate(Mutation::AdoptBlocks(Box::new(adoption))).unwrap_err().kind, error);
         assert_eq!(fs.content("/d/f").len(), 5);
         check::check_rows(&fs.rows);
+    }
+}
+
+#[test]
+fn a_move_leaves_the_time_of_the_root_from_format_5_on() {
+    for format in [Format::V4, Format::V5] {
+        let fs = Fs::formed(Some(format), Default::default());
+        let (mut fs, adoption) = prepare_in(fs, "/.metafs-move-7");
+        fs.must(Mutation::AdoptBlocks(Box::new(adoption)));
+        let [root, directory] = ["/", "/d"].map(|path| fs.status(path).unwrap().mtime);
+        assert_eq!(root == directory, format == Format::V5);
     }
 }

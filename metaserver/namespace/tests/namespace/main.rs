@@ -10,6 +10,7 @@ mod files;
 mod format_1;
 mod formats;
 mod fs;
+mod given_up;
 mod inode_paths;
 mod limits;
 mod model;
