@@ -3279,12 +3279,20 @@ spec:
                         description: Number of files with a block that was deleted or truncated later.
                         format: int64
                         type: integer
+                      openFiles:
+                        description: Number of files that were being written at the restored time. They may be shorter or longer than they were then.
+                        format: int64
+                        type: integer
                       orphanedBlocks:
                         description: Number of blocks that were written later, and belong to no restored file.
                         format: int64
                         type: integer
                       reportedDataNodes:
                         description: Number of DataNodes that have reported. Blocks that only others have count as lost.
+                        format: int64
+                        type: integer
+                      suspectFiles:
+                        description: Number of files that may have wrong bytes, because all replicas of a block were changed later. `hdfs fsck` lists these files as SUSPECT.
                         format: int64
                         type: integer
                       targetTime:

@@ -95,6 +95,16 @@ pub struct RestoredStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files_to_cut_back: Option<i64>,
 
+    /// Number of files that may have wrong bytes, because all replicas of a block were changed
+    /// later. `hdfs fsck` lists these files as SUSPECT.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub suspect_files: Option<i64>,
+
+    /// Number of files that were being written at the restored time. They may be shorter or longer
+    /// than they were then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub open_files: Option<i64>,
+
     /// Number of blocks that were written later, and belong to no restored file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub orphaned_blocks: Option<i64>,

@@ -207,6 +207,9 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
         let _ = writeln!(out, "DataNodes that have reported: {}", blocks.reported_datanodes);
         let _ = writeln!(out, "Files with lost blocks: {}", blocks.files_with_lost_blocks);
         let _ = writeln!(out, "Files that will be cut back: {}", blocks.files_to_cut_back);
+        let _ =
+            writeln!(out, "Suspect files, which may have wrong bytes: {}", blocks.suspect_files);
+        let _ = writeln!(out, "Files that were open for writing: {}", blocks.open_files);
         let _ = writeln!(out, "Blocks that will be orphans: {}", blocks.orphaned_blocks);
     } else if target_time_ms.is_some() && *state == RecoveryState::Finished {
         out.push_str(

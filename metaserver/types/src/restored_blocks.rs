@@ -11,6 +11,12 @@ pub struct RestoredBlocks {
     pub files_with_lost_blocks: u64,
     /// Files that were appended to later. Opening the cluster cuts that data off for good.
     pub files_to_cut_back: u64,
+    /// Files that may have wrong bytes, because all replicas of a block were changed later.
+    #[serde(default)]
+    pub suspect_files: u64,
+    /// Files that were being written. They may be shorter or longer than they were at that time.
+    #[serde(default)]
+    pub open_files: u64,
     /// Blocks that were written later. No file has them. They stay until you delete them.
     pub orphaned_blocks: u64,
     /// DataNodes that have reported. Blocks that only other ones have count as lost.

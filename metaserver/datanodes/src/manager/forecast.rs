@@ -54,6 +54,9 @@ impl Tally {
 pub(super) struct Forecast {
     lost: Tally,
     appended: Tally,
+    suspect: Tally,
+    /// The number of open files that are not deleted, once it is known.
+    open_files: Option<u64>,
     orphaned: BlockSet,
     /// The checks cover all reports of so many DataNodes. `None`: more reports or checks follow.
     datanodes: Option<u64>,
@@ -62,7 +65,8 @@ pub(super) struct Forecast {
 impl Forecast {
     pub fn record(&mut self, id: u64, fate: Fate) {
         self.lost.set(id, fate == Fate::Lost);
-        self.appended.set(id, fate == Fate::Appended);
+        self.appended.set(id, matches!(fate, Fate::Appended | Fate::Suspect));
+        self.suspect.set(id, fate == Fate::Suspect);
         self.orphaned.set(id, fate == Fate::Orphaned);
     }
 
@@ -92,13 +96,22 @@ impl Forecast {
         }
         self.lost.count(view)?;
         self.appended.count(view)?;
+        self.suspect.count(view)?;
+        if self.open_files.is_none() {
+            let count = |id| view.path_of(id).map(|path| u64::from(path.is_some()));
+            self.open_files =
+                Some(view.open_files(0)?.into_iter().map(count).sum::<Result<_, _>>()?);
+        }
         Ok(self.result().is_none())
     }
 
     pub fn result(&self) -> Option<RestoredBlocks> {
-        (self.lost.is_counted() && self.appended.is_counted()).then_some(RestoredBlocks {
+        let tallies = [&self.lost, &self.appended, &self.suspect];
+        tallies.into_iter().all(Tally::is_counted).then_some(RestoredBlocks {
             files_with_lost_blocks: self.lost.files.len(),
             files_to_cut_back: self.appended.files.len(),
+            suspect_files: self.suspect.files.len(),
+            open_files: self.open_files?,
             orphaned_blocks: self.orphaned.len(),
             reported_datanodes: self.datanodes?,
         })

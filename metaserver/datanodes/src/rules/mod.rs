@@ -347,6 +347,8 @@ pub(crate) enum Fate {
     Lost,
     /// It has later data, which a writable cluster removes.
     Appended,
+    /// Likewise, and no replica is unchanged. It has other bytes if it was truncated in between.
+    Suspect,
     /// It was written later.
     Orphaned,
 }
@@ -369,6 +371,8 @@ pub(crate) fn fate(stored: Option<&FileBlock>, origin: Origin, holders: &[Holder
     };
     if !live().any(has_data) {
         Fate::Lost
+    } else if is_final && needs_trimming(block, holders) {
+        Fate::Suspect
     } else if is_final && live().any(|holder| holder.condition(block) == Condition::Newer) {
         Fate::Appended
     } else {

@@ -60,6 +60,8 @@ fn the_losses_are_counted_and_no_replica_changes_until_the_cluster_is_opened() {
     let expected = RestoredBlocks {
         files_with_lost_blocks: 3,
         files_to_cut_back: 1,
+        suspect_files: 1,
+        open_files: 2,
         orphaned_blocks: 1,
         reported_datanodes: 2,
     };
@@ -120,4 +122,22 @@ fn blocks_that_the_living_owner_writes_after_the_restore_become_orphans_too() {
     assert_eq!((cluster.status().orphaned, cluster.status().from_future), (1, 0));
     let new = cluster.write(1, &[0], false);
     assert!(new > later && cluster.datanodes[0].disk[&new].generation_stamp > stamp);
+}
+
+#[test]
+fn a_file_that_was_cut_back_and_appended_to_is_suspect_in_a_second_restore() {
+    let mut cluster = Cluster::new(1);
+    let id = cluster.write(1, &[0], false);
+    cluster.run(2);
+    let earlier = cluster.rows.clone();
+    cluster.append(id, false);
+    let later = cluster.rows.clone();
+    restore(&mut cluster, &earlier);
+    set_mode(&mut cluster, BackupMode::Disabled);
+    cluster.run(30);
+    cluster.append(id, false);
+    restore(&mut cluster, &later);
+    cluster.run(30);
+    assert_eq!(cluster.datanodes[0].disk[&id].length, 200);
+    assert_eq!(cluster.known().restored_blocks().unwrap().suspect_files, 1);
 }

@@ -35,7 +35,7 @@
  *   recoveredTimeMs?: number, problem?: {message: string}}} RecoveryStatus */
 
 /** @typedef {{filesWithLostBlocks: number, filesToCutBack: number, orphanedBlocks: number,
- *   reportedDatanodes: number}} RestoredBlocks */
+ *   suspectFiles?: number, openFiles?: number, reportedDatanodes: number}} RestoredBlocks */
 
 /** @typedef {{intervalMs?: number, lastSuccessMs?: number, runningPercent?: number,
  *   damage?: {foundMs: number, message: string},

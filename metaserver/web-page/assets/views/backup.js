@@ -88,6 +88,8 @@ export function restoreCard(restore, isReadOnly) {
       !!recoveredTimeMs && ["State of", zonedTime(recoveredTimeMs)],
       !!blocks && ["Files with lost blocks", count(blocks.filesWithLostBlocks)],
       !!blocks && ["Files that will lose appends", count(blocks.filesToCutBack)],
+      !!blocks?.suspectFiles && ["Files that may have wrong bytes", count(blocks.suspectFiles)],
+      !!blocks?.openFiles && ["Files that were being written", count(blocks.openFiles)],
       !!blocks && ["Newer blocks without a file", count(blocks.orphanedBlocks)],
       !!blocks && ["DataNodes that reported", count(blocks.reportedDatanodes)],
     ),

@@ -427,10 +427,13 @@ fn cost_of_opening(blocks: Option<RestoredBlocks>, inputs: ConditionInputs<'_>) 
         Some(blocks) if blocks != RestoredBlocks::default() => {
             let (reported, declared) = (blocks.reported_datanodes, u64::from(inputs.datanodes));
             format!(
-                " Files that have lost blocks: {}. Files that will lose later appends: {}. Newer \
+                " Files that have lost blocks: {}. Files that will lose later appends: {}. Files \
+                 that may have wrong bytes: {}. Files that were being written: {}. Newer \
                  blocks that will become orphans: {}. {reported} of {} DataNodes have reported.",
                 blocks.files_with_lost_blocks,
                 blocks.files_to_cut_back,
+                blocks.suspect_files,
+                blocks.open_files,
                 blocks.orphaned_blocks,
                 declared.max(reported)
             )

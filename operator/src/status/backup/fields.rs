@@ -112,6 +112,8 @@ fn restored(recovery: &admin::RecoveryStatus) -> Option<RestoredStatus> {
         target_time: recovery.target_time_ms.and_then(time),
         files_with_lost_blocks: blocks.map(|blocks| int(blocks.files_with_lost_blocks)),
         files_to_cut_back: blocks.map(|blocks| int(blocks.files_to_cut_back)),
+        suspect_files: blocks.map(|blocks| int(blocks.suspect_files)),
+        open_files: blocks.map(|blocks| int(blocks.open_files)),
         orphaned_blocks: blocks.map(|blocks| int(blocks.orphaned_blocks)),
         reported_data_nodes: blocks.map(|blocks| int(blocks.reported_datanodes)),
     };

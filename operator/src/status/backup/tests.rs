@@ -619,6 +619,8 @@ fn a_refused_target_stalls_and_a_reached_one_shows_what_opening_costs() {
     reached.recovery.as_mut().unwrap().blocks = Some(RestoredBlocks {
         files_with_lost_blocks: 5,
         files_to_cut_back: 6,
+        suspect_files: 4,
+        open_files: 3,
         orphaned_blocks: 7,
         reported_datanodes: 2,
     });
@@ -626,6 +628,7 @@ fn a_refused_target_stalls_and_a_reached_one_shows_what_opening_costs() {
     assert!(condition_of(&status, "ReadOnly").message.contains("7. 2 of 3 DataNodes"));
     let expected = json!({
         "filesWithLostBlocks": 5, "filesToCutBack": 6, "orphanedBlocks": 7, "reportedDataNodes": 2,
+        "suspectFiles": 4, "openFiles": 3,
     });
     assert_eq!(json!(status.backup.unwrap().restored), expected);
 }
