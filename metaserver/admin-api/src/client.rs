@@ -30,9 +30,9 @@ use crate::relay::{RelayRequest, Relayed};
 use crate::signature::{RequestLine, is_token, sign};
 use crate::{
     ApiError, CHALLENGE_HEADER, CompactRequest, ContinueRequest, DatanodesStatus, Done, ErrorCode,
-    Format, FormatRequest, HaltRequest, InitRequest, LearnerRequest, LogLevel, NodeId, Orphans,
-    RoleRequest, SafeMode, SetAsideRequest, Status, StoredBackup, TransferRequest, VERSION,
-    VERSION_HEADER, VotersRequest,
+    Format, FormatRequest, GiveUpRequest, GivenUp, HaltRequest, InitRequest, LearnerRequest,
+    LogLevel, NodeId, Orphans, RoleRequest, SafeMode, SetAsideRequest, Status, StoredBackup,
+    TransferRequest, VERSION, VERSION_HEADER, VotersRequest,
 };
 
 /// Maximum size of a response in bytes.
@@ -307,6 +307,11 @@ impl Client {
     /// Lets the DataNodes delete these blocks.
     pub async fn delete_orphans(&self) -> Result<Done, ClientError> {
         self.call(Method::DELETE, "/v1/orphans", None::<&()>).await
+    }
+
+    /// Closes an open file without its last block, which must be missing.
+    pub async fn give_up_block(&self, path: String) -> Result<GivenUp, ClientError> {
+        self.call(Method::POST, "/v1/blocks/give-up", Some(&GiveUpRequest { path })).await
     }
 
     /// Gets a page of the deletions that are kept.

@@ -35,6 +35,7 @@
 //! | PUT /v1/safe-mode | [`SafeMode`] -> [`Done`] | the leader |
 //! | GET /v1/orphans | -> [`Orphans`] | the leader |
 //! | DELETE /v1/orphans | -> [`Done`] | the leader |
+//! | POST /v1/blocks/give-up | [`GiveUpRequest`] -> [`GivenUp`] | the leader |
 //! | POST /v1/deletions/search | [`DeletionSearch`] -> [`Deletions`] | the leader |
 //! | POST /v1/deletions/undelete | [`UndeleteRequest`] -> [`DeletedTree`] | the leader |
 //! | POST /v1/deletions/release | [`ReleaseRequest`] -> [`Released`] | the leader |
@@ -50,12 +51,14 @@
 mod body;
 mod client;
 mod credentials;
+mod give_up;
 mod relay;
 mod server;
 mod signature;
 
 pub use client::{Client, ClientError, sign_request};
 pub use credentials::{Credentials, TlsStatus};
+pub use give_up::{GiveUpRequest, GivenUp};
 pub use metafs_cluster_key::ClusterKey;
 pub use metafs_types::*;
 pub use relay::{RelayRequest, Relayed};

@@ -28,6 +28,10 @@ pub(crate) struct Leadership {
     pub lost: BlockSet,
     /// By block id. The first participant that sends a heartbeat gets the command.
     pub recoveries: BTreeMap<u64, RecoveryCommand>,
+    /// The missing ones among the last two blocks of open files. Valid only with a status.
+    pub missing_recent: BlockSet,
+    /// See [`crate::Datanodes::request_close`].
+    pub close_requests: BlockSet,
     pub status: Option<BlocksStatus>,
     /// See [`crate::BlockLoad`], also for the next field.
     pub unchecked: u64,

@@ -28,6 +28,13 @@ pub(super) enum Command {
     },
     /// Sets the time without a heartbeat after which a DataNode's replicas are replaced.
     DeadAfter { seconds: u32 },
+    /// Closes an open file without its missing last block, so that the other blocks can be read.
+    ///
+    /// The file loses the bytes of that block. This cannot be undone.
+    GiveUpBlock {
+        /// The path of the file, as `hdfs fsck` shows it.
+        path: String,
+    },
     /// Lists the blocks that a former cluster wrote after its last backup. No file has them.
     Orphans {
         /// Delete them. This cannot be undone.
@@ -55,6 +62,14 @@ pub(super) async fn run(
     let warnings = match command {
         Command::List => return output.show(&status, list(&status)),
         Command::Orphans { delete } => return orphans(leader, delete, output).await,
+        Command::GiveUpBlock { path } => {
+            let result = leader.give_up_block(path).await?;
+            let text = format!(
+                "The file is closed with {} bytes. It has lost {}, which had at least {} bytes.\n",
+                result.kept_bytes, result.block, result.lost_bytes
+            );
+            return output.show(&result, text);
+        }
         Command::Decommission(hosts) => set_service(hosts, Service::Decommission),
         Command::Maintenance(hosts) => set_service(hosts, Service::Maintenance),
         Command::Recommission(hosts) => set_service(hosts, Service::InService),

@@ -27,6 +27,7 @@ impl Manager {
         };
         let origin = rules::origin(&round.pool, &round.jumps, id, &holders);
         self.findings.forget(id);
+        self.first_reports.observe(id, stored, &holders, round.now);
         self.copies.settle(state, id, stored, &holders);
         if let Some(forecast) = &mut self.forecast {
             forecast.record(id, rules::fate(stored.map(|own| &own.block), origin, &holders));
@@ -45,6 +46,9 @@ impl Manager {
         if recovered.is_none() {
             self.recoveries.forget(state, id);
         }
+        let is_unreadable = |stored: &StoredBlock| {
+            holders.iter().all(|holder| holder.rank(&stored.block.block).is_none())
+        };
         match (origin, stored) {
             (Origin::Future(id, stamp), _) if self.findings.future.len() < MAX_FUTURE => {
                 self.findings.future.insert(id, stamp);
@@ -55,18 +59,28 @@ impl Manager {
             (Origin::Own, None) => self.check_removed(state, round, id, &holders),
             (_, Some(stored)) if recovered.is_some() => {
                 if !self.recoveries.advance(state, round, &stored.block, &holders) {
-                    let is_readable = |holder: &Holder| holder.rank(&stored.block.block).is_some();
-                    self.findings.missing.set(id, !holders.iter().any(is_readable));
+                    self.findings.missing.set(id, is_unreadable(stored));
                     self.findings.postponed.insert(id);
                 }
             }
             // Its writer replaces DataNodes that fail.
-            (_, Some(stored)) if stored.block.is_being_written() => {}
+            (_, Some(stored)) if stored.block.has_targets() => {}
+            // An append has opened it, and may have failed before it had a pipeline.
+            (_, Some(stored)) if stored.block.is_being_written() => {
+                self.findings.missing.set(id, is_unreadable(stored));
+            }
             (_, Some(stored)) => self.check_committed(state, round, stored, &holders, may_copy),
         }
         if is_written_off && self.findings.missing.remove(id) {
             self.findings.corrupt.remove(id);
             self.write_offs.blocks.insert(id);
+        }
+        if let Some(leadership) = &mut state.leadership {
+            if stored.is_none_or(|own| !own.block.is_being_written()) {
+                leadership.close_requests.remove(id);
+            }
+            let is_recent = stored.is_some_and(|own| own.is_recent);
+            leadership.missing_recent.set(id, is_recent && self.findings.missing.contains(id));
         }
         if stored.is_some_and(|own| own.replication == 1) && self.findings.missing.contains(id) {
             self.findings.missing_unreplicated.insert(id);
@@ -111,7 +125,7 @@ impl Manager {
         let health = rules::health(block, replication, holders, round.has_racks);
         self.findings.corrupt.set(id, health.corrupt > 0);
         if health.in_service + health.leaving == 0 {
-            self.findings.missing.set(id, !stored.is_recent);
+            self.findings.missing.set(id, !self.first_reports.is_due(id));
             return;
         }
         let mut needs_room = false;

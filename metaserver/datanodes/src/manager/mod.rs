@@ -11,6 +11,7 @@ mod census;
 mod check;
 mod copies;
 mod deletions;
+mod first_reports;
 mod forecast;
 mod recoveries;
 mod removals;
@@ -26,6 +27,7 @@ use std::time::{Duration, Instant};
 use metafs_namespace::block_ids::Counters;
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::features::GIVE_UP_BLOCK;
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Rows, RowsError, View};
 
@@ -33,6 +35,7 @@ use crate::block_set::{BlockQueue, BlockSet};
 use crate::{BlockRisks, BlocksStatus, Datanodes, rules};
 use census::{Census, Sieve};
 use copies::Copies;
+use first_reports::FirstReports;
 use forecast::Forecast;
 use recoveries::Recoveries;
 use removals::Removals;
@@ -99,6 +102,7 @@ pub struct Manager {
     forecast: Option<Forecast>,
     topology: Topology,
     copies: Copies,
+    first_reports: FirstReports,
     recoveries: Recoveries,
     removals: Removals,
     /// What the last step was allowed to do.
@@ -147,6 +151,7 @@ impl Manager {
             forecast: None,
             topology: Topology::default(),
             copies: Copies::new(term),
+            first_reports: FirstReports::default(),
             recoveries: Recoveries::default(),
             removals: Removals::default(),
             permissions: (false, false),
@@ -192,6 +197,7 @@ impl Manager {
             // Without the gaps, a check of all blocks starts.
             (self.forecast, self.gaps) = (is_restored.then(Forecast::default), None);
         }
+        self.recoveries.may_give_up = view.format().has(GIVE_UP_BLOCK);
         self.collect_events(view, changes, &round)?;
         // The search comes first, because a census need not look up the blocks that it has found.
         if !(self.census.is_due && self.topology.is_searching()) {
@@ -330,6 +336,7 @@ impl Manager {
     ) -> Result<(), RowsError> {
         let mut ids = deletions::expire(&mut self.datanodes.state.write(), round.now);
         ids.extend(self.copies.expire(&mut self.datanodes.state.write(), round.now));
+        ids.extend(self.first_reports.expire(round.now));
         ids.extend(self.recoveries.waiting());
         ids.extend(self.findings.throttled.take(STEP));
         self.check_all(view, &ids, round, false)?;

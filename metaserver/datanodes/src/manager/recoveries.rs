@@ -46,6 +46,8 @@ struct Tracked {
 pub(super) struct Recoveries {
     blocks: BTreeMap<u64, Tracked>,
     proposals: Vec<BlockOp>,
+    /// Whether the format version has [`BlockOp::GiveUp`].
+    pub may_give_up: bool,
 }
 
 impl Recoveries {
@@ -75,7 +77,17 @@ impl Recoveries {
         let (block, now) = (stored.block, round.now);
         let participants = participants(state, round, stored, holders);
         let has_room = self.blocks.len() < MAX_RECOVERIES || self.blocks.contains_key(&block.id);
-        let is_void = holders.is_empty() && is_void(state, round, stored);
+        let is_deserted = holders.is_empty() && is_deserted(state, round, stored);
+        let mut pipeline = stored.pipeline.iter().flatten();
+        let is_void = is_deserted && pipeline.all(|to| state.replaced.contains(&to.datanode));
+        // A DataNode that is only late may have data: HBase flushes without recording a length. So
+        // this needs a request, waits until the DataNode counts as dead, and deletes no replica.
+        let is_overdue = is_deserted && !is_void && !state.expects_datanodes(now);
+        let is_requested = state.leadership.iter().any(|own| own.close_requests.contains(block.id));
+        if is_overdue && is_requested && round.may_command && self.may_give_up {
+            tracing::warn!(%block, "giving up an empty block whose DataNodes have not registered");
+            self.proposals.push(BlockOp::GiveUp(block));
+        }
         if !round.may_command || (participants.is_empty() && !is_void) || !has_room {
             self.forget(state, block.id);
             return false;
@@ -120,13 +132,9 @@ impl Recoveries {
     }
 }
 
-/// Whether a block has no recorded length, and others have replaced all DataNodes of its pipeline.
-///
-/// A DataNode that is only late may have data: HBase flushes its log without recording a length.
-fn is_void(state: &State, round: &Round, stored: &FileBlock) -> bool {
-    let is_gone = |Target { datanode, .. }: &Target| {
-        !state.datanodes.contains_key(datanode) && state.replaced.contains(datanode)
-    };
+/// Whether a block has no recorded length, and only DataNodes outside its pipeline are registered.
+fn is_deserted(state: &State, round: &Round, stored: &FileBlock) -> bool {
+    let is_gone = |target: &Target| !state.datanodes.contains_key(&target.datanode);
     stored.block.length == 0
         && !round.awaits_reports
         && state.live_datanodes(round.now).next().is_some()

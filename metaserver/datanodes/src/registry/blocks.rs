@@ -7,9 +7,11 @@ use metafs_types::{Orphan, Orphans, RestoredBlocks};
 use rand::seq::SliceRandom;
 
 use super::Datanodes;
-use crate::rules::{self, Holder};
+use crate::rules::{self, Condition, Holder};
 use crate::state::block;
-use crate::{BlockHealth, BlockLoad, BlockRisks, BlocksStatus, Replica, ReplicaState};
+use crate::{
+    BlockHealth, BlockLoad, BlockRisks, BlocksStatus, Registration, Replica, ReplicaState,
+};
 
 /// Limit of steps of a scan for a sample. They cover about four million blocks.
 const SAMPLE_STEPS: usize = 1000;
@@ -44,6 +46,32 @@ impl Datanodes {
     pub fn health(&self, block: &Block, replication: u16, now: Instant) -> BlockHealth {
         let state = self.state.read();
         rules::health(block, replication, &state.holders(block.id, now), state.has_racks(now))
+    }
+
+    /// Whether a live DataNode has a good replica of a block, so that an append can continue it.
+    pub fn has_live_replica(&self, block: &Block, now: Instant) -> bool {
+        let holders = self.state.read().holders(block.id, now);
+        holders.iter().any(|h| h.standing.is_live && h.condition(block) == Condition::Good)
+    }
+
+    /// Whether this leader counts one of the last two blocks of an open file as missing. Their
+    /// replicas alone do not show that, because a report or a recovery may be on its way.
+    pub fn is_recent_block_missing(&self, id: u64) -> bool {
+        let state = self.state.read();
+        state.leadership.iter().any(|own| own.status.is_some() && own.missing_recent.contains(id))
+    }
+
+    /// Returns the address of a live DataNode of a host, with this data port if there is one.
+    pub fn address_on(
+        &self,
+        is_host: impl Fn(&Registration) -> bool,
+        port: Option<u32>,
+        now: Instant,
+    ) -> Option<String> {
+        let state = self.state.read();
+        let on_host = state.live_datanodes(now).map(|d| &d.registration).filter(|r| is_host(r));
+        let found = on_host.min_by_key(|r| (Some(r.data_port) != port, rand::random::<u32>()));
+        found.map(Registration::address)
     }
 
     /// Whether all readable replicas of a block are newer than its final version.

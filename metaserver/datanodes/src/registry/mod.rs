@@ -1,6 +1,7 @@
 //! The thread-safe entry point.
 
 mod blocks;
+mod give_up;
 mod guard;
 
 use std::net::IpAddr;

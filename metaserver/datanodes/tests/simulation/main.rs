@@ -8,6 +8,7 @@ mod cluster;
 mod datanode;
 mod deleted;
 mod faults;
+mod open_files;
 mod resets;
 mod restores;
 mod scenarios;

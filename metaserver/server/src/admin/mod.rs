@@ -7,6 +7,7 @@ mod backup;
 mod datanodes;
 mod export;
 mod format;
+mod give_up;
 mod key_in_clear;
 mod members;
 mod relay;
@@ -156,6 +157,7 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/datanodes/settings", put(datanodes::put_settings))
         .route("/v1/safe-mode", put(datanodes::set_safe_mode))
         .route("/v1/orphans", get(datanodes::orphans).delete(datanodes::delete_orphans))
+        .route("/v1/blocks/give-up", post(give_up::post))
         .route("/v1/deletions/search", post(undelete::search))
         .route("/v1/deletions/undelete", post(undelete::restore))
         .route("/v1/deletions/release", post(undelete::release))

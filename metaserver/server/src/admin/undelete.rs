@@ -40,7 +40,7 @@ pub async fn release(
     Ok(Json(undelete::released(&reply)))
 }
 
-async fn read<T>(
+pub(super) async fn read<T>(
     admin: &AdminState,
     query: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
 ) -> Result<T, AdminError> {

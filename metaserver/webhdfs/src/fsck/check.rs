@@ -91,7 +91,10 @@ impl Fsck {
                     if self.options.files {
                         out.write(&format!("{} <dir>\n", entry.path)).await?;
                     }
-                } else if entry.status.under_construction && !self.options.open_files {
+                } else if entry.status.under_construction
+                    && !self.options.open_files
+                    && entry.lost_blocks(self.backend.datanodes()).next().is_none()
+                {
                     totals.open_files += 1;
                 } else {
                     self.check_file(entry, &mut totals, out).await?;
@@ -141,6 +144,9 @@ impl Fsck {
         for loss in report::losses(&blocks) {
             out.write(&line(loss)).await?;
         }
+        if blocks.last().is_some_and(|last| last.stored.is_being_written() && last.is_lost()) {
+            out.write(&line(report::LOST_LAST_BLOCK.to_owned())).await?;
+        }
         if let Some(heading) = heading {
             out.write(&format!("{heading} OK\n")).await?;
         }
@@ -159,7 +165,15 @@ impl Fsck {
 
     fn check_block<'a>(&'a self, stored: &'a FileBlock, replication: u16) -> CheckedBlock<'a> {
         let health = self.backend.datanodes().health(&stored.block, replication, Instant::now());
-        CheckedBlock { pool: &self.pool, stored, replication: replication.into(), health }
+        let is_in_progress = stored.is_being_written()
+            && !self.backend.datanodes().is_recent_block_missing(stored.block.id);
+        CheckedBlock {
+            pool: &self.pool,
+            stored,
+            is_in_progress,
+            replication: replication.into(),
+            health,
+        }
     }
 
     /// Whether a block's data comes from replicas that a lost cluster has changed.

@@ -8,10 +8,15 @@ use metafs_namespace::blocks::{Block, FileBlock};
 
 use super::options::Options;
 
+pub(super) const LOST_LAST_BLOCK: &str = "The file stays open until a DataNode returns with its \
+    last block. To close it without that block, run metactl datanodes give-up-block.";
+
 /// A block with the state of its replicas.
 pub(super) struct CheckedBlock<'a> {
     pub(super) pool: &'a str,
     pub(super) stored: &'a FileBlock,
+    /// It is being written or recovered, and the leader does not count it as missing.
+    pub(super) is_in_progress: bool,
     pub(super) replication: usize,
     pub(super) health: BlockHealth,
 }
@@ -32,7 +37,7 @@ impl CheckedBlock<'_> {
 
     fn state(&self) -> State {
         match (self.replicas(), self.health.corrupt) {
-            _ if self.stored.is_being_written() => State::BeingWritten,
+            _ if self.is_in_progress => State::BeingWritten,
             (1.., _) => State::Readable,
             (0, 1..) => State::Corrupt,
             (0, 0) => State::Missing,
@@ -45,7 +50,7 @@ impl CheckedBlock<'_> {
 
     /// Describes what is wrong with the block, unless it is missing: those are summed up.
     pub(super) fn problem(&self) -> Option<String> {
-        let Self { pool, stored: FileBlock { block, .. }, replication, health } = self;
+        let Self { pool, stored: FileBlock { block, .. }, replication, health, .. } = self;
         match self.state() {
             State::Corrupt => Some(format!("CORRUPT blockpool {pool} block blk_{}", block.id)),
             State::Readable if self.replicas() < *replication => Some(format!(

@@ -1,0 +1,23 @@
+//! The request that closes a file without its lost last block.
+
+use serde::{Deserialize, Serialize};
+
+/// Body of `POST /v1/blocks/give-up`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct GiveUpRequest {
+    /// An open file whose last block the leader counts as missing.
+    pub path: String,
+}
+
+/// What a file has lost with its last block.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct GivenUp {
+    /// The name of the block, such as `blk_1073741825_1001`.
+    pub block: String,
+    /// The recorded length of the block. Its writer may have flushed more.
+    pub lost_bytes: u64,
+    /// The length of the file without the block.
+    pub kept_bytes: u64,
+}
