@@ -7,6 +7,7 @@ use metafs_frontend::{erasure_coding, storage_policy};
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, FileBlocks};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation};
+use metafs_namespace::features::APPEND_NEW_BLOCK;
 use metafs_namespace::reply::{FileEnd, FileStatus};
 use metafs_namespace::{ErrorKind, FsError, Reply, path};
 
@@ -82,15 +83,20 @@ fn opened_status(reply: Reply) -> Option<FileStatus> {
 /// Opens a file for append. Returns the block that the client continues, unless the last one is
 /// full.
 pub(super) async fn append(call: &mut Call<'_>, request: &[u8]) -> CallResult {
-    let AppendRequestProto { src, client_name, flag } = decode(request)?;
+    let AppendRequestProto { src, client_name: holder, flag } = decode(request)?;
     let path = path::normalize_file(&src)?;
     call.set_audit_path(&path);
     call.set_audit_status(&path);
     mover::prepare_append(&call.server.backend, &*call.caller()?, &path).await?;
-    check_last_block(call, &path).await?;
-    let mutation = Mutation::Append { path, holder: client_name, create: None };
-    let stat = opened_status(call.write_at_most_once(mutation).await?);
+    check_last_block(call, &path, &holder).await?;
     let new_block = flag.unwrap_or(0) & NEW_BLOCK != 0;
+    let mutation =
+        if new_block && call.backend().applied(|view| Ok(view.format()))?.has(APPEND_NEW_BLOCK) {
+            Mutation::AppendNewBlock { path, holder }
+        } else {
+            Mutation::Append { path, holder, create: None }
+        };
+    let stat = opened_status(call.write_at_most_once(mutation).await?);
     let mut block = stat.as_ref().and_then(|status| last_block(call, status, new_block));
     if let Some(block) = block.as_mut().filter(|_| !new_block) {
         // The reply may be one from the retry cache, for which no permission was checked.
@@ -100,22 +106,36 @@ pub(super) async fn append(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     encode(&AppendResponseProto { block, stat: stat.map(convert::status) })
 }
 
-/// Returns an error if this server knows no replica of the block that an append would continue.
-async fn check_last_block(call: &Call<'_>, path: &str) -> Result<(), RpcError> {
+/// Refuses an append if no live DataNode has the finished last block of the file.
+async fn check_last_block(call: &Call<'_>, path: &str, holder: &str) -> Result<(), RpcError> {
     let end = call
         .read_active(|view, caller| match view.file_status(caller, path)? {
-            Some(status) => Ok(view.file_end(status.inode)?),
-            None => Ok(None),
+            // Without the permission, the mutation returns the right error.
+            Some(status) if view.check_access(caller, path, Access::WRITE.bits()).is_ok() => {
+                Ok(view.file_end(status.inode)?)
+            }
+            _ => Ok(None),
         })
         .await?;
     let Some(FileEnd { file, last: Some(last), .. }) = end else { return Ok(()) };
-    let continues = !last.is_being_written() && last.block.length < file.block_size;
-    if !continues || call.backend().datanodes().has_replica(&last.block) {
+    // The holder may repeat a call that has succeeded.
+    if last.is_being_written() || file.lease.is_some_and(|open| open.holder == holder) {
         return Ok(());
     }
+    let (datanodes, block) = (call.backend().datanodes(), last.block);
+    // A new leader may get a report a moment later than the one that has closed the file.
+    if datanodes.wait_for_replica(&block, REPORT_TIMEOUT).await
+        && datanodes.has_live_replica(&block, Instant::now())
+    {
+        return Ok(());
+    }
+    // A replica that is readable but not good is about to be reported, or to be cut back.
+    let health = datanodes.health(&block, file.replication, Instant::now());
+    let is_due = health.in_service + health.leaving > 0 || datanodes.awaits_reports(Instant::now());
+    // Hudi looks for these words of HDFS.
     let message =
-        format!("append: lastBlock={} of src={path} is not replicated yet; retry", last.block);
-    Err(FsError::new(ErrorKind::Retriable, message).into())
+        format!("append: lastBlock={block} of src={path} is not sufficiently replicated yet.");
+    Err(FsError::new(if is_due { ErrorKind::Retriable } else { ErrorKind::Io }, message).into())
 }
 
 /// Returns the last block of a file that was opened for append, if the client needs it.
@@ -211,6 +231,17 @@ pub(super) async fn recover_lease(call: &mut Call<'_>, request: &[u8]) -> CallRe
     let RecoverLeaseRequestProto { src, client_name } = decode(request)?;
     let path = path::normalize_file(&src)?;
     call.set_audit_path(&path);
-    let reply = call.write(Mutation::RecoverLease { path, holder: client_name }).await?;
-    encode(&RecoverLeaseResponseProto { result: !matches!(reply, Reply::Bool(false)) })
+    let caller = call.caller()?;
+    let last_block = || {
+        call.backend().peek(|view| match view.find(&caller, &path)? {
+            Some(inode) => Ok(view.file_end(inode.id)?.and_then(|end| end.last)),
+            None => Ok(None),
+        })?
+    };
+    let recover = Mutation::RecoverLease { path: path.clone(), holder: client_name };
+    let is_closed = !matches!(call.write(recover).await?, Reply::Bool(false));
+    if !is_closed && let Some(last) = last_block() {
+        call.backend().datanodes().request_close(last.block.id);
+    }
+    encode(&RecoverLeaseResponseProto { result: is_closed })
 }

@@ -1,5 +1,6 @@
 //! DataNodes, and the files that clients write to them.
 
+mod appends;
 mod failures;
 mod moves;
 mod reports;
