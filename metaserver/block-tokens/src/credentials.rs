@@ -30,6 +30,12 @@ impl fmt::Display for Scheme {
 }
 
 impl Scheme {
+    /// Returns the block token that a client with this name claims to have, without its password.
+    pub(crate) fn claimed_token(self, name: &str) -> Option<TokenProto> {
+        let identifier = BASE64_STANDARD.decode(name).ok().filter(|_| self == Self::BlockToken)?;
+        Some(TokenProto { identifier, ..TokenProto::default() })
+    }
+
     /// Returns the password that a client with this name must know.
     pub(crate) fn password(
         self,

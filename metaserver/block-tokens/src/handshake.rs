@@ -7,6 +7,7 @@
 
 use std::io;
 
+use metafs_hadoop_proto::common::TokenProto;
 use metafs_hadoop_proto::hdfs::data_transfer_encryptor_message_proto::DataTransferEncryptorStatus;
 use metafs_hadoop_proto::hdfs::{
     CipherOptionProto, CipherSuiteProto, DataTransferEncryptorMessageProto as Step,
@@ -34,12 +35,16 @@ const MAX_CLIENT_FRAME: usize = 8 << 10;
 /// Maximum size of a DataNode's frame in bytes. It wraps a whole packet, whatever was agreed.
 const MAX_DATANODE_FRAME: usize = 17 << 20;
 
+/// Whether the client of a refused block token may be told to fetch a new one.
+pub type MayRenew<'a> = &'a (dyn Fn(&TokenProto) -> bool + Sync);
+
 /// What a server requires of its clients.
 pub struct Requirement<'a> {
     pub scheme: Scheme,
     pub protection: &'a [Protection],
     pub keys: FindKey<'a>,
     pub now_ms: u64,
+    pub may_renew: MayRenew<'a>,
 }
 
 /// Why a server has not accepted a connection.
@@ -49,6 +54,8 @@ pub enum AcceptError {
     NoHandshake,
     #[error("The {0} {1}")]
     Credentials(Scheme, TokenError),
+    #[error("The block token {0}, and its path may name another file now")]
+    NotRenewable(TokenError),
     #[error(transparent)]
     Sasl(#[from] SaslError),
     #[error(transparent)]
@@ -106,8 +113,12 @@ fn conclude(
     required: &Requirement<'_>,
 ) -> Result<(Step, Option<Codec>), AcceptError> {
     let Requirement { scheme, keys, now_ms, .. } = *required;
-    let invalid = |error| AcceptError::Credentials(scheme, error);
     let claim = server.read(response.payload())?;
+    let token = scheme.claimed_token(claim.user());
+    let invalid = |error| match &token {
+        Some(token) if !(required.may_renew)(token) => AcceptError::NotRenewable(error),
+        _ => AcceptError::Credentials(scheme, error),
+    };
     let password = scheme.password(claim.user(), keys, now_ms).map_err(invalid)?;
     let (proof, layer) =
         claim.verify(password.as_bytes()).map_err(|_| invalid(TokenError::WrongPassword))?;

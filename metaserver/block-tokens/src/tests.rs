@@ -31,7 +31,7 @@ fn token() -> TokenProto {
 }
 
 fn required(scheme: Scheme, protection: &[Protection]) -> Requirement<'_> {
-    Requirement { scheme, protection, keys: &keys, now_ms: NOW }
+    Requirement { scheme, protection, keys: &keys, now_ms: NOW, may_renew: &|_| true }
 }
 
 fn block_on<F: Future>(future: F) -> F::Output {

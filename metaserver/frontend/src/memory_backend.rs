@@ -32,7 +32,7 @@ pub struct MemoryBackend {
     queries: AtomicU64,
     /// Locked for writing while queries are paused.
     query_pause: tokio::sync::RwLock<()>,
-    datanodes: Datanodes,
+    datanodes: Arc<Datanodes>,
     last_access: RwLock<Option<String>>,
     pub(crate) security: Security,
     groups: Option<Arc<dyn GroupSource>>,
@@ -57,6 +57,11 @@ impl MemoryBackend {
     /// Sets [`Backend::groups`].
     pub fn with_groups(self, groups: Arc<dyn GroupSource>) -> Self {
         Self { groups: Some(groups), ..self }
+    }
+
+    /// Returns [`Backend::datanodes`] for a block manager.
+    pub fn shared_datanodes(&self) -> Arc<Datanodes> {
+        self.datanodes.clone()
     }
 
     /// Moves the cluster time ahead.

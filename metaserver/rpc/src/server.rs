@@ -32,11 +32,11 @@ pub struct RpcServer {
 impl RpcServer {
     pub fn new(backend: Arc<dyn Backend>, limits: Limits, metrics: RpcMetrics) -> Arc<Self> {
         Arc::new(Self {
+            signer: TokenSigner::new(backend.security()),
             backend,
             limits,
             metrics,
             impersonation: Impersonation::new("rpc"),
-            signer: TokenSigner::new(),
             retained: RetainedContents::default(),
             upgrade_status: UpgradeStatus::default(),
             report_turn: Arc::new(Semaphore::new(1)),

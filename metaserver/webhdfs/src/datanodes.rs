@@ -13,6 +13,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::auth::routes::PREFIX;
 use crate::error::WebHdfsError;
+use crate::opened::path_for_datanode;
 use crate::ops::Op;
 use crate::redirect;
 use crate::request::{Call, Outcome};
@@ -32,9 +33,12 @@ const FORWARDED: [&str; 8] = [
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_');
 
 /// Redirects to a DataNode with a replica of `block`, or to another one if all are excluded.
+///
+/// `opened`: the inode id of the file that the client reads.
 pub(crate) fn redirect_to_replica(
     call: &Call<'_>,
     block: &FileBlock,
+    opened: Option<u64>,
 ) -> Result<Outcome, WebHdfsError> {
     let (path, name) = (&call.path, block.block);
     let replicas = metafs_frontend::locate(call.backend().datanodes(), block, Instant::now());
@@ -48,7 +52,7 @@ pub(crate) fn redirect_to_replica(
         .filter(|datanode| !is_excluded(call, datanode))
         .min_by_key(|datanode| datanode.ip != call.client.peer().ip());
     match nearest.or_else(|| choose(call)) {
-        Some(datanode) => redirect_to(call, &datanode),
+        Some(datanode) => redirect_to(call, &datanode, opened),
         None => Err(WebHdfsError::io(format!(
             "Failed to find a DataNode for {path}: excludedatanodes names all that are live"
         ))),
@@ -58,7 +62,7 @@ pub(crate) fn redirect_to_replica(
 /// Redirects to a DataNode near the client; `None`: there is none that the client can use.
 pub(crate) fn redirect_to_any(call: &Call<'_>) -> Result<Option<Outcome>, WebHdfsError> {
     let datanode = has_datanodes(call.backend())?.then(|| choose(call)).flatten();
-    datanode.map(|datanode| redirect_to(call, &datanode)).transpose()
+    datanode.map(|datanode| redirect_to(call, &datanode, None)).transpose()
 }
 
 fn choose(call: &Call<'_>) -> Option<Registration> {
@@ -87,16 +91,21 @@ fn is_excluded(call: &Call<'_>, datanode: &Registration) -> bool {
     names.any(|name| is_host(name) || name.rsplit_once(':').is_some_and(is_address))
 }
 
-fn redirect_to(call: &Call<'_>, datanode: &Registration) -> Result<Outcome, WebHdfsError> {
+fn redirect_to(
+    call: &Call<'_>,
+    datanode: &Registration,
+    opened: Option<u64>,
+) -> Result<Outcome, WebHdfsError> {
     let port = if call.origin.is_tls { datanode.https_port } else { datanode.http_port };
     // A DataNode without Kerberos ignores tokens.
     let tokens = call.tokens.as_ref().filter(|_| call.backend().security().kerberos.is_some());
     let lacks_token = call.origin.sender.is_some() && tokens.is_none();
     if lacks_token || port == 0 && call.origin.may_be_relayed() {
-        return redirect::to_relay(call);
+        return redirect::to_relay(call, opened);
     }
     let (scheme, authority) = (call.origin.scheme(), authority(datanode, port));
-    let (path, op) = (utf8_percent_encode(&call.path, ENCODED), call.op.name());
+    let path = path_for_datanode(call, opened);
+    let (path, op) = (utf8_percent_encode(&path, ENCODED), call.op.name());
     let mut location = format!("{scheme}://{authority}{PREFIX}{path}?op={op}");
     let mut add = |name: &str, value: &str| {
         location.extend(["&", name, "="]);

@@ -53,7 +53,7 @@ pub(crate) async fn redirect(call: &Call<'_>, data: Data) -> Result<Option<Outco
         }
         match end {
             Some(FileEnd { last: Some(last), .. }) => {
-                return datanodes::redirect_to_replica(call, &last).map(Some);
+                return datanodes::redirect_to_replica(call, &last, None).map(Some);
             }
             end => limit.saturating_sub(end.map_or(0, |end| end.file.length)),
         }
@@ -63,7 +63,7 @@ pub(crate) async fn redirect(call: &Call<'_>, data: Data) -> Result<Option<Outco
     {
         return Ok(Some(outcome));
     }
-    (!data.is_sent).then(|| redirect::redirect(call)).transpose()
+    (!data.is_sent).then(|| redirect::redirect(call, None)).transpose()
 }
 
 /// Checks that this server takes the data, and that a file exists which may only be overwritten.

@@ -11,16 +11,16 @@ use metafs_namespace::{ErrorKind, Failure, FsError};
 
 use crate::error::WebHdfsError;
 use crate::request::{Answer, Call, Outcome};
-use crate::{datanodes, json, redirect, relay};
+use crate::{datanodes, json, opened, redirect, relay};
 
 /// Where the bytes of a file are.
 enum Source {
     /// They are inline, and the client takes them now.
     Content(Content),
-    /// They are inline, and the client expects a redirect.
-    ThisServer,
-    /// The block at the requested offset.
-    Datanodes(FileBlock),
+    /// They are inline, and the client expects a redirect for this inode.
+    ThisServer(u64),
+    /// The inode, and its block at the requested offset.
+    Datanodes(u64, FileBlock),
 }
 
 pub(crate) async fn open(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
@@ -49,7 +49,7 @@ async fn run(
 ) -> Result<Outcome, WebHdfsError> {
     let Call { caller, path, params, .. } = call;
     let takes_data = params.boolean("data", false)? && !params.boolean("noredirect", false)?;
-    let find = |view: &CommittedView<'_>| {
+    let find_at = |view: &CommittedView<'_>, path: &str| {
         if takes_data {
             match view.read(caller, path, offset, length) {
                 // The file is on DataNodes, or the checks below fail too.
@@ -64,17 +64,28 @@ async fn run(
         }
         let file = view.file_blocks(caller, path, offset, 1)?;
         let block = file.blocks.into_iter().next().or(file.last);
-        Ok(block.map_or(Source::ThisServer, |(_, block)| Source::Datanodes(block)))
+        Ok(block
+            .map_or(Source::ThisServer(inode.id), |(_, block)| Source::Datanodes(inode.id, block)))
     };
-    match call.backend().query(call.data_freshness(), find).await? {
-        Source::Datanodes(block) => {
+    let inode = params.long(opened::FILE_ID, 0, i64::MAX)?.map(i64::unsigned_abs);
+    let is_whole = offset == 0 && length.is_none();
+    let find = |view: &CommittedView<'_>| {
+        let present = |inode| opened::present_path(view, caller, path, inode, is_whole);
+        let path = inode.map_or(path.into(), present);
+        Ok((find_at(view, &path)?, path))
+    };
+    let (source, path) = call.backend().query(call.data_freshness(), find).await?;
+    let path = &*path;
+    match source {
+        Source::Datanodes(inode, block) => {
             call.backend().record_access(path).await;
-            match call.is_relayed() {
-                true => Box::pin(relay::download(call, offset, length)).await,
-                false => datanodes::redirect_to_replica(call, &block),
+            // After a second redirect, Hadoop's client would open its path again.
+            match call.is_relayed() || path != call.path {
+                true => Box::pin(relay::download(call, inode, offset, length)).await,
+                false => datanodes::redirect_to_replica(call, &block, Some(inode)),
             }
         }
-        Source::ThisServer => redirect::redirect(call),
+        Source::ThisServer(inode) => redirect::redirect(call, Some(inode)),
         Source::Content(content) if offset > content.status.length => {
             Err(WebHdfsError::end_of_file())
         }

@@ -33,6 +33,7 @@ mod listener;
 mod listing;
 mod locations;
 mod metrics;
+mod opened;
 mod ops;
 mod page;
 mod params;

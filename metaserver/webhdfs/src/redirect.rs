@@ -8,16 +8,19 @@ use http::uri::Authority;
 
 use crate::error::WebHdfsError;
 use crate::json;
+use crate::opened::FILE_ID;
 use crate::request::{Answer, Call, Outcome, REDIRECTED, RELAYED};
 
 /// Redirects to the same URL with `data=true`, which takes or returns the data.
-pub(crate) fn redirect(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
-    redirect_to(call, location(call, "true")?)
+///
+/// `opened`: the inode id of the file that the client reads.
+pub(crate) fn redirect(call: &Call<'_>, opened: Option<u64>) -> Result<Outcome, WebHdfsError> {
+    redirect_to(call, location(call, "true", opened)?)
 }
 
 /// Like [`redirect`], for data that this server relays to or from DataNodes.
-pub(crate) fn to_relay(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
-    redirect_to(call, location(call, RELAYED)?)
+pub(crate) fn to_relay(call: &Call<'_>, opened: Option<u64>) -> Result<Outcome, WebHdfsError> {
+    redirect_to(call, location(call, RELAYED, opened)?)
 }
 
 pub(crate) fn redirect_to(call: &Call<'_>, location: String) -> Result<Outcome, WebHdfsError> {
@@ -28,7 +31,7 @@ pub(crate) fn redirect_to(call: &Call<'_>, location: String) -> Result<Outcome, 
     Ok(Outcome::new(answer))
 }
 
-fn location(call: &Call<'_>, mark: &str) -> Result<String, WebHdfsError> {
+fn location(call: &Call<'_>, mark: &str, opened: Option<u64>) -> Result<String, WebHdfsError> {
     let authority = authority(call)?;
     let mut location = format!("{}://{authority}", call.origin.scheme());
     push_ascii(&mut location, call.uri.path());
@@ -39,7 +42,7 @@ fn location(call: &Call<'_>, mark: &str) -> Result<String, WebHdfsError> {
     };
     for pair in call.uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
         let name = pair.split_once('=').map_or(pair, |(name, _)| name);
-        if !["noredirect", "data", REDIRECTED]
+        if !["noredirect", "data", FILE_ID, REDIRECTED]
             .iter()
             .chain(replaced)
             .any(|removed| name.eq_ignore_ascii_case(removed))
@@ -51,6 +54,7 @@ fn location(call: &Call<'_>, mark: &str) -> Result<String, WebHdfsError> {
     if let Some(tokens) = &call.tokens {
         location.extend(["delegation=", &tokens.own, "&"]);
     }
+    location.extend(opened.map(|inode| format!("{FILE_ID}={inode}&")));
     location.extend([REDIRECTED, "=", mark, "&data=true"]);
     Ok(location)
 }

@@ -1,6 +1,7 @@
 //! Redirects to DataNodes, fsck, and secure clusters.
 
 mod common;
+mod open_files;
 mod secure;
 
 use std::time::Instant;

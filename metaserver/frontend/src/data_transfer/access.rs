@@ -5,7 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use metafs_block_tokens::Protected;
 use metafs_block_tokens::credentials::{Credentials, Scheme, encryption_key};
-use metafs_block_tokens::handshake::{self, AcceptError, Requirement};
+use metafs_block_tokens::handshake::{self, AcceptError, MayRenew, Requirement};
 use metafs_block_tokens::token::{self, BlockKey, Grant, Mode};
 use metafs_hadoop_proto::common::TokenProto;
 use metafs_hadoop_proto::hdfs::{BlockKeyProto, DataEncryptionKeyProto, ExportedBlockKeysProto};
@@ -118,12 +118,13 @@ impl BlockAccess {
     pub async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         stream: S,
+        may_renew: MayRenew<'_>,
     ) -> Result<Protected<S>, AcceptError> {
         let Some((scheme, protection)) = self.handshake() else {
             return Ok(Protected::plain(stream));
         };
         let keys = &|id| self.key(id);
-        let required = Requirement { scheme, protection, keys, now_ms: wall_ms() };
+        let required = Requirement { scheme, protection, keys, now_ms: wall_ms(), may_renew };
         Box::pin(handshake::accept(stream, &required)).await
     }
 

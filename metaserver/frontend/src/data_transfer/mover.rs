@@ -44,6 +44,8 @@ const REPORT_INTERVAL: Duration = Duration::from_millis(2);
 /// A file that an operation names.
 struct File {
     path: String,
+    /// The path in the request. A caller that names an inode id may not learn the real one.
+    given_path: String,
     status: FileStatus,
     has_blocks: bool,
 }
@@ -54,7 +56,12 @@ impl File {
         view.check_access(caller, path, access.bits()).ok()?;
         let status = view.file_status(caller, path).ok()??;
         let has_blocks = view.file_end(status.inode).ok()??.last.is_some();
-        Some(Self { path: view.real_path(path).ok()?.into_owned(), status, has_blocks })
+        Some(Self {
+            path: view.real_path(path).ok()?.into_owned(),
+            given_path: path.to_owned(),
+            status,
+            has_blocks,
+        })
     }
 
     fn can_move(&self) -> bool {
@@ -122,7 +129,8 @@ fn retriable(message: impl Into<String>) -> FsError {
 }
 
 async fn move_file(backend: &Arc<dyn Backend>, file: File) -> Result<(), FsError> {
-    let (settings, path) = (backend.settings()?, file.path.clone());
+    let (settings, path) = (backend.settings()?, file.given_path.clone());
+    let real_path = file.path.clone();
     let task = Move {
         backend: Arc::clone(backend),
         superuser: settings.caller(&settings.superuser),
@@ -147,6 +155,7 @@ async fn move_file(backend: &Arc<dyn Backend>, file: File) -> Result<(), FsError
             }
             kind => kind,
         };
+        let message = if real_path == path { message } else { format!("{kind:?}") };
         FsError::new(kind, format!("Cannot move the content of {path} to DataNodes: {message}"))
     })
 }

@@ -61,6 +61,12 @@ impl Keyring {
         Ok(sealed.is_some_and(|sealed| Self::default().open(&first, &sealed).is_none()))
     }
 
+    /// Derives a key for the use that `label` names. It is the same after a restart, until the
+    /// cluster key is rotated. `None`: the server cannot read the cluster key.
+    pub fn derive(&self, label: &str) -> Option<[u8; 32]> {
+        Some(self.secrets().ok()?.first()?.mac(&[b"derived", label.as_bytes()]))
+    }
+
     pub(super) fn last_opened(&self) -> Option<Arc<Keys>> {
         self.opened.read().clone()
     }

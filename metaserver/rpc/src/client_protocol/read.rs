@@ -127,12 +127,12 @@ impl<'a> FileLocator<'a> {
             return Ok(self.datanodes.blocks(&file));
         }
         let status = view.file_status(caller, path)?.ok_or_else(|| not_found(path))?;
-        if let Some(content) = view.inline_content(status.inode)? {
-            // While the view lasts, so that no older content replaces a newer one.
-            self.retained.insert(status.inode, content, Instant::now());
-        }
+        let content = view.inline_content(status.inode)?.unwrap_or_default();
+        // While the view lasts, so that no older content replaces a newer one.
+        self.retained.insert(status.inode, content.clone(), Instant::now());
+        let opened = locations::Opened { signer: self.signer, path, content: &content };
         let range = offset..offset.saturating_add(length);
-        Ok(locations::locate(&status, range, self.server, Some(self.signer)))
+        Ok(locations::locate(&status, range, self.server, Some(&opened)))
     }
 }
 

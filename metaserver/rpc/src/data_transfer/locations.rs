@@ -2,7 +2,6 @@
 
 use std::net::SocketAddr;
 use std::ops::Range;
-use std::time::Instant;
 
 use metafs_datanodes::placement::DEFAULT_RACK;
 use metafs_frontend::checksum::{BYTES_PER_CRC, is_valid_block_size};
@@ -22,15 +21,23 @@ const MAX_BLOCKS: u64 = MAX_INLINE_LIMIT as u64 / BYTES_PER_CRC as u64;
 /// The ids are far above those of real blocks. Negative ones would mean erasure coding.
 const FIRST_ID: u64 = 1 << 62;
 
+/// A file that a client may read.
+pub(crate) struct Opened<'a> {
+    pub(crate) signer: &'a TokenSigner,
+    /// The path in the client's request.
+    pub(crate) path: &'a str,
+    pub(crate) content: &'a [u8],
+}
+
 /// Returns the blocks that overlap `range` of an inline file with content.
 ///
 /// They are the blocks that the file would have on DataNodes, so that checksums are equal. Without
-/// `signer` they have no tokens, and cannot be read.
+/// `opened` they have no tokens, and cannot be read.
 pub(crate) fn locate(
     file: &FileStatus,
     range: Range<u64>,
     server: SocketAddr,
-    signer: Option<&TokenSigner>,
+    opened: Option<&Opened<'_>>,
 ) -> LocatedBlocksProto {
     let size = match is_valid_block_size(file.block_size) {
         true => file.block_size,
@@ -39,7 +46,11 @@ pub(crate) fn locate(
     let count = file.length.div_ceil(size).max(1);
     // `hadoop fs -setrep -w` waits until each block has as many locations as replicas.
     let replicas = u64::from(file.replication).min(MAX_BLOCKS / count) as usize;
-    let (datanode, now) = (as_datanode(server), Instant::now());
+    let datanode = as_datanode(server);
+    let token = |extent: Extent| {
+        let Opened { signer, path, content } = opened?;
+        Some(signer.sign(extent, path, extent.of(content)?))
+    };
     let block = |index: u64| {
         let offset = index * size;
         let extent = Extent { inode: file.inode, offset, length: size.min(file.length - offset) };
@@ -54,16 +65,18 @@ pub(crate) fn locate(
             locs: vec![datanode.clone(); replicas],
             storage_types: vec![StorageTypeProto::Disk.into(); replicas],
             storage_ids: vec![INLINE_POOL.to_owned(); replicas],
-            block_token: signer.map(|signer| signer.sign(extent, now)).unwrap_or_default(),
+            block_token: token(extent).unwrap_or_default(),
             ..LocatedBlockProto::default()
         }
     };
     let first = if range.start < file.length { range.start / size } else { count };
+    let last = block(count - 1);
+    let block = |index| if index == count - 1 { last.clone() } else { block(index) };
     LocatedBlocksProto {
         file_length: file.length,
         under_construction: file.under_construction,
         blocks: (first..range.end.div_ceil(size).min(count)).map(block).collect(),
-        last_block: Some(block(count - 1)),
+        last_block: Some(last),
         // Otherwise the client would ask the DataNode for the length.
         is_last_block_complete: true,
         ..LocatedBlocksProto::default()

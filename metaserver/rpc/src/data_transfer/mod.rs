@@ -6,8 +6,10 @@
 //! - [`locations`]: describes an inline file as blocks.
 //! - [`token`]: proves that a client may read such a block.
 //! - [`retained`]: keeps located contents for their readers.
+//! - [`content`]: finds the bytes that a token stands for.
 //! - [`reads`]: answers READ_BLOCK and BLOCK_CHECKSUM.
 
+mod content;
 pub(crate) mod locations;
 pub(crate) mod reads;
 pub(crate) mod retained;

@@ -25,7 +25,8 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::time::timeout;
 
-use super::token::Extent;
+use super::content::{self, ContentError};
+use super::token::Claim;
 use crate::proto::common::TokenProto;
 use crate::proto::hdfs::{
     BaseHeaderProto, BlockChecksumTypeProto, BlockOpResponseProto, ClientReadStatusProto,
@@ -49,10 +50,10 @@ enum ReadError {
     Unsupported,
     #[error("The block token is not valid; locate the block again")]
     InvalidToken,
-    #[error("The file has moved to DataNodes; locate the block again")]
-    Moved,
-    #[error("The file does not exist any more")]
-    Deleted,
+    #[error("The block token is not valid, and its path may name another file now")]
+    NotRenewable,
+    #[error(transparent)]
+    Content(#[from] ContentError),
     #[error("The requested bytes are beyond the end of the block")]
     OutOfRange,
     #[error("The server cannot read the file now; try again")]
@@ -66,8 +67,13 @@ impl ReadError {
         match self {
             Self::Unsupported => Status::ErrorUnsupported,
             // Hadoop's client then locates the block again, and continues with what it gets.
-            Self::InvalidToken | Self::Moved => Status::ErrorAccessToken,
-            Self::Deleted | Self::OutOfRange | Self::Unavailable | Self::Io(_) => Status::Error,
+            Self::InvalidToken => Status::ErrorAccessToken,
+            // It locates the file again too, but fails if the blocks have other ids.
+            Self::NotRenewable
+            | Self::Content(_)
+            | Self::OutOfRange
+            | Self::Unavailable
+            | Self::Io(_) => Status::Error,
         }
     }
 }
@@ -83,7 +89,8 @@ pub(crate) async fn serve(
     let socket = join(received.chain(input), output);
     let max_wait = server.limits.handshake_timeout;
     let access = BlockAccess::of(&*server.backend).map_err(io::Error::other)?;
-    let stream = match timeout(max_wait, access.accept(socket)).await? {
+    let is_renewable = |token: &TokenProto| may_renew(server, token);
+    let stream = match timeout(max_wait, access.accept(socket, &is_renewable)).await? {
         Ok(stream) => BufReader::new(stream),
         // This includes a client that closes the connection, as it does for another protection.
         Err(error) => {
@@ -113,6 +120,26 @@ pub(crate) async fn serve(
         }
     }
     Ok(())
+}
+
+/// Returns what a token says about an inline file. In a secure cluster, a block token carries that.
+fn claim_of(token: &TokenProto) -> Option<Claim> {
+    match token.identifier.is_empty() {
+        true => Claim::parse(&token.password),
+        false => Claim::parse(&Grant::claimed_by(token).ok()?.inline),
+    }
+}
+
+/// Whether the client of a refused token gets the same file if it locates its path again.
+fn may_renew(server: &RpcServer, token: &TokenProto) -> bool {
+    // A client without any token has its block from a listing, and has opened no file.
+    let Some(claim) = claim_of(token) else { return *token == TokenProto::default() };
+    // Only the active server has applied all renames.
+    let path = server
+        .backend
+        .leader_term()
+        .and_then(|_| server.backend.peek(|view| Ok(view.path_of(claim.extent.inode)?))?);
+    path.is_some_and(|path| server.signer.is_for_path(&claim, &path))
 }
 
 /// Audits a client without valid credentials.
@@ -199,19 +226,21 @@ impl Responder<'_> {
         Ok(self.send(&response.encode_length_delimited_to_vec()).await?)
     }
 
-    /// Returns the token of this server in a request, and whether what carries it is valid.
-    fn own_token(&self, token: Option<TokenProto>) -> Result<(TokenProto, bool), ReadError> {
-        let (backend, token) = (&*self.server.backend, token.unwrap_or_default());
-        if !backend.security().is_on() {
-            return Ok((token, true));
+    /// Returns what a token allows to read, if it is valid.
+    fn authorize(&self, token: &TokenProto) -> Result<Claim, ReadError> {
+        let (backend, mut claim) = (&*self.server.backend, claim_of(token));
+        if backend.security().is_on() {
+            let access = BlockAccess::of(backend).map_err(|_| ReadError::Unavailable)?;
+            claim = claim.filter(|_| access.is_valid(token));
+            if claim.is_none() {
+                audit_failure(self.server, self.client);
+            }
         }
-        let access = BlockAccess::of(backend).map_err(|_| ReadError::Unavailable)?;
-        let password = Grant::claimed_by(&token).map(|grant| grant.inline).unwrap_or_default();
-        let is_valid = access.is_valid(&token) && !password.is_empty();
-        if !is_valid {
-            audit_failure(self.server, self.client);
+        match claim {
+            Some(claim) if self.server.signer.is_valid(&claim) => Ok(claim),
+            _ if may_renew(self.server, token) => Err(ReadError::InvalidToken),
+            _ => Err(ReadError::NotRenewable),
         }
-        Ok((TokenProto { password, ..TokenProto::default() }, is_valid))
     }
 
     /// Returns the bytes that the token of a request allows to read, and their memory.
@@ -219,40 +248,13 @@ impl Responder<'_> {
         &self,
         header: &mut BaseHeaderProto,
     ) -> Result<(Bytes, MemoryReservation), ReadError> {
-        let RpcServer { backend, limits, signer, retained, .. } = self.server;
-        let (token, is_valid) = self.own_token(header.token.take())?;
-        let Extent { inode, offset, length } =
-            Extent::claimed_by(&token).ok_or(ReadError::InvalidToken)?;
-        let end = backend.peek(|view| Ok(view.file_end(inode)?)).ok_or(ReadError::Unavailable)?;
-        let now = Instant::now();
-        if !is_valid || !signer.is_valid(&token, now) {
-            // A client that located the block again would continue in a file that has replaced its
-            // own.
-            let end = end.filter(|_| backend.peek(|view| Ok(view.is_kept(inode)?)) != Some(true));
-            return Err(end.map_or(ReadError::Deleted, |_| ReadError::InvalidToken));
-        }
-        let located = retained.get(inode, now);
-        let file_length = match end {
-            Some(end) if end.last.is_some() => return Err(ReadError::Moved),
-            Some(end) => end.file.length as usize,
-            None => located.as_ref().ok_or(ReadError::Deleted)?.len(),
-        };
-        let memory = |file_length: usize| file_length + PACKET_DATA;
+        let claim = self.authorize(&header.token.take().unwrap_or_default())?;
+        let memory = claim.extent.length as usize + PACKET_DATA;
         let mut reservation = self.client.reservation();
-        if !reservation.resize_within(memory(file_length), limits.handshake_timeout).await {
+        if !reservation.resize_within(memory, self.server.limits.handshake_timeout).await {
             return Err(ReadError::Unavailable);
         }
-        // The file may have changed during the wait.
-        let stored = || backend.peek(|view| Ok(view.inline_content(inode)?)).flatten();
-        let content = located
-            .clone()
-            .filter(|content| content.len() == file_length)
-            .or_else(stored)
-            .or(located);
-        let content = content.filter(|content| reservation.try_resize(memory(content.len())));
-        let content = content.ok_or(ReadError::Unavailable)?;
-        let within = |position: u64| content.len().min(position as usize);
-        Ok((content.slice(within(offset)..within(offset + length)), reservation))
+        Ok((content::load(self.server, &claim).await?, reservation))
     }
 
     async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {

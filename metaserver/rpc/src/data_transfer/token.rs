@@ -1,23 +1,21 @@
 //! Tokens for the blocks of inline files.
 //!
 //! A block read names no user. So the server checks permissions when it locates a block, and signs
-//! what the client may read. Only the same process accepts the token, so its key is never stored.
+//! what the client may read. The key comes from the cluster key, so a token outlasts a restart.
 //!
-//! In a secure cluster, the password of this token travels inside a block token, which SASL needs.
-
-use std::time::{Duration, Instant};
+//! In a secure cluster, the password of this token travels inside a block token, which expires. In
+//! an open cluster a reader keeps its access, as it does on DataNodes.
 
 use bytes::Buf as _;
 use hmac::{Hmac, Mac as _};
+use metafs_frontend::Security;
+use metafs_namespace::command::content_digest;
 use sha2::Sha256;
 
 use crate::proto::common::TokenProto;
 
-/// dfs.block.access.token.lifetime.
-const LIFETIME: Duration = Duration::from_secs(600 * 60);
-
-/// Length of the signed part of a token: an extent, and when the token expires.
-const SIGNED_LEN: usize = 4 * size_of::<u64>();
+/// The first half of an HMAC.
+type Code = [u8; 16];
 
 /// The part of an inline file that one block stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,40 +26,95 @@ pub(super) struct Extent {
 }
 
 impl Extent {
-    /// Returns the extent that a token names, without checking the token.
-    pub(super) fn claimed_by(token: &TokenProto) -> Option<Self> {
-        let mut rest = &token.password[..];
-        let mut next = || rest.try_get_u64().ok();
-        Some(Self { inode: next()?, offset: next()?, length: next()? })
+    fn to_bytes(self) -> [[u8; 8]; 3] {
+        [self.inode, self.offset, self.length].map(u64::to_be_bytes)
+    }
+
+    /// Returns this part of a file's content; `None`: the content ends before.
+    pub(super) fn of(self, content: &[u8]) -> Option<&[u8]> {
+        content.get(usize::try_from(self.offset).ok()?..)?.get(..usize::try_from(self.length).ok()?)
     }
 }
 
-pub(crate) struct TokenSigner {
-    mac: Hmac<Sha256>,
-    /// Times in tokens are seconds from here.
-    epoch: Instant,
+/// What a token says. Its codes reveal neither the path nor the bytes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Claim {
+    /// It comes first: metafs 0.2.0 takes it for the id of a deleted file, and refuses the read.
+    path: Code,
+    bytes: Code,
+    pub(super) extent: Extent,
+    signature: Code,
 }
+
+impl Claim {
+    /// Decodes the password of a token, without checking it.
+    pub(super) fn parse(password: &[u8]) -> Option<Self> {
+        let (&path, rest) = password.split_first_chunk()?;
+        let (&bytes, mut rest) = rest.split_first_chunk()?;
+        let mut next = || rest.try_get_u64().ok();
+        let extent = Extent { inode: next()?, offset: next()?, length: next()? };
+        Some(Self { path, bytes, extent, signature: rest.try_into().ok()? })
+    }
+}
+
+/// What a code is about.
+#[derive(Clone, Copy)]
+enum Subject {
+    Path,
+    Bytes,
+    Token,
+}
+
+pub(crate) struct TokenSigner(Hmac<Sha256>);
 
 impl TokenSigner {
-    pub(crate) fn new() -> Self {
-        Self { mac: Hmac::new(&rand::random::<[u8; 64]>().into()), epoch: Instant::now() }
+    pub(crate) fn new(security: &Security) -> Self {
+        let key = security.keyring.derive("inline blocks").unwrap_or_else(rand::random);
+        // HMAC fills a short key with zeros.
+        let mut padded = [0; 64];
+        padded[..key.len()].copy_from_slice(&key);
+        Self(Hmac::new(&padded.into()))
     }
 
-    pub(super) fn sign(&self, extent: Extent, now: Instant) -> TokenProto {
-        let expiry = (now.duration_since(self.epoch) + LIFETIME).as_secs();
-        let Extent { inode, offset, length } = extent;
-        let mut password = [inode, offset, length, expiry].map(u64::to_be_bytes).concat();
-        password.extend(self.mac.clone().chain_update(&password).finalize().into_bytes());
+    /// Returns the token for a reader that has opened `path`, and found `bytes` in the extent.
+    pub(super) fn sign(&self, extent: Extent, path: &str, bytes: &[u8]) -> TokenProto {
+        let code = |subject, data: &[u8]| -> Code {
+            let whole = self.mac(subject, extent, data).finalize().into_bytes();
+            std::array::from_fn(|index| whole[index])
+        };
+        let codes =
+            [code(Subject::Path, &digest(path.as_bytes())), code(Subject::Bytes, &digest(bytes))];
+        let signature = code(Subject::Token, codes.as_flattened());
+        let password =
+            [codes.as_flattened(), extent.to_bytes().as_flattened(), &signature].concat();
         // Some versions of hdfs-native start SASL if a token has an identifier.
         TokenProto { password, ..TokenProto::default() }
     }
 
-    pub(super) fn is_valid(&self, token: &TokenProto, now: Instant) -> bool {
-        let Some((signed, mac)) = token.password.split_at_checked(SIGNED_LEN) else { return false };
-        let expiry = signed.last_chunk().copied().map_or(0, u64::from_be_bytes);
-        self.mac.clone().chain_update(signed).verify_slice(mac).is_ok()
-            && now.duration_since(self.epoch).as_secs() < expiry
+    pub(super) fn is_valid(&self, claim: &Claim) -> bool {
+        let mac = self.mac(Subject::Token, claim.extent, [claim.path, claim.bytes].as_flattened());
+        mac.verify_truncated_left(&claim.signature).is_ok()
     }
+
+    pub(super) fn is_for_path(&self, claim: &Claim, path: &str) -> bool {
+        let mac = self.mac(Subject::Path, claim.extent, &digest(path.as_bytes()));
+        mac.verify_truncated_left(&claim.path).is_ok()
+    }
+
+    pub(super) fn is_for_bytes(&self, claim: &Claim, bytes: &[u8]) -> bool {
+        let mac = self.mac(Subject::Bytes, claim.extent, &digest(bytes));
+        mac.verify_truncated_left(&claim.bytes).is_ok()
+    }
+
+    fn mac(&self, subject: Subject, extent: Extent, data: &[u8]) -> Hmac<Sha256> {
+        let mac = self.0.clone().chain_update([subject as u8]);
+        mac.chain_update(extent.to_bytes().as_flattened()).chain_update(data)
+    }
+}
+
+/// This is much faster than an HMAC of all bytes.
+fn digest(bytes: &[u8]) -> [u8; 16] {
+    content_digest(bytes).to_be_bytes()
 }
 
 #[cfg(test)]
@@ -69,20 +122,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_is_valid_only_unchanged_in_time_and_for_its_signer() {
-        let (signer, now) = (TokenSigner::new(), Instant::now());
-        let extent = Extent { inode: 7, offset: 512, length: 9 };
-        let token = signer.sign(extent, now);
-        assert_eq!(Extent::claimed_by(&token), Some(extent));
-        assert!(signer.is_valid(&token, now + LIFETIME / 2));
-        assert!(!signer.is_valid(&token, now + LIFETIME));
-        assert!(!TokenSigner::new().is_valid(&token, now));
-        for index in 0..token.password.len() {
-            let mut changed = token.clone();
-            changed.password[index] ^= 1;
-            assert!(!signer.is_valid(&changed, now), "byte {index}");
-            changed.password.truncate(index);
-            assert!(!signer.is_valid(&changed, now), "length {index}");
+    fn a_token_is_valid_only_unchanged_and_for_its_signer_path_and_bytes() {
+        let [signer, other] = [(); 2].map(|()| TokenSigner::new(&Security::default()));
+        let extent = Extent { inode: 7, offset: 512, length: 3 };
+        let password = signer.sign(extent, "/f", b"abc").password;
+        let claim = Claim::parse(&password).unwrap();
+        assert_eq!(claim.extent, extent);
+        assert!(signer.is_valid(&claim) && !other.is_valid(&claim));
+        assert!(signer.is_for_path(&claim, "/f") && !signer.is_for_path(&claim, "/g"));
+        assert!(signer.is_for_bytes(&claim, b"abc") && !signer.is_for_bytes(&claim, b"abd"));
+        for index in 0..password.len() {
+            let mut changed = password.clone();
+            changed[index] ^= 1;
+            assert!(!signer.is_valid(&Claim::parse(&changed).unwrap()), "byte {index}");
+            assert!(Claim::parse(&password[..index]).is_none(), "length {index}");
         }
     }
 }

@@ -54,6 +54,12 @@ impl Server {
         self.runtime.as_ref().unwrap().spawn(task);
     }
 
+    /// Starts another frontend for the same namespace, which has nothing in its memory.
+    pub fn restarted(&self) -> Self {
+        let capacity = Capacity { connections: 1000, memory: 64 << 20 };
+        start_backend(self.backend.clone(), limits(), capacity, 2)
+    }
+
     /// Waits until `count` calls are in progress, for at most ten seconds.
     pub fn wait_for_calls(&self, count: usize) {
         let mut registry = Registry::default();
@@ -93,7 +99,7 @@ pub fn start_with_threads(limits: Limits, capacity: Capacity, threads: usize) ->
 }
 
 pub fn start_backend(
-    backend: MemoryBackend,
+    backend: impl Into<Arc<MemoryBackend>>,
     limits: Limits,
     capacity: Capacity,
     threads: usize,
@@ -103,7 +109,7 @@ pub fn start_backend(
         .enable_all()
         .build()
         .unwrap();
-    let backend = Arc::new(backend);
+    let backend: Arc<MemoryBackend> = backend.into();
     let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
     let addr = listener.local_addr().unwrap();
     let (stop, stopped) = oneshot::channel::<()>();

@@ -2,9 +2,10 @@
 
 use std::io::Read as _;
 
-use metafs_frontend::Role;
 use metafs_frontend::checksum::{block_md5, chunk_crcs, crc32c};
-use metafs_namespace::command::{CreateOptions, IfExists};
+use metafs_frontend::memory_backend::MemoryBackend;
+use metafs_frontend::{Capacity, Role, Security};
+use metafs_namespace::command::{CreateOptions, IfExists, RenameMode};
 use metafs_namespace::{Format, Mutation, Op, Settings};
 use metafs_rpc::proto::hdfs::{
     BaseHeaderProto, BlockChecksumOptionsProto, BlockChecksumTypeProto, BlockOpResponseProto,
@@ -15,7 +16,15 @@ use metafs_rpc::proto::hdfs::{
 };
 use prost::Message;
 
-use super::common::{Client, Server, start};
+use super::common::{Client, Server, limits, start, start_backend};
+
+/// Starts a server that has a cluster key, and believes every client.
+pub fn start_with_key() -> Server {
+    let capacity = Capacity { connections: 10, memory: 64 << 20 };
+    let server = start_backend(MemoryBackend::secure(Security::default()), limits(), capacity, 2);
+    server.backend.apply(Op::SetSettings(Box::default())).unwrap();
+    server
+}
 
 pub fn mutate(server: &Server, mutation: Mutation) {
     server.backend.apply(Op::Client(Settings::default().caller("hdfs"), mutation)).unwrap();
@@ -39,17 +48,24 @@ pub fn put(server: &Server, length: usize, block_size: u64) -> Vec<u8> {
     content
 }
 
-fn blocks(server: &Server, offset: u64, length: u64) -> Vec<LocatedBlockProto> {
+/// Renames `/f`, and puts another file in its place.
+pub fn rotate(server: &Server) {
+    let mode = RenameMode::NoReplace;
+    mutate(server, Mutation::Rename { src: "/f".into(), dst: "/old".into(), mode });
+    put(server, 5, 1024);
+}
+
+pub fn blocks(server: &Server, offset: u64, length: u64) -> Vec<LocatedBlockProto> {
     let request = GetBlockLocationsRequestProto { src: "/f".into(), offset, length };
     let response = Client::new(server, "hdfs").call("getBlockLocations", &request);
     response.message::<GetBlockLocationsResponseProto>().locations.unwrap().blocks
 }
 
 /// A client of the data transfer protocol.
-struct Reader(Client);
+pub struct Reader(Client);
 
 impl Reader {
-    fn new(server: &Server) -> Self {
+    pub fn new(server: &Server) -> Self {
         Self(Client::connect(server))
     }
 
@@ -70,7 +86,7 @@ impl Reader {
     }
 
     /// Returns the bytes of all packets.
-    fn read(
+    pub fn read(
         &mut self,
         block: &LocatedBlockProto,
         offset: u64,
@@ -199,6 +215,45 @@ fn a_reader_gets_the_old_content_of_a_replaced_file() {
     assert_eq!(Reader::new(&server).read(&old, 0, 976).unwrap(), content[1024..]);
     *old.block_token.password.last_mut().unwrap() ^= 1;
     assert_eq!(Reader::new(&server).read(&old, 0, 1), Err(Status::Error));
+}
+
+#[test]
+fn a_reader_stays_with_its_renamed_file_when_the_server_restarts() {
+    let server = start_with_key();
+    let content = put(&server, 2000, 1 << 20);
+    let block = blocks(&server, 0, 2000).remove(0);
+    rotate(&server);
+    assert_eq!(Reader::new(&server.restarted()).read(&block, 0, 2000), Ok(content));
+}
+
+#[test]
+fn a_reader_with_a_refused_token_is_not_sent_to_another_file() {
+    let server = start();
+    put(&server, 2000, 1024);
+    let mut block = blocks(&server, 0, 2000).remove(0);
+    rotate(&server);
+    // Without a cluster key, each start has another key.
+    assert_eq!(Reader::new(&server.restarted()).read(&block, 0, 1), Err(Status::Error));
+    *block.block_token.password.last_mut().unwrap() ^= 1;
+    assert_eq!(Reader::new(&server).read(&block, 0, 1), Err(Status::Error));
+    // This is the length of the tokens of metafs 0.2.0.
+    block.block_token.password.truncate(64);
+    assert_eq!(Reader::new(&server).read(&block, 0, 1), Err(Status::Error));
+}
+
+#[test]
+fn a_token_gives_only_the_bytes_that_were_located() {
+    let server = start();
+    let content = put(&server, 2000, 1024);
+    let old = blocks(&server, 0, 2000);
+    mutate(&server, Mutation::Truncate { path: "/f".into(), length: 1500 });
+    let (path, holder) = (String::from("/f"), String::from("c"));
+    mutate(&server, Mutation::Append { path: path.clone(), holder: holder.clone(), create: None });
+    let inode = metafs_namespace::inode::ROOT + 1;
+    mutate(&server, Mutation::Complete { path, inode, holder, content: vec![0; 900].into() });
+    blocks(&server, 0, 2400);
+    assert_eq!(Reader::new(&server).read(&old[0], 0, 1024).unwrap(), content[..1024]);
+    assert_eq!(Reader::new(&server).read(&old[1], 0, 976).map(drop), Err(Status::Error));
 }
 
 #[test]

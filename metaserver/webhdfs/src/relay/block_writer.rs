@@ -6,13 +6,14 @@ use futures::future::join_all;
 use metafs_datanodes::Location;
 use metafs_frontend::data_transfer::Mode;
 use metafs_frontend::data_transfer::framing::{CHECKSUM, WRITE_BLOCK, read_message};
+use metafs_frontend::data_transfer::link::{Link, step};
+use metafs_frontend::data_transfer::packet::{self, HEARTBEAT};
 use metafs_hadoop_proto::hdfs::op_write_block_proto::BlockConstructionStage as Stage;
 use metafs_hadoop_proto::hdfs::{OpWriteBlockProto, PipelineAckProto, Status};
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::{ErrorKind, FsError};
 
-use super::link::{Cluster, Link, step};
-use super::packet::{self, HEARTBEAT};
+use super::cluster::Cluster;
 
 /// Packets that may be on their way without an acknowledgement.
 const WINDOW: i64 = 64;

@@ -4,14 +4,11 @@
 //! Then the server redirects to itself, and transfers the blocks as an `hdfs://` client would.
 //!
 //! - `operations`: OPEN, GETFILECHECKSUM, CREATE and APPEND.
-//! - `reader`, `writer`, `block_writer`: the transfers. They know the server only through `link`.
-//! - `packet`: what travels.
+//! - `writer`, `block_writer`: uploads. They know the server only through `cluster`.
 
 mod block_writer;
-mod link;
+mod cluster;
 mod operations;
-mod packet;
-mod reader;
 mod writer;
 
 pub(crate) use operations::{download, upload};

@@ -9,28 +9,27 @@ use futures::future::BoxFuture;
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 use metafs_datanodes::{Datanodes, Location};
+use metafs_frontend::data_transfer::link::{Connector, Link};
+use metafs_frontend::data_transfer::reader::{self, Reader};
 use metafs_frontend::data_transfer::{BlockAccess, Mode, mover};
 use metafs_frontend::port::catch_panic;
 use metafs_frontend::transfer_timeout::TransferTimeout;
-use metafs_frontend::{Backend, CommittedView, Freshness, MemoryReservation};
-use metafs_hadoop_proto::hdfs::{BaseHeaderProto, ExtendedBlockProto};
+use metafs_frontend::{CommittedView, Freshness, MemoryReservation};
 use metafs_namespace::blocks::Block;
 use metafs_namespace::reply::FileEnd;
 use metafs_namespace::{Caller, ErrorKind, FsError, Mutation, Reply};
 use prometheus_client::metrics::counter::Counter;
-use tokio::io::BufReader;
 use tokio::sync::mpsc;
 use tokio::time::{timeout, timeout_at};
 
-use super::link::{Cluster, Link};
-use super::reader::{self, Reader};
+use super::cluster::Cluster;
 use super::writer::Writer;
 use crate::body::Body;
 use crate::error::WebHdfsError;
 use crate::ops::Op;
 use crate::request::{Answer, Call, Outcome};
 use crate::transfers::Permit;
-use crate::{json, upload, write};
+use crate::{json, opened, upload, write};
 
 /// Memory for the packets of a transfer, and for the list of a file's blocks.
 const MEMORY: usize = 1 << 20;
@@ -39,9 +38,8 @@ const KEEP_ALIVE_SECONDS: u32 = 20;
 
 /// One transfer, with its share of the server's resources.
 struct Transfer {
-    backend: Arc<dyn Backend>,
+    connector: Connector,
     caller: Caller,
-    pool: String,
     _resources: (Permit, MemoryReservation),
 }
 
@@ -58,21 +56,24 @@ impl Transfer {
         let (backend, caller) = (Arc::clone(&call.server.backend), call.caller.clone());
         let pool = backend.peek(|view| Ok(view.block_pool()?)).flatten();
         let pool = pool.ok_or_else(|| WebHdfsError::io("The cluster has no DataNodes"))?.pool_id;
-        Ok(Box::new(Self { backend, caller, pool, _resources: (permit, memory) }))
+        let connector = Connector { backend, user: caller.user.clone(), pool };
+        Ok(Box::new(Self { connector, caller, _resources: (permit, memory) }))
     }
 }
 
 impl Cluster for Transfer {
     fn datanodes(&self) -> &Datanodes {
-        self.backend.datanodes()
+        self.connector.backend.datanodes()
     }
 
     fn mutate(&self, mutation: Mutation) -> BoxFuture<'_, Result<Reply, FsError>> {
-        Box::pin(self.backend.mutate_or_relay(&self.caller, mutation))
+        Box::pin(self.connector.backend.mutate_or_relay(&self.caller, mutation))
     }
 
     fn file_end(&self, inode: u64) -> BoxFuture<'_, Result<Option<FileEnd>, FsError>> {
-        Box::pin(self.backend.query(Freshness::Relayed, move |view| Ok(view.file_end(inode)?)))
+        Box::pin(
+            self.connector.backend.query(Freshness::Relayed, move |view| Ok(view.file_end(inode)?)),
+        )
     }
 
     fn connect<'a>(
@@ -81,32 +82,27 @@ impl Cluster for Transfer {
         block: Block,
         mode: Mode,
     ) -> BoxFuture<'a, io::Result<Link>> {
-        Box::pin(async move {
-            // Again for each block, because the keys change.
-            let access = BlockAccess::of(&*self.backend).map_err(io::Error::other)?;
-            let token = access.token(&self.caller.user, &self.pool, block.id, mode);
-            let stream =
-                access.connect(&location.datanode.registration, &self.pool, &token).await?;
-            let block = ExtendedBlockProto {
-                pool_id: self.pool.clone(),
-                block_id: block.id,
-                generation_stamp: block.generation_stamp,
-                num_bytes: Some(block.length),
-            };
-            let header = BaseHeaderProto { block, token: Some(token), trace_info: None };
-            Ok(Link { stream: BufReader::new(stream), header })
-        })
+        Box::pin(self.connector.connect(location, block, mode))
     }
 }
 
 /// Runs OPEN or GETFILECHECKSUM for a file on DataNodes.
 pub(crate) async fn download(
     call: &Call<'_>,
+    inode: u64,
     offset: u64,
     length: Option<u64>,
 ) -> Result<Outcome, WebHdfsError> {
     let (Call { caller, path, .. }, transfer) = (call, Transfer::start(call).await?);
-    let find = |view: &CommittedView<'_>| view.file_blocks(caller, path, 0, u64::MAX);
+    let find = |view: &CommittedView<'_>| {
+        let is_whole = offset == 0 && length.is_none();
+        view.file_blocks(
+            caller,
+            &opened::present_path(view, caller, path, inode, is_whole),
+            0,
+            u64::MAX,
+        )
+    };
     let mut file = call.backend().query(Freshness::Relayed, find).await?;
     if file.is_inline() {
         return Err(
@@ -118,14 +114,15 @@ pub(crate) async fn download(
             let message = format!("{path} is under construction, so it has no checksum");
             return Err(WebHdfsError::io(message));
         }
-        let checksum = reader::checksum(&*transfer, &file.blocks).await?;
+        let checksum = reader::checksum(&transfer.connector, &file.blocks).await?;
         return Ok(Outcome::json(json::file_checksum(&checksum)));
     }
     if let Some((start, mut last)) = file.last.filter(|(_, last)| last.has_targets()) {
         // Only the DataNodes know how much the writer has flushed.
         let locations = metafs_frontend::locate(transfer.datanodes(), &last, Instant::now());
         let access = BlockAccess::of(call.backend())?;
-        let visible = access.visible_length(&caller.user, &transfer.pool, last.block, &locations);
+        let visible =
+            access.visible_length(&caller.user, &transfer.connector.pool, last.block, &locations);
         let unknown =
             |error| WebHdfsError::io(format!("Cannot obtain the length of {path}: {error}"));
         last.block.length = visible.await.map_err(unknown)?.max(last.block.length);
@@ -135,19 +132,21 @@ pub(crate) async fn download(
     }
     let rest = file.length.checked_sub(offset).ok_or_else(WebHdfsError::end_of_file)?;
     let length = length.map_or(rest, |length| length.min(rest));
-    let reader = Reader::new(transfer, file.blocks, offset..offset + length);
-    let parts = stream(reader, call.server.metrics.port.panics.clone()).await?;
+    let reader = Reader::new(transfer.connector.clone(), file.blocks, offset..offset + length);
+    let parts = stream(reader, transfer, call.server.metrics.port.panics.clone()).await?;
     Ok(Outcome::new(Answer::ContentStream(Body::Sized(parts, length))))
 }
 
 /// Reads the first bytes at once, so that the client gets the reason of an early failure.
 async fn stream(
     mut reader: Reader,
+    transfer: Box<Transfer>,
     panics: Counter,
 ) -> Result<mpsc::Receiver<io::Result<Bytes>>, FsError> {
     let mut next = Ok(reader.next().await?);
     let (sender, parts) = mpsc::channel(2);
     let send = async move {
+        let _resources = transfer;
         while let Ok(Some(bytes)) = next {
             if sender.send(Ok(bytes)).await.is_err() {
                 return;

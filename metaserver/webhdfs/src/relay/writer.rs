@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 use bytes::BytesMut;
 use futures::future::BoxFuture;
 use metafs_datanodes::placement;
+use metafs_frontend::data_transfer::packet;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::CreateOptions;
 use metafs_namespace::reply::{FileEnd, FileStatus};
 use metafs_namespace::{ErrorKind, FsError, Mutation, Reply};
 
 use super::block_writer::{BlockWriter, target};
-use super::link::Cluster;
-use super::packet;
+use super::cluster::Cluster;
 
 /// Maximum number of replicas that the server writes. DataNodes copy further ones.
 const MAX_REPLICAS: u16 = 3;
@@ -247,11 +247,11 @@ mod tests {
     use metafs_datanodes::{Datanodes, Location};
     use metafs_frontend::Backend as _;
     use metafs_frontend::data_transfer::Mode;
+    use metafs_frontend::data_transfer::link::Link;
     use metafs_frontend::memory_backend::MemoryBackend;
     use metafs_namespace::command::IfExists;
     use metafs_namespace::{Format, Op, Settings};
 
-    use super::super::link::Link;
     use super::*;
 
     /// Every second call finds no leader.

@@ -289,3 +289,21 @@ fn an_encryption_key_opens_a_connection_but_no_inline_file() {
         assert_eq!(checksum(&server, &block, sasl), Some(Status::ErrorAccessToken));
     }
 }
+
+#[test]
+fn a_failed_handshake_asks_for_a_new_token_only_while_the_path_names_the_file() {
+    let data_transfer_protection = vec![Protection::Integrity];
+    let server = start_secure(Security { data_transfer_protection, ..Security::default() });
+    let refused = TokenProto { password: vec![0; 20], ..inline_block(&server).block_token };
+    let is_final = || {
+        tokio::runtime::Runtime::new().unwrap().block_on(async {
+            let stream = tokio::net::TcpStream::connect(server.addr).await.unwrap();
+            let credentials = Credentials::from(&refused);
+            let result = handshake::initiate(stream, &credentials, &[Protection::Integrity]).await;
+            result.err().unwrap().to_string().contains("another file")
+        })
+    };
+    assert!(!is_final());
+    inline::rotate(&server);
+    assert!(is_final());
+}

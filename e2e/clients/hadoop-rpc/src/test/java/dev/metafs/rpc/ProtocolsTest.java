@@ -150,6 +150,29 @@ public class ProtocolsTest {
   }
 
   @Test
+  public void aReaderStaysWithItsFileWhenAnotherOneTakesThePath() throws Exception {
+    Path moved = inline("moved", 0, SMALL, BLOCK);
+    for (Path path :
+        List.of(moved, inline("inline", 0, SMALL, BLOCK), onDataNodes("stored", 0, SMALL, BLOCK))) {
+      try (FSDataInputStream in = client.open(path)) {
+        assertArrayEquals(Arrays.copyOf(contents, 10), in.readNBytes(10));
+        if (path == moved) {
+          try (OutputStream out = client.append(path)) {
+            out.write(0);
+          }
+        }
+        assertTrue(client.rename(path, path.suffix(".old")));
+        inline(path.getName(), SMALL, 2 * SMALL, BLOCK);
+        for (int offset : new int[] {5, 0}) {
+          in.seek(offset);
+          byte[] expected = Arrays.copyOfRange(contents, offset, SMALL);
+          assertArrayEquals(path.getName(), expected, in.readNBytes(expected.length));
+        }
+      }
+    }
+  }
+
+  @Test
   public void concatenatesInlineFilesWithOthersAndBeyondTheLimit() throws Exception {
     Path target = inline("target", 0, SMALL, BLOCK);
     client.concat(target, new Path[] {inline("a", SMALL, 2 * SMALL, BLOCK)});

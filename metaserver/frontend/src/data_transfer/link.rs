@@ -1,43 +1,53 @@
-//! What a transfer needs from its server, and a connection to a DataNode.
+//! A connection to a DataNode, for one operation on one replica.
 
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
 use metafs_datanodes::{Datanodes, Location};
-use metafs_frontend::data_transfer::framing::{VERSION, read_message};
-use metafs_frontend::data_transfer::{Mode, Stream};
 use metafs_hadoop_proto::hdfs::{
     BaseHeaderProto, BlockOpResponseProto, ClientOperationHeaderProto, Status,
 };
 use metafs_namespace::blocks::Block;
-use metafs_namespace::reply::FileEnd;
-use metafs_namespace::{FsError, Mutation, Reply};
 use prost::Message;
 use tokio::io::{AsyncWriteExt as _, BufReader};
 use tokio::time::timeout;
 
+use super::client::extended;
+use super::framing::{VERSION, read_message};
+use super::{BlockAccess, Mode, Stream};
+use crate::Backend;
+
 /// Time for one step of a DataNode. The client waits for 60 s, which leaves time for another one.
 const TIMEOUT: Duration = Duration::from_secs(25);
 
-/// The cluster, for the user of one request. A server that no longer leads relays to the leader.
-pub(super) trait Cluster: Send + Sync {
-    fn datanodes(&self) -> &Datanodes;
+/// Connects to DataNodes in the name of a user, whose permission the caller has checked.
+#[derive(Clone)]
+pub struct Connector {
+    pub backend: Arc<dyn Backend>,
+    pub user: String,
+    /// The id of the block pool.
+    pub pool: String,
+}
 
-    fn mutate(&self, mutation: Mutation) -> BoxFuture<'_, Result<Reply, FsError>>;
+impl Connector {
+    pub(super) fn datanodes(&self) -> &Datanodes {
+        self.backend.datanodes()
+    }
 
-    fn file_end(&self, inode: u64) -> BoxFuture<'_, Result<Option<FileEnd>, FsError>>;
-
-    fn connect<'a>(
-        &'a self,
-        location: &'a Location,
-        block: Block,
-        mode: Mode,
-    ) -> BoxFuture<'a, io::Result<Link>>;
+    pub async fn connect(&self, location: &Location, block: Block, mode: Mode) -> io::Result<Link> {
+        // Again for each block, because the keys change.
+        let access = BlockAccess::of(&*self.backend).map_err(io::Error::other)?;
+        let token = access.token(&self.user, &self.pool, block.id, mode);
+        let stream = access.connect(&location.datanode.registration, &self.pool, &token).await?;
+        let block = extended(&self.pool, block);
+        let header = BaseHeaderProto { block, token: Some(token), trace_info: None };
+        Ok(Link { stream: BufReader::new(stream), header })
+    }
 }
 
 /// A connection for one operation on one replica.
-pub(super) struct Link {
+pub struct Link {
     pub stream: BufReader<Stream>,
     /// The block and its token.
     pub header: BaseHeaderProto,
@@ -71,7 +81,7 @@ impl Link {
 }
 
 /// Limits the time of a step, and names the DataNode in its error.
-pub(super) async fn step<T>(
+pub async fn step<T>(
     location: &Location,
     work: impl Future<Output = io::Result<T>>,
 ) -> Result<T, String> {

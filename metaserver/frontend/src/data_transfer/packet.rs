@@ -3,14 +3,15 @@
 use std::io;
 
 use bytes::Bytes;
-use metafs_frontend::checksum::{BYTES_PER_CRC, chunk_crcs, crc32c};
-use metafs_frontend::data_transfer::framing::PACKET_DATA;
 use metafs_hadoop_proto::hdfs::{ChecksumProto, ChecksumTypeProto, PacketHeaderProto};
 use prost::Message as _;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
+use super::framing::PACKET_DATA;
+use crate::checksum::{BYTES_PER_CRC, chunk_crcs, crc32c};
+
 /// The number of a packet that only keeps the connection open.
-pub(super) const HEARTBEAT: i64 = -1;
+pub const HEARTBEAT: i64 = -1;
 
 /// A DataNode sends packets of its `io.file.buffer.size`, or of 64 KiB.
 const MAX_BYTES: usize = 2 << 20;
@@ -51,7 +52,7 @@ impl Packet {
 }
 
 /// Encodes a packet. An empty one ends the block, unless it is a [`HEARTBEAT`].
-pub(super) fn encode(number: i64, offset: u64, data: &[u8]) -> Vec<u8> {
+pub fn encode(number: i64, offset: u64, data: &[u8]) -> Vec<u8> {
     let is_last = data.is_empty() && number != HEARTBEAT;
     let header = PacketHeaderProto {
         offset_in_block: offset as i64,
@@ -69,7 +70,7 @@ pub(super) fn encode(number: i64, offset: u64, data: &[u8]) -> Vec<u8> {
 /// Returns the size of the next packet of a block that has `length` bytes.
 ///
 /// After an append, a DataNode takes only the rest of the last chunk at first.
-pub(super) fn next_size(length: u64, block_size: u64) -> usize {
+pub fn next_size(length: u64, block_size: u64) -> usize {
     let size = match (length % BYTES_PER_CRC as u64) as usize {
         0 => PACKET_DATA,
         used => BYTES_PER_CRC - used,
@@ -80,9 +81,9 @@ pub(super) fn next_size(length: u64, block_size: u64) -> usize {
 #[cfg(test)]
 mod tests {
     use futures::FutureExt as _;
-    use metafs_frontend::data_transfer::framing::CHECKSUM;
     use proptest::prelude::*;
 
+    use super::super::framing::CHECKSUM;
     use super::*;
 
     fn read(mut bytes: &[u8]) -> io::Result<Packet> {

@@ -7,9 +7,6 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use metafs_datanodes::Location;
-use metafs_frontend::checksum::FileChecksum;
-use metafs_frontend::data_transfer::Mode;
-use metafs_frontend::data_transfer::framing::{BLOCK_CHECKSUM, READ_BLOCK};
 use metafs_hadoop_proto::hdfs::{
     ChecksumProto, ClientReadStatusProto, OpBlockChecksumProto, OpBlockChecksumResponseProto,
     OpReadBlockProto, Status,
@@ -18,8 +15,11 @@ use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::{ErrorKind, FsError};
 use prost::Message as _;
 
-use super::link::{Cluster, Link, step};
+use super::Mode;
+use super::framing::{BLOCK_CHECKSUM, READ_BLOCK};
+use super::link::{Connector, Link, step};
 use super::packet::Packet;
+use crate::checksum::FileChecksum;
 
 /// The replicas of a block that have not failed yet.
 struct Replicas {
@@ -29,8 +29,8 @@ struct Replicas {
 }
 
 impl Replicas {
-    fn of(cluster: &dyn Cluster, block: &FileBlock) -> Self {
-        let left = metafs_frontend::locate(cluster.datanodes(), block, Instant::now()).into();
+    fn of(connector: &Connector, block: &FileBlock) -> Self {
+        let left = crate::locate(connector.datanodes(), block, Instant::now()).into();
         Self { block: block.block, left, failure: "no live DataNode has it".to_owned() }
     }
 
@@ -65,15 +65,17 @@ async fn open(mut link: Link, range: &Range<u64>) -> io::Result<(Link, ChecksumP
 
 impl Part {
     /// Closes the connection if it fails.
-    async fn read(&mut self, cluster: &dyn Cluster, from: &Location) -> io::Result<Bytes> {
+    async fn read(&mut self, connector: &Connector, from: &Location) -> io::Result<Bytes> {
         let (mut link, checksum) = match self.open.take() {
             Some(open) => open,
-            None => open(cluster.connect(from, self.block, Mode::Read).await?, &self.range).await?,
+            None => {
+                open(connector.connect(from, self.block, Mode::Read).await?, &self.range).await?
+            }
         };
         let packet = Packet::read(&mut link.stream).await?;
         if !packet.is_intact(&checksum) {
             let (block, datanode) = (self.block, &from.datanode.registration.uuid);
-            if cluster.datanodes().mark_damaged(datanode, &block, Instant::now()) {
+            if connector.datanodes().mark_damaged(datanode, &block, Instant::now()) {
                 tracing::warn!(%block, datanode, "a replica is corrupt");
             }
             return Err(io::Error::other("the replica is corrupt"));
@@ -96,8 +98,8 @@ impl Part {
     }
 }
 
-pub(super) struct Reader {
-    cluster: Box<dyn Cluster>,
+pub struct Reader {
+    connector: Connector,
     /// Each with its offset in the file.
     blocks: std::vec::IntoIter<(u64, FileBlock)>,
     range: Range<u64>,
@@ -105,12 +107,8 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    pub fn new(
-        cluster: Box<dyn Cluster>,
-        blocks: Vec<(u64, FileBlock)>,
-        range: Range<u64>,
-    ) -> Self {
-        Self { cluster, blocks: blocks.into_iter(), range, current: None }
+    pub fn new(connector: Connector, blocks: Vec<(u64, FileBlock)>, range: Range<u64>) -> Self {
+        Self { connector, blocks: blocks.into_iter(), range, current: None }
     }
 
     /// Returns the next bytes, which match their checksums; `None`: the range has ended.
@@ -120,7 +118,7 @@ impl Reader {
                 && !part.range.is_empty()
             {
                 let (from, was_open) = (replicas.first()?, part.open.is_some());
-                match step(from, part.read(&*self.cluster, from)).await {
+                match step(from, part.read(&self.connector, from)).await {
                     Ok(bytes) => return Ok(Some(bytes)),
                     // The DataNode may have closed the connection because the client is slow.
                     Err(_) if was_open && replicas.left.len() == 1 => {}
@@ -132,19 +130,19 @@ impl Reader {
             let within = |position: u64| position.saturating_sub(offset).min(stored.block.length);
             let range = within(self.range.start)..within(self.range.end);
             let part = Part { block: stored.block, range, open: None };
-            self.current = Some((Replicas::of(&*self.cluster, &stored), part));
+            self.current = Some((Replicas::of(&self.connector, &stored), part));
         }
     }
 }
 
 /// Combines the checksums that DataNodes compute for the blocks of a file.
-pub(super) async fn checksum(
-    cluster: &dyn Cluster,
+pub async fn checksum(
+    connector: &Connector,
     blocks: &[(u64, FileBlock)],
 ) -> Result<FileChecksum, FsError> {
     let mut all = Vec::new();
     for (_, block) in blocks {
-        all.push(block_checksum(cluster, block).await?);
+        all.push(block_checksum(connector, block).await?);
     }
     FileChecksum::of_blocks(&all).ok_or_else(|| {
         FsError::new(ErrorKind::Io, "The blocks of the file have different kinds of checksums")
@@ -152,14 +150,14 @@ pub(super) async fn checksum(
 }
 
 async fn block_checksum(
-    cluster: &dyn Cluster,
+    connector: &Connector,
     block: &FileBlock,
 ) -> Result<OpBlockChecksumResponseProto, FsError> {
-    let mut replicas = Replicas::of(cluster, block);
+    let mut replicas = Replicas::of(connector, block);
     loop {
         let from = replicas.first()?;
         let ask = async {
-            let mut link = cluster.connect(from, block.block, Mode::Read).await?;
+            let mut link = connector.connect(from, block.block, Mode::Read).await?;
             let header = link.header.clone();
             let request = OpBlockChecksumProto { header, block_checksum_options: None };
             let answer = link.call(BLOCK_CHECKSUM, request).await?.checksum_response;

@@ -1,0 +1,27 @@
+//! What an upload needs from its server.
+
+use std::io;
+
+use futures::future::BoxFuture;
+use metafs_datanodes::{Datanodes, Location};
+use metafs_frontend::data_transfer::Mode;
+use metafs_frontend::data_transfer::link::Link;
+use metafs_namespace::blocks::Block;
+use metafs_namespace::reply::FileEnd;
+use metafs_namespace::{FsError, Mutation, Reply};
+
+/// The cluster, for the user of one request. A server that no longer leads relays to the leader.
+pub(super) trait Cluster: Send + Sync {
+    fn datanodes(&self) -> &Datanodes;
+
+    fn mutate(&self, mutation: Mutation) -> BoxFuture<'_, Result<Reply, FsError>>;
+
+    fn file_end(&self, inode: u64) -> BoxFuture<'_, Result<Option<FileEnd>, FsError>>;
+
+    fn connect<'a>(
+        &'a self,
+        location: &'a Location,
+        block: Block,
+        mode: Mode,
+    ) -> BoxFuture<'a, io::Result<Link>>;
+}
