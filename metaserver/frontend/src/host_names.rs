@@ -1,4 +1,4 @@
-//! Looks up the host names in the settings, and caches their addresses.
+//! Looks up host names, and caches their addresses.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::future::{BoxFuture, Shared};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 
@@ -19,15 +19,25 @@ const LIFETIME: Duration = Duration::from_secs(10);
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Each lookup blocks a thread. A resolver that hangs must leave threads for other work.
-static THREADS: Semaphore = Semaphore::const_new(16);
+const THREADS: usize = 16;
+
+/// Limits of the number and the length of names that clients choose.
+const MAX_NAMES: usize = 1024;
+const MAX_LENGTH: usize = 255;
 
 /// Yields the addresses of a name, and the time of the answer.
 type Lookup = Shared<BoxFuture<'static, (Arc<[IpAddr]>, Instant)>>;
 
-/// All clients share one lookup for each name. They cannot choose the names.
-#[derive(Default)]
+/// All clients share one lookup for each name.
 pub(crate) struct HostNames {
     lookups: Mutex<HashMap<String, Lookup>>,
+    threads: Arc<Semaphore>,
+}
+
+impl Default for HostNames {
+    fn default() -> Self {
+        Self { lookups: Mutex::default(), threads: Arc::new(Semaphore::new(THREADS)) }
+    }
 }
 
 impl HostNames {
@@ -38,29 +48,48 @@ impl HostNames {
         timeout(TIMEOUT, has_ip).await.unwrap_or(false)
     }
 
+    /// Looks up a name that a client has chosen; `None`: it exceeds a limit. The caller limits the
+    /// time.
+    pub(crate) async fn addresses(&self, name: &str) -> Option<Arc<[IpAddr]>> {
+        let lookup = {
+            let mut lookups = self.recent();
+            let has_room = lookups.len() < MAX_NAMES && name.len() <= MAX_LENGTH;
+            (has_room || lookups.contains_key(name)).then(|| self.join(&mut lookups, name))?
+        };
+        Some(lookup.await.0)
+    }
+
     fn lookups(&self, names: &[&String]) -> FuturesUnordered<Lookup> {
+        let mut lookups = self.recent();
+        names.iter().map(|name| self.join(&mut lookups, name)).collect()
+    }
+
+    fn recent(&self) -> MutexGuard<'_, HashMap<String, Lookup>> {
         let (mut lookups, now) = (self.lookups.lock(), Instant::now());
         lookups.retain(|_, lookup| lookup.peek().is_none_or(|(_, time)| now < *time + LIFETIME));
-        let lookup = |&name: &&String| {
-            lookups.entry(name.clone()).or_insert_with(|| start(name.clone())).clone()
-        };
-        names.iter().map(lookup).collect()
+        lookups
+    }
+
+    fn join(&self, lookups: &mut HashMap<String, Lookup>, name: &str) -> Lookup {
+        let new = || start(name.to_owned(), self.threads.clone());
+        lookups.entry(name.to_owned()).or_insert_with(new).clone()
     }
 }
 
 /// Starts a lookup, which ends even if no client waits for it any more.
-fn start(name: String) -> Lookup {
-    let lookup = resolve(name).map(|addresses| (addresses, Instant::now())).boxed().shared();
+fn start(name: String, threads: Arc<Semaphore>) -> Lookup {
+    let lookup =
+        resolve(name, threads).map(|addresses| (addresses, Instant::now())).boxed().shared();
     tokio::spawn(lookup.clone());
     lookup
 }
 
-async fn resolve(name: String) -> Arc<[IpAddr]> {
-    let _thread = THREADS.acquire().await;
+async fn resolve(name: String, threads: Arc<Semaphore>) -> Arc<[IpAddr]> {
+    let _thread = threads.acquire().await;
     match tokio::net::lookup_host((name.as_str(), 0)).await {
         Ok(addresses) => addresses.map(|address| address.ip().to_canonical()).collect(),
         Err(error) => {
-            tracing::warn!(name, %error, "cannot look up a host of a proxy user");
+            tracing::warn!(name, %error, "cannot look up a host name");
             Arc::default()
         }
     }
@@ -71,6 +100,14 @@ mod tests {
     use std::future::{pending, ready};
 
     use super::*;
+
+    #[tokio::test]
+    async fn lookups_that_hang_leave_no_room_for_more_names_of_clients() {
+        let hosts = HostNames::default();
+        let hanging = (0..MAX_NAMES).map(|name| (name.to_string(), pending().boxed().shared()));
+        hosts.lookups.lock().extend(hanging);
+        assert_eq!(hosts.addresses("localhost").await, None);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn an_address_is_cached_until_its_lifetime_ends() {

@@ -24,6 +24,7 @@ pub mod data_transfer;
 mod datanodes;
 pub mod deadline;
 pub mod erasure_coding;
+mod favored;
 pub mod groups;
 mod ha;
 mod host_names;
@@ -50,6 +51,7 @@ pub use connections::{
     UNRESERVED_MEMORY,
 };
 pub use datanodes::{check_reported, has_datanodes, is_corrupt, locate};
+pub use favored::FavoredNodes;
 pub use ha::{HaError, HaService};
 pub use identity::{AuthMethod, Identity};
 pub use impersonation::{Impersonation, ImpersonationError};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
-use metafs_frontend::{Backend, Impersonation};
+use metafs_frontend::{Backend, FavoredNodes, Impersonation};
 use tokio::sync::Semaphore;
 
 use crate::data_transfer::retained::RetainedContents;
@@ -18,6 +18,7 @@ pub struct RpcServer {
     pub(crate) limits: Limits,
     pub(crate) metrics: RpcMetrics,
     pub(crate) impersonation: Impersonation,
+    pub(crate) favored: FavoredNodes,
     pub(crate) signer: TokenSigner,
     pub(crate) retained: RetainedContents,
     pub(crate) upgrade_status: UpgradeStatus,
@@ -37,6 +38,7 @@ impl RpcServer {
             limits,
             metrics,
             impersonation: Impersonation::new("rpc"),
+            favored: FavoredNodes::default(),
             retained: RetainedContents::default(),
             upgrade_status: UpgradeStatus::default(),
             report_turn: Arc::new(Semaphore::new(1)),

@@ -141,7 +141,7 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
         avoid_writer: has_flag(AddBlockFlagProto::NoLocalWrite),
         existing: Vec::new(),
         excluded: excluded(call, &request.exclude_nodes),
-        favored: request.favored_nodes,
+        favored: call.server.favored.resolve(datanodes, &request.favored_nodes).await,
     };
     let pipeline = choose_pipeline(call, &path, &placement)?;
     let holder = request.client_name;

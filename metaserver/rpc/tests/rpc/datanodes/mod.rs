@@ -2,6 +2,7 @@
 
 mod appends;
 mod failures;
+mod favored;
 mod moves;
 mod reports;
 mod rolling_upgrade;
