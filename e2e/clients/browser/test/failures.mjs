@@ -85,7 +85,9 @@ await test("a dead DataNode leads to the missing blocks, their files and the run
   await follow("Runbook", page.locator("li", { hasText: "6 blocks are missing." }));
   await sees("hdfs fsck", page.locator("pre"));
   await inspect("runbook");
-  await open("datanodes");
+  assert.match((await metactl("status")).stdout, /critical +BlocksMissing: 6 blocks are missing/);
+  await open("");
+  await follow("Show the files");
   await sees("Dead", card("All DataNodes"));
   const jmx = await fetch(`http://${await leader()}:9870/jmx?qry=*:name=FSNamesystem,*`);
   assert.equal((await jmx.json()).beans[0].CapacityTotal, 0);
@@ -94,8 +96,8 @@ await test("a dead DataNode leads to the missing blocks, their files and the run
 });
 
 await test("each runbook that a problem names is in the program", async () => {
-  const rules = new URL("../../../../metaserver/web-page/src/cluster/problems.rs", import.meta.url);
-  const named = (await readFile(rules, "utf8")).match(/(?<=(Critical|Warning|Notice), ")[a-z-]+/g);
+  const rules = new URL("../../../../metaserver/types/src/verdict/reason.rs", import.meta.url);
+  const named = (await readFile(rules, "utf8")).match(/(?<=^ +\w+ \w+ ")[a-z-]+/gm);
   for (const name of new Set(named ?? assert.fail("no runbook is named"))) {
     await open(`runbooks/${name}`);
     assert.equal(await page.locator("article h1").count(), 1, name);
@@ -142,6 +144,9 @@ await test("the open page outlasts its server, and shows a restore to a time", a
   await sees("Finished", card("Restore"));
   assert.equal(await card("Restore").getByRole("progressbar").getAttribute("value"), "100");
   await sees("The restored files are read-only");
+  // No DataNode has reported to the new servers.
+  await sees(/^6$/, page.locator(".figure", { hasText: "6 missing" }));
+  assert.match((await metactl("status")).stdout, /Blocks +6 in all, 6 missing/);
   await inspect("restore");
   assert.equal(await status("/logs/open"), undefined);
 });

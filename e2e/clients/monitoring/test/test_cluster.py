@@ -123,7 +123,36 @@ def test_prometheus_scrapes_all_pods_and_no_alert_is_pending():
     await_values("metafs_upload_synced", ["1"])
     await_values("metafs_backup_verified_timestamp_seconds > bool 0", ["1"])
     # The disk is that of this machine. The time before the first verification counts for minutes.
-    await_values('ALERTS{alertname!~".*(Disk|Full|Space|NotVerified).*"}', [])
+    await_values('ALERTS{alertname!~".*(Disk|Full|Space|NotVerified|OperatorAbsent).*"}', [])
+    # Without Kubernetes, the operator is not elected.
+    await_values('ALERTS{alertname="MetafsOperatorAbsent"}', ["1"])
+
+
+def test_metactl_the_page_and_the_alerts_show_the_same_problem():
+    def check():
+        verdict = json.loads(run("metactl", "status", "-o", "json"))["health"]
+        assert verdict["problems"][0]["reason"] == "BackupUnusable", verdict
+        assert [get_json(f"{url}/ui/api/overview")["health"] for url in SERVERS] == [verdict] * 3
+
+    def configure(backup):
+        run("metactl", "settings", "--set", write("changed.json", {"backup": backup}))
+
+    backup = json.loads((WORK / "backup.json").read_text())["backup"]
+    configure(backup | {"tablestore": backup["tablestore"] | {"instance": "missing"}})
+    try:
+        eventually(check)
+        await_values('ALERTS{alertname="MetafsBackupUnusable"}', ["1"])
+    finally:
+        configure(backup)
+    await_values('ALERTS{alertname="MetafsBackupUnusable"}', [])
+
+
+def test_the_charts_of_the_page_do_not_count_the_heartbeats_of_a_datanode():
+    def check():
+        newest = get_json(f"{SERVERS[0]}/ui/api/overview")["activity"][:3]
+        assert [point["rpc"] for point in newest] == [0] * 3
+
+    eventually(check)
 
 
 def test_a_deleted_file_counts_as_kept_until_it_is_back():
@@ -155,10 +184,12 @@ def test_each_query_of_the_dashboard_returns_data():
 
 
 def test_the_metrics_of_the_alerts_exist():
+    await_values('metafs_health_problems{reason="BlocksMissing"}', ["0"])
     expressions = " ".join(rule["expr"] for group in RULES["groups"] for rule in group["rules"])
     known = {*api("label/__name__/values"), *api("labels")}
     # These need a restore, a resource and TLS.
     absent = {"metafs_recovery_state", "metafs_operator_cluster_ready"}
+    absent |= {"metafs_operator_cluster_problem", "metafs_operator_passes_total"}
     absent.add("metafs_tls_expiry_timestamp_seconds")
     assert set(re.findall(r"metafs_\w+", expressions)) - known == absent
 
