@@ -56,7 +56,8 @@ export function backupCard(backup) {
   }
   const { phase, synced, lagMs, lagEntries, checkpointTimeMs, backfill, problem } = backup.upload;
   const { verification } = backup;
-  const state = synced ? badge("good", "Up to date") : badge("warning", PHASES[phase] ?? phase);
+  const doubt = synced ? problem && "Failing" : (PHASES[phase] ?? phase);
+  const state = doubt ? badge("warning", doubt) : badge("good", "Up to date");
   return card(
     "Backup",
     verification?.damage ? badge("critical", "Damaged") : state,
