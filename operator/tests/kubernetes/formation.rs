@@ -38,6 +38,7 @@ async fn new_cluster_is_formed_once_and_reports_its_status() {
 
     let status = cluster.status.clone().unwrap();
     assert_eq!(status.ready.as_deref(), Some("3/3"));
+    assert_eq!(status.health.unwrap().summary, "Healthy");
     assert_eq!(status.cluster_id, Some(replicated.id));
     assert_eq!(status.uri.as_deref(), Some("webhdfs://demo"));
     assert_eq!(status.leader, harness.servers().leader("demo"));

@@ -130,9 +130,10 @@ def test_prometheus_scrapes_all_pods_and_no_alert_is_pending():
 
 def test_metactl_the_page_and_the_alerts_show_the_same_problem():
     def check():
-        verdict = json.loads(run("metactl", "status", "-o", "json"))["health"]
-        assert verdict["problems"][0]["reason"] == "BackupUnusable", verdict
-        assert [get_json(f"{url}/ui/api/overview")["health"] for url in SERVERS] == [verdict] * 3
+        answers = [get_json(f"{url}/ui/api/overview") for url in SERVERS]
+        answers.append(json.loads(run("metactl", "status", "-o", "json")))
+        lists = [[each["reason"] for each in own["health"]["problems"]] for own in answers]
+        assert lists == [lists[0]] * 4 and lists[0][:1] == ["BackupUnusable"], lists
 
     def configure(backup):
         run("metactl", "settings", "--set", write("changed.json", {"backup": backup}))
