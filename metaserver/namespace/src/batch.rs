@@ -155,7 +155,8 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
     /// The outer error is a failure of the server, which must stop. The inner one is the answer to
     /// the client.
     pub fn apply(&mut self, command: &Command) -> Result<Result<Reply, FsError>, RowsError> {
-        self.state.time_ms = self.state.time_ms.max(command.time_ms);
+        let before_ms = self.state.time_ms;
+        self.state.time_ms = before_ms.max(command.time_ms);
         if let Err(error) = self.state.format.require(command.op.needs()) {
             return Ok(Err(error.into()));
         }
@@ -190,6 +191,14 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             Op::Survey(step) => self.housekeeping(|batch| batch.survey(step)),
             Op::RecordAccess { inode } => self.housekeeping(|batch| batch.record_access(*inode)),
             Op::Tokens(op) => self.change_tokens(op),
+            Op::RecordTime { jumped_from_ms } => {
+                if let Some(from_ms) = *jumped_from_ms {
+                    self.state.leases_restarted_ms = self.state.time_ms;
+                    // A leader that has just started may not have applied its whole log.
+                    self.record_time_jump(from_ms.max(before_ms))?;
+                }
+                Ok(Reply::Done)
+            }
             Op::ExpireKept => self.housekeeping(Self::expire_kept),
             Op::CloseKept { files } => self.housekeeping(|batch| batch.close_kept(files)),
         };

@@ -108,6 +108,11 @@ pub enum Op {
         /// Inode ids. Those that are not kept are skipped.
         files: Vec<u64>,
     },
+    /// Advances the replicated time; see [`crate::time_jumps`]. Proposed by the leader.
+    RecordTime {
+        /// The time from which the leader has jumped to its wall clock. All leases then restart.
+        jumped_from_ms: Option<i64>,
+    },
 }
 
 /// An operation with which the leader, a DataNode or an administrator manages blocks.

@@ -78,5 +78,8 @@ pub const UNTIMED_MOVES: Feature =
 /// [`crate::settings::BackupSettings`].
 pub const BACKUP_SETTINGS: Feature = Feature { format: Format::V4, name: "backup" };
 
+/// Kept trees and the trash age by running time; see [`crate::time_jumps`].
+pub const RUNNING_TIME: Feature = Feature { format: Format::V5, name: "The running time" };
+
 /// [`crate::Settings::undelete`], and the rows and commands of [`crate::undelete`].
 pub const UNDELETE: Feature = Feature { format: Format::V4, name: "undelete" };

@@ -12,8 +12,8 @@ use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::differences::Differences;
 use crate::features::{
     ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_SETTINGS, BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH,
-    GIVE_UP_BLOCK, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE, STORAGE_POLICY,
-    TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
+    GIVE_UP_BLOCK, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME,
+    STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -21,6 +21,7 @@ use crate::reply::{FileStatus, Reply};
 use crate::settings::{BackupSettings, DatanodeSettings, ProxyUser, Settings, UndeleteSettings};
 use crate::state::{Lease, State};
 use crate::storage_type::StoredTypeQuotas;
+use crate::time_jumps::TimeJumps;
 use crate::token_keys::Keys;
 use crate::tokens::StoredToken;
 use crate::undelete::{Deletion, KeptTotals};
@@ -64,6 +65,7 @@ form!(ProxyUser);
 form!(RestoreState);
 form!(StoredToken);
 form!(StoredTypeQuotas);
+form!(TimeJumps);
 form!(UndeleteSettings);
 form!(UploadProgress);
 
@@ -94,6 +96,7 @@ macro_rules! with_content {
             | Op::RecordAccess { .. }
             | Op::Tokens(_)
             | Op::ExpireKept
+            | Op::RecordTime { .. }
             | Op::CloseKept { .. }
             | Op::Blocks(
                 BlockOp::StartRecovery(_)
@@ -135,6 +138,7 @@ impl Form for Op {
             Op::Blocks(BlockOp::GiveUp(_)) => Some(GIVE_UP_BLOCK),
             Op::Survey(_) => Some(DIFFERENCES),
             Op::RecordAccess { .. } => Some(ACCESS_TIMES),
+            Op::RecordTime { .. } => Some(RUNNING_TIME),
             Op::Tokens(_) => Some(TOKENS),
             Op::ExpireKept | Op::CloseKept { .. } => Some(UNDELETE),
             _ => with_content!(self, content => content.needs(), None),

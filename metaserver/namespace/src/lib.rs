@@ -52,6 +52,7 @@ pub mod subtree;
 pub mod survey;
 #[cfg(test)]
 mod test_inodes;
+pub mod time_jumps;
 pub mod token_keys;
 pub mod tokens;
 pub mod undelete;

@@ -114,6 +114,8 @@ kinds! {
         /// Key of a row that exists if the trash is emptied by default; see
         /// [`crate::View::empties_trash`].
         TRASH_KEY = b"\x00trash", Cluster;
+        /// Key of [`crate::time_jumps::TimeJumps`].
+        TIME_JUMPS_KEY = b"\x00timejumps", Cluster;
         /// Key of the start time of a rolling upgrade, while one is in progress.
         ROLLING_UPGRADE_KEY = b"\x00rollingupgrade",
             Backup(decode::singleton::<u64>), since ROLLING_UPGRADE;

@@ -94,6 +94,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.overlay.set_raw(keys::TRASH_KEY, None)?;
         }
         self.start_survey()?;
+        self.record_time_jump(since_ms)?;
         self.skip_blocks(since_ms)
     }
 

@@ -4,13 +4,16 @@ use super::fail;
 use super::reap::MAX_BYTES;
 use crate::batch::{Actor, Batch};
 use crate::error::{ErrorKind, Failure, RowsError};
+use crate::features::RUNNING_TIME;
 use crate::inode::Inode;
 use crate::kept_trees;
 use crate::keys::{self, table};
 use crate::permission::check_superuser;
 use crate::reply::Reply;
+use crate::resolve::Tree as _;
 use crate::rows::Rows;
 use crate::settings::Settings;
+use crate::time_jumps::TimeJumps;
 use crate::undelete::{
     Deletion, DeletionCause, KEPT_PARENT, KeptTotals, Release, is_temporary_name,
 };
@@ -124,21 +127,39 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.release_tree(id, &deletion)?;
                 Ok(Reply::Progress { done: 1, more: false })
             }
-            Release::Until(time_ms) => self.release_until(time_ms),
+            Release::Until(time_ms) => self.release_oldest(|deleted_ms| deleted_ms <= time_ms),
         }
     }
 
     pub(crate) fn expire_kept(&mut self) -> Result<Reply, Failure> {
         let retention_ms = kept_trees::totals(self)?.retention_ms(self.settings.as_deref());
-        self.release_until(self.now().saturating_sub(retention_ms))
+        let (jumps, now) = (self.time_jumps()?, self.now());
+        self.release_oldest(|deleted_ms| jumps.after(deleted_ms, retention_ms) <= now)
     }
 
-    fn release_until(&mut self, time_ms: i64) -> Result<Reply, Failure> {
+    fn time_jumps(&mut self) -> Result<TimeJumps, RowsError> {
+        Ok(self.row(keys::TIME_JUMPS_KEY)?.unwrap_or_default())
+    }
+
+    /// Records that nothing has aged from `from_ms` until now.
+    pub(crate) fn record_time_jump(&mut self, from_ms: i64) -> Result<(), RowsError> {
+        let mut jumps = self.time_jumps()?;
+        if self.state.format.has(RUNNING_TIME)
+            && self.settings.is_some()
+            && jumps.add(from_ms, self.now())
+        {
+            self.overlay.set_raw(keys::TIME_JUMPS_KEY, Some(keys::encode(&jumps)?))?;
+        }
+        Ok(())
+    }
+
+    /// Releases the oldest trees, as long as `is_due` holds for the times of their deletions.
+    fn release_oldest(&mut self, is_due: impl Fn(i64) -> bool) -> Result<Reply, Failure> {
         let from = keys::deletion(kept_trees::totals(self)?.released_id + 1);
         let (mut done, mut bytes) = (0, 0);
         for (key, value) in self.overlay.scan_raw_from(&[table::KEPT], &from, MAX_RELEASED + 1)? {
             let deletion: Deletion = keys::decode(&key, &value)?;
-            if deletion.time_ms > time_ms {
+            if !is_due(deletion.time_ms) {
                 break;
             }
             if done as usize == MAX_RELEASED || bytes >= MAX_BYTES {

@@ -6,6 +6,7 @@ use crate::error::{Failure, RowsError};
 use crate::keys::{self, table};
 use crate::resolve::{Committed, Tree};
 use crate::rows::Rows;
+use crate::time_jumps::TimeJumps;
 use crate::undelete::{
     Deletion, Kept, KeptFilter, KeptPage, KeptTotals, before_trash, within_trash,
 };
@@ -120,7 +121,15 @@ impl<R: Rows + ?Sized> View<'_, R> {
     /// If rows cannot be read.
     pub fn next_kept_expiry_ms(&self) -> Result<Option<i64>, RowsError> {
         let Some(oldest_ms) = self.oldest_kept_ms()? else { return Ok(None) };
-        Ok(Some(self.expiry_ms(&self.kept_totals()?, oldest_ms)))
+        Ok(Some(self.expiry_ms(&self.kept_totals()?, oldest_ms)?))
+    }
+
+    /// The spans of the cluster time in which nothing has aged.
+    ///
+    /// # Errors
+    /// If the row cannot be read.
+    pub fn time_jumps(&self) -> Result<TimeJumps, RowsError> {
+        Ok(Committed(self.rows).row(keys::TIME_JUMPS_KEY)?.unwrap_or_default())
     }
 
     /// Whether an inode is in a kept tree.
@@ -180,8 +189,8 @@ impl<R: Rows + ?Sized> View<'_, R> {
         Ok(names.map(|name| format!("{top}/{name}{wanted}")).collect())
     }
 
-    fn expiry_ms(&self, totals: &KeptTotals, deleted_ms: i64) -> i64 {
-        deleted_ms.saturating_add(totals.retention_ms(self.settings.as_deref()))
+    fn expiry_ms(&self, totals: &KeptTotals, deleted_ms: i64) -> Result<i64, RowsError> {
+        Ok(self.time_jumps()?.after(deleted_ms, totals.retention_ms(self.settings.as_deref())))
     }
 
     fn describe(
@@ -192,9 +201,10 @@ impl<R: Rows + ?Sized> View<'_, R> {
         path: String,
     ) -> Result<Option<Kept>, RowsError> {
         let part = kept_trees::find(&mut Committed(self.rows), deletion, &path)?;
+        let expires_ms = self.expiry_ms(totals, deletion.time_ms)?;
         Ok(part.map(|part| Kept {
             id,
-            expires_ms: self.expiry_ms(totals, deletion.time_ms),
+            expires_ms,
             deletion: deletion.clone(),
             path,
             kind: part.inode.kind(),

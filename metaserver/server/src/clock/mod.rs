@@ -80,6 +80,8 @@ pub enum Leadership {
 pub struct Anchor {
     /// The cluster time, ms since the epoch.
     pub time_ms: i64,
+    /// The cluster time before it jumped to the wall clock; `None`: it did not jump.
+    pub jumped_from_ms: Option<i64>,
     /// The monotonic clock at that time.
     elapsed_ms: i64,
     /// Added to the cluster time over the next [`PERIOD_MS`].
@@ -88,7 +90,11 @@ pub struct Anchor {
 
 impl Anchor {
     fn new(now: Reading, time_ms: i64) -> Self {
-        Self { time_ms, elapsed_ms: now.elapsed_ms, drift_ms: 0 }
+        Self { time_ms, jumped_from_ms: None, elapsed_ms: now.elapsed_ms, drift_ms: 0 }
+    }
+
+    fn at_wall_clock(now: Reading, from_ms: i64) -> Self {
+        Self { jumped_from_ms: Some(from_ms), ..Self::new(now, now.wall_ms.max(from_ms)) }
     }
 
     fn time(&self, now: Reading) -> i64 {
@@ -125,10 +131,7 @@ impl ClusterTime {
         let heartbeat = leader_ms.map(|time_ms| Anchor::new(now, time_ms));
         let Some(anchor) = self.anchor.or(heartbeat) else {
             // All servers were down. Only the wall clock knows for how long.
-            return Stamp::RestartLeasesFirst(Anchor::new(
-                now,
-                now.wall_ms.max(self.replicated_ms),
-            ));
+            return Stamp::RestartLeasesFirst(Anchor::at_wall_clock(now, self.replicated_ms));
         };
         let time_ms = anchor.time(now).max(self.replicated_ms);
         let ahead_ms = now.wall_ms.saturating_sub(time_ms);
@@ -137,7 +140,7 @@ impl ClusterTime {
         } else {
             let since_ms = *self.ahead_since_ms.get_or_insert(now.elapsed_ms);
             if now.elapsed_ms.saturating_sub(since_ms) >= TRUSTED_AFTER_MS {
-                return Stamp::RestartLeasesFirst(Anchor::new(now, now.wall_ms));
+                return Stamp::RestartLeasesFirst(Anchor::at_wall_clock(now, time_ms));
             }
         }
         let anchor = match ahead_ms {
@@ -289,6 +292,11 @@ impl Clock {
             _ => {}
         }
         time
+    }
+
+    /// Returns the time of the wall clock, ms since the epoch.
+    pub fn wall_ms(&self) -> i64 {
+        self.read().wall_ms
     }
 
     /// Returns by how much the wall clock was ahead of the cluster time at [`Self::observe`].

@@ -178,6 +178,7 @@ fn after_a_stop_of_all_servers_the_first_leader_trusts_its_clock() {
     let mut machine = Machine::new(0);
     // Entries that are replayed from the log do not carry the current time.
     machine.time.observe(machine.now, NOW - DAY, Leadership::Following { leader_ms: None });
+    assert_eq!(machine.renewal().jumped_from_ms, Some(NOW - DAY));
     assert_eq!(machine.renew(), NOW);
     assert_eq!(machine.lead(1_000), NOW + 1_000);
 }
@@ -189,6 +190,7 @@ fn a_clock_that_stays_ahead_is_trusted_after_ten_minutes() {
     machine.now.wall_ms += DAY;
     machine.lead(TRUSTED_AFTER_MS - 1_000);
     machine.pass(1_000);
+    assert_eq!(machine.renewal().jumped_from_ms, Some(machine.now.wall_ms - DAY));
     assert_eq!(machine.renew(), machine.now.wall_ms);
     assert_eq!(machine.at(), machine.now.wall_ms);
 }

@@ -5,6 +5,7 @@
 //! the cluster time.
 
 use metafs_consensus::RaftRole;
+use metafs_namespace::features::RUNNING_TIME;
 use metafs_namespace::{Op, Reply, RowsError};
 
 use super::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
@@ -17,6 +18,9 @@ use crate::state::ServerState;
 const REAP_BATCH: u32 = 512;
 /// Maximum number of files that one command closes.
 const LEASE_BATCH: u32 = 256;
+/// An idle cluster records its time at this interval. After a stop of all servers, only the time
+/// up to the last command counts as running time.
+const RECORD_TIME_MS: i64 = 600_000;
 
 /// The input of [`next_task`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,11 +32,13 @@ struct Observed {
     leases_expired: bool,
     /// A kept tree has passed its retention.
     kept_expired: bool,
+    /// There was no command for [`RECORD_TIME_MS`].
+    is_idle: bool,
 }
 
 /// Returns the next command to propose. Leases come first, as clients may wait for them.
 fn next_task(observed: Observed) -> Option<Op> {
-    let Observed { standing, reap_pending, leases_expired, kept_expired } = observed;
+    let Observed { standing, reap_pending, leases_expired, kept_expired, is_idle } = observed;
     if standing.is_read_only {
         None
     } else if leases_expired {
@@ -42,7 +48,7 @@ fn next_task(observed: Observed) -> Option<Op> {
     } else if kept_expired && standing.may_destroy() {
         Some(Op::ExpireKept)
     } else {
-        None
+        is_idle.then_some(Op::RecordTime { jumped_from_ms: None })
     }
 }
 
@@ -82,6 +88,7 @@ fn observe(member @ Member { server, node }: &Member) -> Result<Observed, RowsEr
             reap_pending: view.pending_reap(),
             leases_expired: view.leases_expired(now_ms)?,
             kept_expired: view.next_kept_expiry_ms()?.is_some_and(|due_ms| due_ms <= now_ms),
+            is_idle: view.format().has(RUNNING_TIME) && now_ms - view.time_ms() > RECORD_TIME_MS,
         })
     })?
 }
@@ -150,6 +157,7 @@ mod tests {
             reap_pending: true,
             leases_expired: true,
             kept_expired: true,
+            is_idle: false,
         };
         assert!(matches!(next_task(all), Some(Op::ExpireLeases { .. })));
         let no_leases = Observed { leases_expired: false, ..all };
@@ -157,6 +165,8 @@ mod tests {
         let only_kept = Observed { reap_pending: false, ..no_leases };
         assert_eq!(next_task(only_kept), Some(Op::ExpireKept));
         assert_eq!(next_task(Observed { kept_expired: false, ..only_kept }), None);
+        let idle = Observed { is_idle: true, ..Observed::default() };
+        assert_eq!(next_task(idle), Some(Op::RecordTime { jumped_from_ms: None }));
         let standing = Standing { is_behind: true, ..all.standing };
         assert_eq!(next_task(Observed { standing, ..only_kept }), None);
         let standing = Standing { is_read_only: true, ..all.standing };

@@ -16,6 +16,7 @@ use metafs_admin_api::{Integrity, NodeId, TrashStatus};
 use metafs_config::Config;
 use metafs_consensus::{KeyFile, ProposeError, set_aside};
 use metafs_datanodes::Datanodes;
+use metafs_namespace::features::RUNNING_TIME;
 use metafs_namespace::{Command, Op};
 use tokio_util::sync::CancellationToken;
 
@@ -208,9 +209,13 @@ impl ServerState {
             Stamp::RestartLeasesFirst(anchor) => anchor,
         };
         let time_ms = anchor.time_ms;
+        let op = match anchor.jumped_from_ms.filter(|_| node.format().has(RUNNING_TIME)) {
+            None => Op::RestartLeases,
+            jumped_from_ms => Op::RecordTime { jumped_from_ms },
+        };
         // Concurrent commands may each do this. That is cheap, and avoids a lock between them.
         // Boxed, because it is rare, and each command copies its future.
-        match Box::pin(node.propose(Command { time_ms, op: Op::RestartLeases })).await {
+        match Box::pin(node.propose(Command { time_ms, op })).await {
             Ok(_) => {}
             Err(ProposeError::OutcomeUnknown(reason)) => {
                 return Err(ProposeError::Retriable(reason));

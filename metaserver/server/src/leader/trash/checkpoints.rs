@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use metafs_namespace::Settings;
+use metafs_namespace::time_jumps::TimeJumps;
 
 /// The name of a checkpoint is its time in this form. The time is local, because `hadoop fs
 /// -expunge` writes and reads these names too.
@@ -33,8 +34,8 @@ impl Schedule {
     }
 
     /// Whether an entry of a trash is a checkpoint that is to be deleted.
-    pub fn has_expired(self, name: &str, now_ms: i64, zone: &TimeZone) -> bool {
-        time_of(name, zone).is_some_and(|time_ms| time_ms + self.lifetime_ms <= now_ms)
+    pub fn has_expired(self, name: &str, now_ms: i64, zone: &TimeZone, jumps: &TimeJumps) -> bool {
+        time_of(name, zone).is_some_and(|time_ms| jumps.after(time_ms, self.lifetime_ms) <= now_ms)
     }
 }
 
@@ -82,22 +83,27 @@ mod tests {
 
     #[test]
     fn only_checkpoints_expire_and_only_after_the_interval() {
+        let none = TimeJumps::default();
         let schedule = schedule(2, Some(1)).unwrap();
         let names: Vec<_> = names(TIME_MS + 999, TimeZone::UTC).unwrap().collect();
         assert_eq!(names[..2], ["231114221320", "231114221320-1"]);
         for name in &names {
-            assert!(!schedule.has_expired(name, TIME_MS + 119_999, &TimeZone::UTC), "{name}");
-            assert!(schedule.has_expired(name, TIME_MS + 120_000, &TimeZone::UTC), "{name}");
+            assert!(
+                !schedule.has_expired(name, TIME_MS + 119_999, &TimeZone::UTC, &none),
+                "{name}"
+            );
+            assert!(schedule.has_expired(name, TIME_MS + 120_000, &TimeZone::UTC, &none), "{name}");
         }
-        assert!(schedule.has_expired("2311142211", TIME_MS, &TimeZone::UTC));
+        assert!(schedule.has_expired("2311142211", TIME_MS, &TimeZone::UTC, &none));
         for other in ["Current", "", "2023", "231314221320", "20231114221320", "ääääää"] {
-            assert!(!schedule.has_expired(other, i64::MAX, &TimeZone::UTC), "{other}");
+            assert!(!schedule.has_expired(other, i64::MAX, &TimeZone::UTC, &none), "{other}");
         }
     }
 
     #[test]
     fn names_have_the_local_time_and_expire_late_in_an_hour_that_repeats() {
         let zone = TimeZone::posix("PST8PDT,M3.2.0,M11.1.0").unwrap();
+        let none = TimeJumps::default();
         let schedule = schedule(2, None).unwrap();
         for (made_ms, name, lifetime_ms) in [
             (TIME_MS, "231114141320", 120_000),
@@ -105,8 +111,11 @@ mod tests {
             (1_699_176_600_000, "231105013000", 120_000),
         ] {
             assert_eq!(names(made_ms, zone.clone()).unwrap().next().unwrap(), name);
-            assert!(!schedule.has_expired(name, made_ms + lifetime_ms - 1, &zone), "{made_ms}");
-            assert!(schedule.has_expired(name, made_ms + lifetime_ms, &zone), "{made_ms}");
+            assert!(
+                !schedule.has_expired(name, made_ms + lifetime_ms - 1, &zone, &none),
+                "{made_ms}"
+            );
+            assert!(schedule.has_expired(name, made_ms + lifetime_ms, &zone, &none), "{made_ms}");
         }
     }
 }

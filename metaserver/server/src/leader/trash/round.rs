@@ -77,9 +77,11 @@ impl<'a> Trashes<'a> {
         schedule: Schedule,
         now_ms: i64,
     ) -> anyhow::Result<()> {
+        let jumps = self.member.node.view(|view| view.time_jumps())??;
+        let has_expired = |name: &str| schedule.has_expired(name, now_ms, &self.zone, &jumps);
         let mut names = Vec::new();
         while self.next_page(trash, &mut names).await? {
-            for name in names.iter().filter(|name| schedule.has_expired(name, now_ms, &self.zone)) {
+            for name in names.iter().filter(|name| has_expired(name)) {
                 let path = format!("{trash}/{name}");
                 match self.mutate(Mutation::Delete { path, recursive: true }).await? {
                     Ok(_) => tracing::info!(trash, name, "deleted a checkpoint of the trash"),
