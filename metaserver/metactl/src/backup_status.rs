@@ -9,7 +9,7 @@ use metafs_admin_api::{
     Backup, BackupStatus, Progress, RecoveryState, RecoveryStatus, Role, Status, UploadPhase,
     UploadStatus,
 };
-use metafs_types::{BackupVerification, Problem, moment};
+use metafs_types::{BackupVerification, Problem, SettingDifference, moment};
 
 use crate::cluster_client::{ClusterClient, ServerReport};
 use crate::output::Output;
@@ -185,6 +185,7 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
         target_time_ms,
         target_applied_before,
         blocks,
+        settings_differences,
     } = recovery;
     let mut out = format!("Recovery: {}, {}\n", state_name(*state), format_progress(progress));
     if let Some(source) = source {
@@ -215,6 +216,13 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
         out.push_str(
             "Blocks: counted once the DataNodes have reported, until you open the cluster\n",
         );
+    }
+    if settings_differences.as_ref().is_some_and(Vec::is_empty) {
+        out.push_str("Settings: as in the backup\n");
+    }
+    for SettingDifference { name, in_backup, in_cluster } in settings_differences.iter().flatten() {
+        let _ =
+            writeln!(out, "Setting {name} differs: {in_cluster} here, {in_backup} in the backup");
     }
     if let Some(entries) = not_uploaded_entries {
         let _ = writeln!(out, "Not backed up when the source last reported: {entries} entries");
@@ -281,6 +289,12 @@ pub async fn recovery(
         bail!("{}", out.trim_end());
     }
     if recovery.state == RecoveryState::Finished {
+        let is_read_only = status.backup.as_ref().is_some_and(|backup| backup.read_only);
+        if is_read_only && recovery.settings_differences.is_none() {
+            out.push_str(
+                "Settings: the backup contains none; check them with `metactl settings`\n",
+            );
+        }
         let _ = writeln!(
             out,
             "Namespace: {} directories, {} files, {} bytes",

@@ -9,6 +9,7 @@ use anyhow::{Context as _, bail};
 use futures::future::try_join_all;
 use metafs_admin_api::{ErrorCode, Format, InitRequest, NodeId, Phase, Status, VotersRequest};
 use metafs_namespace::Settings;
+use metafs_namespace::features::SETTINGS_IN_BACKUP;
 
 use crate::cluster_client::ClusterClient;
 use crate::output::Output;
@@ -43,6 +44,7 @@ pub async fn init(
 ) -> anyhow::Result<String> {
     let mut first_settings = Settings { generation: 1, ..Settings::default() };
     if let Some(path) = settings {
+        first_settings.inherit = Settings::backed_up_names().map(Into::into).collect();
         first_settings = merge(&first_settings, path)?;
     }
     let cluster_id = form(cluster, members, first_settings, format).await?;
@@ -55,7 +57,7 @@ pub async fn init(
 pub async fn form(
     cluster: &ClusterClient,
     members: &[String],
-    settings: Settings,
+    mut settings: Settings,
     format: Option<Format>,
 ) -> anyhow::Result<String> {
     let statuses = try_join_all(members.iter().map(|member| async move {
@@ -73,8 +75,12 @@ pub async fn form(
         );
     }
     let receiver = statuses.first().context("pass at least one server")?;
+    let format = first_format(&statuses, format)?;
+    if !format.is_some_and(|format| format.has(SETTINGS_IN_BACKUP)) {
+        settings.inherit.clear();
+    }
     let request = InitRequest {
-        format: first_format(&statuses, format)?,
+        format,
         cluster_id: cluster_id(statuses.iter().filter_map(|status| status.cluster_id.as_ref()))?,
         members: statuses
             .iter()

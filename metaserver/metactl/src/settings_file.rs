@@ -14,7 +14,8 @@ pub fn merge(base: &Settings, path: &Path) -> anyhow::Result<Settings> {
     let mut settings = base.clone();
     // The present error, and the field that has brought it. A later field may still resolve it.
     let mut invalid: Option<(String, String)> = None;
-    for (name, value) in file.parse::<Mapping>()? {
+    let stated = file.parse::<Mapping>()?;
+    for (name, value) in stated.clone() {
         fields[&name] = value;
         settings = file.convert(fields.clone())?;
         invalid = settings.check().err().map(|error| match invalid {
@@ -22,6 +23,7 @@ pub fn merge(base: &Settings, path: &Path) -> anyhow::Result<Settings> {
             _ => (error.message, name.as_str().unwrap_or_default().to_owned()),
         });
     }
+    settings.inherit.retain(|name| !stated.contains_key(name.as_str()));
     let Some((message, field)) = invalid else { return Ok(settings) };
     let field = exact_field(&file, &settings, &message).unwrap_or(field);
     Err(file.invalid(&field, message).into())

@@ -102,6 +102,14 @@ pub fn read_restore_state<R: Rows + ?Sized>(rows: &R) -> Result<Option<RestoreSt
     read_row(rows, keys::RESTORE_KEY)
 }
 
+/// Reads the settings of the restored backup; `None`: it had none, or nothing was restored.
+///
+/// # Errors
+/// If the row cannot be read.
+pub fn read_restored_settings<R: Rows + ?Sized>(rows: &R) -> Result<Option<Settings>, RowsError> {
+    read_row(rows, keys::RESTORED_SETTINGS_KEY)
+}
+
 /// Reads how far the backup is complete.
 ///
 /// # Errors

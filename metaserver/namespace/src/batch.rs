@@ -337,6 +337,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             return Err(RowsError::NewerFormat(format).into());
         }
         self.state.format = self.state.format.max(format);
+        self.settle_settings()?;
         Ok(Reply::Done)
     }
 
@@ -362,6 +363,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         self.state.admission = self.state.admission.with(settings, first, restore_started);
         let former = self.settings.replace(Arc::new(settings.clone()));
         self.settings_changed = true;
+        self.settle_settings()?;
         // Clients could not renew leases if the namespace was read-only until now. Besides, a
         // shorter limit must not end leases at once.
         self.state.leases_restarted_ms = self.state.time_ms;

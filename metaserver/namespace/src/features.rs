@@ -81,5 +81,8 @@ pub const BACKUP_SETTINGS: Feature = Feature { format: Format::V4, name: "backup
 /// Kept trees and the trash age by running time; see [`crate::time_jumps`].
 pub const RUNNING_TIME: Feature = Feature { format: Format::V5, name: "The running time" };
 
+/// The backup contains the settings, and [`crate::Settings::inherit`] takes them from it.
+pub const SETTINGS_IN_BACKUP: Feature = Feature { format: Format::V5, name: "inherit" };
+
 /// [`crate::Settings::undelete`], and the rows and commands of [`crate::undelete`].
 pub const UNDELETE: Feature = Feature { format: Format::V4, name: "undelete" };

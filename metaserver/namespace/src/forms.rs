@@ -13,7 +13,8 @@ use crate::differences::Differences;
 use crate::features::{
     ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_SETTINGS, BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH,
     GIVE_UP_BLOCK, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME,
-    STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
+    SETTINGS_IN_BACKUP, STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE,
+    UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -34,6 +35,7 @@ form!(Settings {
     5 => proxy_users since PROXY_USERS,
     6 => backup since BACKUP_SETTINGS,
     7 => undelete since UNDELETE,
+    8 => inherit since SETTINGS_IN_BACKUP,
 } from_format_1 heads::settings);
 form!(State {
     1 => format since Feature::FORMAT_VERSION,

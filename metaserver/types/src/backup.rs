@@ -293,4 +293,20 @@ pub struct RecoveryStatus {
     /// What going back in time costs. The leader reports it until the cluster is opened.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocks: Option<RestoredBlocks>,
+    /// The settings that differ from those in the backup, until the cluster is made writable.
+    /// `None`: the backup contains no settings, or is not loaded yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settings_differences: Option<Vec<SettingDifference>>,
+}
+
+/// A setting of a restored cluster that is not as in its backup. Long values are cut.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SettingDifference {
+    /// The name of the setting, such as `supergroup`.
+    pub name: String,
+    /// Its value in the backup, as JSON.
+    pub in_backup: String,
+    /// Its value in the cluster, as JSON.
+    pub in_cluster: String,
 }

@@ -26,8 +26,8 @@ pub mod writable;
 
 pub use backup::{
     Backup, BackupDamage, BackupOwner, BackupStatus, BackupVerification, Problem, ProblemReport,
-    Progress, RecoveryState, RecoveryStatus, RestoreWindow, StoredBackup, UploadPhase,
-    UploadStatus,
+    Progress, RecoveryState, RecoveryStatus, RestoreWindow, SettingDifference, StoredBackup,
+    UploadPhase, UploadStatus,
 };
 pub use continuation::Continuation;
 pub use datanodes::{

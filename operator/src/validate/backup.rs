@@ -311,9 +311,20 @@ mod tests {
         older.tablestore_times.retention_hours = Some(48.0);
         let retaining = valid(older);
         let (settings, held_back) = retaining.settings_at(Format::V3);
-        assert_eq!((settings, held_back.len()), (moved.settings, 1));
+        assert_eq!((settings, held_back.len()), (moved.settings_at(Format::V3).0, 1));
         let raised = retaining.settings_at(Format::V4).0.backup().unwrap();
         assert_eq!(raised.retention_hours, Some(Hours::whole(48)));
+    }
+
+    #[test]
+    fn a_restore_inherits_undelete_only_if_the_spec_omits_it() {
+        let tablestore = Some(spec(TablestoreMode::Recovery, Some("p")));
+        let mut spec = MetadataClusterSpec { tablestore, ..Default::default() };
+        assert!(valid(spec.clone()).settings_at(Format::V5).0.inherits("undelete"));
+        let (older, held_back) = valid(spec.clone()).settings_at(Format::V4);
+        assert!(older.inherit.is_empty() && held_back.is_empty());
+        spec.undelete = serde_json::from_value(json!({ "retentionHours": 0 })).unwrap();
+        assert!(!valid(spec).settings_at(Format::V5).0.inherits("undelete"));
     }
 
     #[test]

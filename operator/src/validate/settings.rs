@@ -68,7 +68,18 @@ impl SettingsSpec<'_> {
             check_name(name).map_err(|error| Invalid::field("spec.permissions", error.message))?;
         }
         let kept_for = self.undelete.map(|undelete| undelete.retention_hours);
+        // The API server fills in the defaults of the other fields, so they count as stated.
+        let optional = [
+            ("minBlockSize", min_block_size_bytes.is_none()),
+            ("accessTimePrecisionMs", self.access_time_precision_milliseconds.is_none()),
+            ("emptyTrash", self.empty_trash.is_none()),
+            ("trashCheckpointIntervalMinutes", self.trash_checkpoint_interval_minutes.is_none()),
+            ("undelete", kept_for.is_none()),
+        ];
+        let inherited =
+            optional.iter().filter(|(_, is_absent)| *is_absent && self.backup.is_some());
         let mut settings = Settings {
+            inherit: inherited.map(|(name, _)| (*name).to_owned()).collect(),
             generation: self.generation,
             nameservice: self.nameservice.to_owned(),
             superuser,

@@ -98,6 +98,7 @@ fn recovering(state: RecoveryState) -> BackupStatus {
             finished_ms: None,
             target_time_ms: None,
             target_applied_before: false,
+            settings_differences: None,
             blocks: None,
         }),
     }

@@ -10,7 +10,8 @@ use super::decode::{self, Decoder};
 use crate::acl::AclEntry;
 use crate::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool};
-use crate::features::{BLOCK_FLOOR, CUT_BACK, ROLLING_UPGRADE, UNDELETE};
+use crate::features::{BLOCK_FLOOR, CUT_BACK, ROLLING_UPGRADE, SETTINGS_IN_BACKUP, UNDELETE};
+use crate::settings::Settings;
 use crate::state::Lease;
 
 /// How far the rows of a kind travel. Volumes and Raft snapshots contain all kinds.
@@ -87,6 +88,11 @@ kinds! {
         STATE_KEY = b"\x00state", Cluster;
         /// Key of the replicated settings.
         SETTINGS_KEY = b"\x00settings", Cluster;
+        /// Key of the part of the settings that the backup contains.
+        BACKED_UP_SETTINGS_KEY = b"\x00savedsettings",
+            Backup(decode::singleton::<Settings>), since SETTINGS_IN_BACKUP;
+        /// Key of the settings that the restored backup contained.
+        RESTORED_SETTINGS_KEY = b"\x00restoredsettings", Cluster;
         /// Key of [`crate::backup::RestoreState`].
         RESTORE_KEY = b"\x00recovery", Cluster;
         /// Key of [`crate::backup::UploadProgress`].

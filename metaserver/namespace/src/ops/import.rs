@@ -83,6 +83,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             // An export has no time, but it is not older than its root.
             let root_ms = self.overlay.inode(ROOT)?.map_or(0, |root| root.mtime);
             self.finish_load(root_ms)?;
+            self.settle_settings()?;
         }
         Ok(Reply::Done)
     }

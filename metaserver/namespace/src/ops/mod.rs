@@ -8,6 +8,7 @@ mod acls;
 mod adopt;
 mod append;
 mod attributes;
+mod backed_up_settings;
 mod block_pool;
 mod blocks;
 mod concat;

@@ -58,6 +58,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return Err(not_formed().into());
         };
         self.state.admission = self.state.admission.decide(next, self.is_untouched(&root)?)?;
+        self.settle_settings()?;
         Ok(Reply::Done)
     }
 
@@ -144,6 +145,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 }
                 if restore.rows == 0 {
                     self.forget_jumps()?;
+                    self.forget_backed_up_settings()?;
                 }
             }
             RestoreAction::Fresh(rows) if self.can_copy(rows) => {
@@ -196,6 +198,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         restore.next_step += 1;
         restore.cursor = cursor.clone();
         self.set_restore_state(&restore)?;
+        if restore.phase == RestorePhase::Finished {
+            self.keep_restored_settings()?;
+            self.settle_settings()?;
+        }
         Ok(Reply::Done)
     }
 

@@ -6,6 +6,7 @@
 mod backup;
 mod datanodes;
 mod hours;
+mod inheritance;
 mod location;
 mod proxy_user;
 mod tablestore;
@@ -21,6 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::caller::Caller;
 use crate::error::{ErrorKind, FsError};
+use crate::features::SETTINGS_IN_BACKUP;
 use crate::principal::check_name;
 
 pub use backup::{BackupMode, BackupSettings};
@@ -135,6 +137,10 @@ pub struct Settings {
     /// `None`: what is deleted is not kept.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
     pub undelete: Option<UndeleteSettings>,
+    /// The settings that the user has not stated, and that a restored cluster takes from its
+    /// backup. The list is emptied as soon as the cluster knows their values.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", with = "in_text_only")]
+    pub inherit: Vec<String>,
 }
 
 impl Default for Settings {
@@ -168,6 +174,7 @@ impl Default for Settings {
             proxy_users: BTreeMap::new(),
             backup: None,
             undelete: None,
+            inherit: Vec::new(),
         }
     }
 }
@@ -206,6 +213,10 @@ impl Settings {
             rules
                 .check(name)
                 .or_else(|error| invalid(format!("proxyUsers is invalid: {error}")))?;
+        }
+        let is_unknown = |name: &&String| Self::backed_up_names().all(|known| known != *name);
+        if let Some(name) = self.inherit.iter().find(is_unknown) {
+            return invalid(format!("inherit has {name:?}, which is no setting of a backup"));
         }
         match (&self.tablestore, &self.backup) {
             (None, None) => Ok(()),
@@ -248,6 +259,10 @@ impl Settings {
     /// A backup in Tablestore continues in the older form. A restore to a time does not, as it
     /// would become one that fences the owner.
     pub fn limit_to(&mut self, format: Format) -> Vec<Feature> {
+        if !format.has(SETTINGS_IN_BACKUP) {
+            // Nothing is held back, as no backup of this format has settings.
+            self.inherit.clear();
+        }
         let mut reset = Vec::new();
         let backup = self.backup.as_ref().filter(|backup| !backup.restores_to_a_time());
         let older = backup.and_then(BackupSettings::to_tablestore);

@@ -8,6 +8,7 @@ mod existing_backup;
 mod metrics;
 mod replica;
 mod restore;
+mod settings_differences;
 mod status;
 mod target_time;
 mod task;

@@ -2,7 +2,7 @@
 
 use metafs_admin_api::{
     BackupOwner, BackupStatus, BackupVerification, Problem, ProblemReport, Progress, RecoveryState,
-    RecoveryStatus, RestoredBlocks, UploadPhase, UploadStatus,
+    RecoveryStatus, RestoredBlocks, SettingDifference, UploadPhase, UploadStatus,
 };
 use metafs_backup::status;
 use metafs_backup::{FailureKind, Outage, StoreErrorKind};
@@ -12,6 +12,7 @@ use metafs_namespace::backup::{self, RestorePhase, RestoreState};
 use metafs_namespace::settings::BackupMode;
 
 use super::restore::Checkpoint;
+use super::settings_differences;
 use crate::replica::Replica;
 use crate::state::{ServerState, now_ms};
 
@@ -80,6 +81,7 @@ fn recovery_status(
     replicated: Option<&RestoreState>,
     live: Option<&status::RestoreStatus>,
     blocks: Option<RestoredBlocks>,
+    settings_differences: Option<Vec<SettingDifference>>,
 ) -> RecoveryStatus {
     let checkpoint = replicated.and_then(|restore| Checkpoint::decode(restore).ok().flatten());
     let is_verifying = live.is_some_and(|live| live.state == RecoveryState::Verifying);
@@ -134,6 +136,7 @@ fn recovery_status(
         target_time_ms: target.filter(|target| !target.is_repeated).map(|target| target.time_ms),
         target_applied_before: target.is_some_and(|target| target.is_repeated),
         blocks: blocks.filter(|_| state == RecoveryState::Finished),
+        settings_differences,
     }
 }
 
@@ -176,13 +179,17 @@ pub fn backup_status(server: &ServerState, node: &Replica) -> Option<BackupStatu
         (BackupMode::Recovery, false) => Some(RestoredBlocks::default()),
         _ => None,
     };
+    let read_restored =
+        || node.view(|view| backup::read_restored_settings(view.rows()).ok()?).ok()?;
+    let restored = (mode == BackupMode::Recovery).then(read_restored).flatten();
+    let differences = restored.map(|restored| settings_differences::between(&restored, &settings));
     Some(BackupStatus {
         mode,
         read_only: mode == BackupMode::Recovery,
         closed: admission == Admission::Closed,
         upload: upload.as_ref().map(|upload| upload_status(upload, unapplied_target)),
         recovery: has_restore
-            .then(|| recovery_status(restore.as_ref(), restoring.as_ref(), blocks)),
+            .then(|| recovery_status(restore.as_ref(), restoring.as_ref(), blocks, differences)),
         location: format!("{}/{}", configured.location().ok()?, configured.prefix),
         window: upload.as_ref().and_then(|upload| upload.window).or_else(|| restoring?.window),
         verification: upload

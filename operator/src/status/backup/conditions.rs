@@ -400,10 +400,11 @@ fn read_only(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
             let blocks = backup.recovery.as_ref().and_then(|recovery| recovery.blocks);
             let message = format!(
                 "The restore has finished. Writes fail with error 25021 until {}.mode is \
-                 AsyncUpload or Disabled.{}{}",
+                 AsyncUpload or Disabled.{}{}{}",
                 inputs.backup.form,
                 skipped_target(reported),
-                cost_of_opening(blocks, inputs)
+                cost_of_opening(blocks, inputs),
+                differing_settings(reported)
             );
             return ConditionValue::new(true, "RecoveryFinished", message);
         }
@@ -416,6 +417,17 @@ fn read_only(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
         }
     };
     ConditionValue::new(true, reason, message)
+}
+
+/// Names the settings that are not as in the backup, after a space.
+fn differing_settings(reported: &ReportedBackup<'_>) -> String {
+    let differences = reported.recovery().and_then(|found| found.settings_differences.as_ref());
+    let names = Vec::from_iter(differences.into_iter().flatten().map(|found| found.name.as_str()));
+    if names.is_empty() {
+        return String::new();
+    }
+    let names = names.join(", ");
+    format!(" These settings differ from the backup: {names}. `metactl recovery` shows the values.")
 }
 
 /// Says what has become of the blocks since the restored time, after a space.

@@ -153,6 +153,7 @@ pub fn recovery(
         target_time_ms: _,
         target_applied_before: _,
         blocks: _,
+        settings_differences: _,
     } = recovery;
     let state = convert::recovery_state(*state);
     let BackfillStatus { percent, rows, rows_total, rows_per_second, eta_seconds } =

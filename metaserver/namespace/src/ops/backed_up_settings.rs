@@ -1,0 +1,61 @@
+//! Keeps a row with the settings for the backup, and takes settings from a restored one.
+
+use std::sync::Arc;
+
+use crate::admission::Admission;
+use crate::backup::{self, RestorePhase};
+use crate::batch::Batch;
+use crate::error::RowsError;
+use crate::features::SETTINGS_IN_BACKUP;
+use crate::keys::{self, BACKED_UP_SETTINGS_KEY, RESTORED_SETTINGS_KEY};
+use crate::resolve::Tree as _;
+use crate::rows::Rows;
+use crate::settings::{BackupMode, MAX_INLINE_LIMIT};
+
+impl<R: Rows + ?Sized> Batch<'_, R> {
+    /// Copies the settings of a backup that is loaded, before the cluster's own replace them.
+    pub(super) fn keep_restored_settings(&mut self) -> Result<(), RowsError> {
+        match self.overlay.raw(BACKED_UP_SETTINGS_KEY)? {
+            None => Ok(()),
+            restored => self.overlay.set_raw(RESTORED_SETTINGS_KEY, restored),
+        }
+    }
+
+    /// Fills in the inherited settings, and updates the row for the backup. It does nothing as long
+    /// as a restore may still bring settings.
+    pub(crate) fn settle_settings(&mut self) -> Result<(), RowsError> {
+        let has_feature = self.state.format.has(SETTINGS_IN_BACKUP);
+        let Some(mut settings) = self.settings.clone().filter(|_| has_feature) else {
+            return Ok(());
+        };
+        let (admission, restore) = (self.state.admission, self.restore_state()?);
+        let is_recovery =
+            backup::mode(&settings, admission, restore.as_ref()) == BackupMode::Recovery;
+        let is_restored = restore.is_some_and(|restore| restore.phase == RestorePhase::Finished);
+        let awaits_restore = admission == Admission::Closed || (is_recovery && !is_restored);
+        let restored = self.row(RESTORED_SETTINGS_KEY)?;
+        if !settings.inherit.is_empty() && (restored.is_some() || !awaits_restore) {
+            settings = Arc::new(settings.completed_by(restored.as_ref()));
+            (self.settings, self.settings_changed) = (Some(settings.clone()), true);
+        }
+        if is_recovery || awaits_restore {
+            return Ok(());
+        }
+        let row =
+            settings.backup_mode().map(|_| keys::encode(&settings.backed_up())).transpose()?;
+        // A larger row would stop the whole backup.
+        let row = row.filter(|row| row.len() <= MAX_INLINE_LIMIT as usize);
+        if self.overlay.raw(BACKED_UP_SETTINGS_KEY)? != row {
+            self.overlay.set_raw(BACKED_UP_SETTINGS_KEY, row)?;
+        }
+        Ok(())
+    }
+
+    /// Removes the row for the backup, so that it is not taken for one that a restore has loaded.
+    pub(super) fn forget_backed_up_settings(&mut self) -> Result<(), RowsError> {
+        match self.overlay.raw(BACKED_UP_SETTINGS_KEY)? {
+            Some(_) => self.overlay.set_raw(BACKED_UP_SETTINGS_KEY, None),
+            None => Ok(()),
+        }
+    }
+}
