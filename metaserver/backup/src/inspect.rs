@@ -15,6 +15,8 @@ pub struct Backup {
     pub stored: u64,
     /// The last log index of its cluster that it includes.
     pub index: u64,
+    /// The checksum of its rows at that index.
+    pub checksum: u128,
 }
 
 /// The backups in a table.
@@ -119,7 +121,12 @@ async fn describe<S: Store>(
 ) -> Result<Backup, DamagedRow> {
     let point = RestorePoint::end_of(store, retrier, base, chain).await?;
     let stored = base.bytes + point.last.chain_bytes.saturating_sub(base.start_bytes);
-    Ok(Backup { summary: summary(&point), index: point.last.to, stored })
+    Ok(Backup {
+        summary: summary(&point),
+        index: point.last.to,
+        checksum: point.last.totals.checksum,
+        stored,
+    })
 }
 
 pub fn summary(RestorePoint { chain, last, .. }: &RestorePoint) -> metafs_types::Backup {
@@ -143,5 +150,5 @@ fn without_totals(base: &BaseBackup, chain: &Chain) -> Backup {
         bytes: 0,
         last_write_ms: chain.time_ms,
     };
-    Backup { summary, stored: base.bytes, index: chain.applied }
+    Backup { summary, stored: base.bytes, index: chain.applied, checksum: 0 }
 }

@@ -18,6 +18,7 @@
 
 mod client;
 mod credentials;
+mod doubtful_times;
 mod frame;
 mod inspect;
 mod link;

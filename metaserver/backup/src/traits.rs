@@ -5,7 +5,7 @@
 //! replica.
 
 use std::future::Future;
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 
 use bytes::Bytes;
 use metafs_format::{Format, form};
@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use crate::frame::{Position, Totals};
+use crate::inspect::Backup;
 use crate::meta::{Cluster, HISTORY, Target};
 use crate::pack::Change;
 use crate::timeline::RestorePoint;
@@ -27,6 +28,9 @@ pub struct ReplicaError(pub String);
 pub trait Source: Send + Sync + 'static {
     /// The format version of the cluster. No earlier snapshot has a higher one.
     fn format(&self) -> Format;
+
+    /// While a wrong clock has left the replicated time ahead: the times since its jump, ms.
+    fn doubtful_times(&self) -> Option<Range<i64>>;
 
     /// Watches the applied index.
     fn applied(&self) -> watch::Receiver<u64>;
@@ -130,7 +134,7 @@ pub struct Plan {
     pub base_id: u128,
     /// Name and id of the cluster that wrote the backup, for messages.
     pub cluster: String,
-    /// The epoch under which the backup is read; 0 in a restore to a time, which takes none.
+    /// The epoch under which the backup is read; 0 in a restore that only reads.
     pub epoch: u64,
     /// The applied index of that cluster that is restored.
     pub index: u64,
@@ -155,6 +159,22 @@ pub struct Plan {
 form!(Plan { 1 => totals, 2 => target since HISTORY });
 
 impl Plan {
+    /// Whether it restores the latest state, and leaves the backup to its owner.
+    pub fn is_copy(&self) -> bool {
+        self.epoch == 0 && self.target.is_none()
+    }
+
+    /// Whether the cluster with this id wrote the restored backup.
+    pub fn is_of(&self, cluster_id: &str) -> bool {
+        self.cluster.ends_with(&format!(" ({cluster_id})"))
+    }
+
+    /// Whether the restored state has all that is in `backup`. The index of an idle owner rises.
+    pub fn includes(&self, backup: &Backup) -> bool {
+        self.is_of(&backup.summary.cluster_id)
+            && (backup.index <= self.index || backup.checksum == self.totals.checksum)
+    }
+
     pub(crate) fn of(RestorePoint { base, chain, last }: &RestorePoint, epoch: u64) -> Self {
         let Cluster { id, name } = &chain.cluster;
         let known = chain.applied >= last.to;

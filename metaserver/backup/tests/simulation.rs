@@ -16,6 +16,8 @@ mod scenarios;
 mod sim;
 #[path = "sim/verification.rs"]
 mod verification;
+#[path = "sim/wishes.rs"]
+mod wishes;
 
 use std::sync::Arc;
 

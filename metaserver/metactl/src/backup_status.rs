@@ -4,7 +4,7 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use anyhow::bail;
+use anyhow::{Context as _, bail};
 use metafs_admin_api::{
     Backup, BackupStatus, Progress, RecoveryState, RecoveryStatus, Role, Status, UploadPhase,
     UploadStatus,
@@ -250,6 +250,21 @@ async fn recovery_status(cluster: &ClusterClient) -> anyhow::Result<(Status, Rec
 fn has_failed(recovery: &RecoveryStatus) -> bool {
     let problem = recovery.problem.as_ref().map(|problem| problem.kind);
     recovery.state == RecoveryState::Failed || problem == Some(Problem::TargetTimeRefused)
+}
+
+/// Waits while a cluster that was restored and read-only `before` loads the rest of its backup.
+pub async fn await_resumed_restore(cluster: &ClusterClient, before: &Status) -> anyhow::Result<()> {
+    let restore = before.backup.as_ref().filter(|backup| backup.read_only);
+    let state = restore.and_then(|backup| Some(backup.recovery.as_ref()?.state));
+    let (now, _) = match state {
+        Some(RecoveryState::Finished) => cluster.wait_for_leader().await?,
+        _ => return Ok(()),
+    };
+    if now.backup.is_some_and(|backup| backup.read_only) {
+        let ended = recovery(cluster, true, Output::Table).await;
+        ended.context("the settings were applied, but the rest of the backup was not loaded")?;
+    }
+    Ok(())
 }
 
 /// Runs `metactl recovery`. With `watch`, it waits until the restore has ended.

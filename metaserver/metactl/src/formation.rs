@@ -11,6 +11,7 @@ use metafs_admin_api::{ErrorCode, Format, InitRequest, NodeId, Phase, Status, Vo
 use metafs_namespace::Settings;
 use metafs_namespace::features::SETTINGS_IN_BACKUP;
 
+use crate::backup_status::await_resumed_restore;
 use crate::cluster_client::ClusterClient;
 use crate::output::Output;
 use crate::progress::Progress;
@@ -169,7 +170,7 @@ pub(crate) async fn settings(
     set: Option<&Path>,
     output: Output,
 ) -> anyhow::Result<String> {
-    let (_, client) = cluster.wait_for_leader().await?;
+    let (before, client) = cluster.wait_for_leader().await?;
     let current = client.settings().await?;
     let Some(path) = set else {
         return output.show(&current, serde_yaml::to_string(&current)?);
@@ -177,6 +178,7 @@ pub(crate) async fn settings(
     let mut changed = merge(&current, path)?;
     changed.generation = current.generation + 1;
     client.put_settings(&changed).await?;
+    await_resumed_restore(cluster, &before).await?;
     output.confirm(format!("applied settings of generation {}\n", changed.generation))
 }
 

@@ -45,6 +45,13 @@ pub struct RestoreState {
     pub ended_ms: Option<i64>,
 }
 
+impl RestoreState {
+    /// Whether it had finished, and now loads the rest because the cluster takes the backup over.
+    pub fn is_resumed(&self) -> bool {
+        self.phase == RestorePhase::Loading && self.ended_ms.is_some()
+    }
+}
+
 /// Totals of a backup. A restored namespace must have the same.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupTotals {

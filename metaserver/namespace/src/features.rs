@@ -84,5 +84,8 @@ pub const RUNNING_TIME: Feature = Feature { format: Format::V5, name: "The runni
 /// The backup contains the settings, and [`crate::Settings::inherit`] takes them from it.
 pub const SETTINGS_IN_BACKUP: Feature = Feature { format: Format::V5, name: "inherit" };
 
+/// A finished restore can begin again, to load what its backup has gained since.
+pub const RESUMED_RESTORE: Feature = Feature { format: Format::V5, name: "A resumed restore" };
+
 /// [`crate::Settings::undelete`], and the rows and commands of [`crate::undelete`].
 pub const UNDELETE: Feature = Feature { format: Format::V4, name: "undelete" };

@@ -107,7 +107,7 @@ impl ValidatedBackup {
                 .unwrap_or_default(),
             // The reconcile sets it after it has read the cluster's Secret.
             stands_in_for: None,
-            retention_hours: retention(&format!("{form}.retentionHours"), retention_hours)?,
+            retention_hours: hours(&format!("{form}.retentionHours"), retention_hours)?,
             verify_interval_hours: hours(
                 &format!("{form}.verifyIntervalHours"),
                 verify_interval_hours,
@@ -191,7 +191,7 @@ fn hours(field: &str, number: Option<f64>) -> Result<Option<Hours>, Invalid> {
     number.map(Hours::try_from).transpose().map_err(|error| Invalid::field(field, error))
 }
 
-/// Converts a retention. 0 becomes `None`, which needs no format version.
+/// Converts the retention of undelete. 0 becomes `None`, which needs no format version.
 ///
 /// # Errors
 /// The number is out of range.
@@ -325,6 +325,19 @@ mod tests {
         assert!(older.inherit.is_empty() && held_back.is_empty());
         spec.undelete = serde_json::from_value(json!({ "retentionHours": 0 })).unwrap();
         assert!(!valid(spec).settings_at(Format::V5).0.inherits("undelete"));
+    }
+
+    #[test]
+    fn a_retention_of_0_reaches_the_servers_and_needs_no_format() {
+        let tablestore = Some(spec(TablestoreMode::AsyncUpload, None));
+        let mut spec = MetadataClusterSpec { tablestore, ..Default::default() };
+        let omitted = valid(spec.clone());
+        spec.tablestore_times.retention_hours = Some(0.0);
+        let stated = valid(spec);
+        assert_eq!(omitted.settings.backup().unwrap().retention_hours, None);
+        let sent = stated.settings_at(Format::V4).0.backup().unwrap();
+        assert_eq!(sent.retention_hours, Some(Hours::whole(0)));
+        assert_eq!(stated.settings_at(Format::V3), omitted.settings_at(Format::V3));
     }
 
     #[test]

@@ -71,7 +71,7 @@ pub struct BackupHistory {
     pub periods: Vec<Period>,
     /// The earliest time that the complete backup restores; `None`: only its journal tells.
     pub base_from_ms: Option<i64>,
-    /// The retention of the cluster that wrote the complete backup, in ms.
+    /// The last retention that an owner has stated, in ms.
     pub retention_ms: u64,
     /// The last restore to a time whose cluster has continued the backup.
     pub applied_target: Option<Target>,

@@ -8,6 +8,7 @@
 mod chain;
 mod findings;
 mod history;
+mod safeguards;
 
 use std::time::Duration;
 
@@ -20,6 +21,7 @@ use crate::store::{Area, Key, Row};
 pub use chain::{BaseBackup, Chain, Cluster, Run, Span};
 pub use findings::{Findings, FoundDamage};
 pub use history::{BackupHistory, HISTORY, Target, millis};
+pub use safeguards::{DEFAULT_REPLACED_RETENTION, SAFEGUARDS, Safeguards};
 
 /// What an owner uses the backup for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,11 +90,14 @@ pub struct Meta {
     pub format: Format,
     #[serde(skip)]
     pub history: BackupHistory,
+    #[serde(skip)]
+    pub safeguards: Safeguards,
 }
 
 form!(Meta {
     1 => format since Feature::FORMAT_VERSION,
     2 => history since HISTORY,
+    3 => safeguards since SAFEGUARDS,
 } from_format_1 meta_of_format_1);
 
 /// Format 1 lacks `replaced` and `superseded`.
@@ -150,6 +155,7 @@ impl Meta {
                 superseded: false,
                 format: Format::default(),
                 history: BackupHistory::default(),
+                safeguards: Safeguards::default(),
             },
             Some(meta) => Self { revision: meta.revision + 1, owner, ..meta.clone() },
         }
@@ -293,12 +299,14 @@ impl Meta {
 
     /// Whether [`Self::drop_expired`] would drop something.
     pub fn has_expired(&self, retention: Duration) -> bool {
-        self.history.expired() > 0 || self.replaced.iter().any(|r| r.age_ms >= millis(retention))
+        let keep_ms = millis(retention).max(self.safeguards.replaced_keep_ms);
+        self.history.expired() > 0 || self.replaced.iter().any(|r| r.age_ms >= keep_ms)
     }
 
     /// Drops replaced backups that have been kept for `retention`, and the expired history.
     pub fn drop_expired(&mut self, retention: Duration) {
-        self.replaced.retain(|replaced| replaced.age_ms < millis(retention));
+        let keep_ms = millis(retention).max(self.safeguards.replaced_keep_ms);
+        self.replaced.retain(|replaced| replaced.age_ms < keep_ms);
         let expired = self.history.expired();
         self.history.periods.drain(..expired);
     }

@@ -1,11 +1,11 @@
 //! Restores a backup into an empty cluster.
 //!
-//! The cluster takes the epoch and seals the journal first. So the backup does not change while it
-//! is read, and the previous owner learns that it is fenced. Then the cluster loads the base backup
-//! and replays the journal. At the end it compares counts and checksum with those in the last
-//! batch.
+//! The cluster loads the base backup and replays the journal. At the end it compares counts and
+//! checksum with those in the last batch.
 //!
-//! A restore to a time only reads. It takes no epoch, so the owner may continue.
+//! A restore that only reads takes no epoch, so the owner may continue. Any other takes the epoch
+//! and seals the journal first. So the backup does not change while it is read, and the previous
+//! owner learns that it is fenced. It continues where a restore that only read has ended.
 
 mod failure;
 mod load;
@@ -40,9 +40,12 @@ pub use failure::FailureKind;
 pub struct RestoreConfig {
     /// The cluster that the backup is restored into.
     pub cluster: Cluster,
-    /// The time to restore, as the user wrote it. `None`: the cluster becomes the owner of the
-    /// backup, and restores its latest state.
+    /// The time to restore, as the user wrote it. `None`: the latest state.
     pub target_time: Option<String>,
+    /// The cluster does not become the owner of the backup. With a target time it never does.
+    pub only_reads: bool,
+    /// The cluster will get the name of the one that wrote the backup.
+    pub inherits_name: bool,
     /// The time from which a target such as "2h ago" counts, in ms since the epoch.
     pub now_ms: i64,
     /// Take over at once, even if another owner is alive.
@@ -65,6 +68,8 @@ impl RestoreConfig {
         Self {
             cluster,
             target_time: None,
+            only_reads: false,
+            inherits_name: false,
             now_ms: now_ms(),
             takeover: false,
             owner_timeout: Duration::from_secs(60),
@@ -213,10 +218,11 @@ async fn try_restore<K: Sink, S: Store>(
             Err(reason) => AttemptEnd::Failed(reason.clone()),
         });
     }
-    let loaded = match (table_exists(store, retrier).await, &config.target_time) {
+    let only_reads = config.only_reads || config.target_time.is_some();
+    let loaded = match (table_exists(store, retrier).await, only_reads) {
         (false, _) => Err(AttemptEnd::Failed(no_backup("the table does not exist"))),
-        (true, None) => load_latest(sink, store, config, status, retrier, before).await,
-        (true, Some(text)) => load_time(sink, store, config, status, retrier, text, before).await,
+        (true, false) => load_latest(sink, store, config, status, retrier, before).await,
+        (true, true) => load_copy(sink, store, config, status, retrier, before).await,
     };
     if let Err(AttemptEnd::Failed(reason)) = &loaded {
         tracing::error!(reason, "the restore failed");
@@ -278,18 +284,22 @@ async fn load_latest<K: Sink, S: Store>(
     result
 }
 
-/// Loads the state at the time `text`, without a write to the store.
-async fn load_time<K: Sink, S: Store>(
+/// Loads the state at the target time, or the latest one, without a write to the store.
+async fn load_copy<K: Sink, S: Store>(
     sink: &K,
     store: &S,
     config: &RestoreConfig,
     status: &watch::Sender<RestoreStatus>,
     retrier: &Retrier,
-    text: &str,
     before: Option<RestoreProgress>,
 ) -> Result<(), AttemptEnd> {
     let meta = restorable(read_meta(store, retrier).await.map_err(failed)?, sink.format())?;
     let work = async {
+        let Some(text) = &config.target_time else {
+            let point = timeline::latest(store, retrier, &meta).await?;
+            let plan = Plan::of(&point, 0);
+            return load::run(sink, store, config, status, retrier, (point, plan), before).await;
+        };
         let earlier = before.as_ref().and_then(|before| before.plan.target.as_ref());
         let chosen = target::choose(store, retrier, config, status, &meta, text, earlier);
         let chosen = chosen.await?.ok_or(AttemptEnd::TargetRefused)?;

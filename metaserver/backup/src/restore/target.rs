@@ -3,6 +3,7 @@
 use metafs_types::{RestoreWindow, moment};
 use tokio::sync::watch;
 
+use crate::doubtful_times;
 use crate::frame::DamagedRow;
 use crate::meta::{Cluster, Meta, Target};
 use crate::retry::Retrier;
@@ -14,9 +15,10 @@ use crate::traits::Plan;
 use super::RestoreConfig;
 
 /// Whether `text` is left over in the manifest of a cluster that went back, and was opened.
-fn was_applied(meta: &Meta, cluster: &Cluster, text: &str) -> bool {
+fn was_applied(meta: &Meta, config: &RestoreConfig, text: &str) -> bool {
+    let is_namesake = |other: &Cluster| config.inherits_name || other.name == config.cluster.name;
     meta.history.applied_target.as_ref().is_some_and(|applied| applied.text == text)
-        && meta.backup().is_some_and(|(_, chain)| chain.cluster.name == cluster.name)
+        && meta.backup().is_some_and(|(_, chain)| is_namesake(&chain.cluster))
 }
 
 /// The time to restore, or why it is refused.
@@ -28,7 +30,7 @@ fn resolve(
 ) -> Result<i64, String> {
     let resolve = |text: &str| moment::resolve(text, now_ms, window.earliest_ms, window.latest_ms);
     match before {
-        None => resolve(text).map_err(|error| error.to_string()),
+        None => resolve(doubtful_times::time_of(text)).map_err(|error| error.to_string()),
         Some(before) => resolve(&moment::show(before.time_ms)).map_err(|error| {
             format!(
                 "{error}. The target has left the window during this restore, and cannot change \
@@ -52,8 +54,13 @@ pub async fn choose<S: Store>(
 ) -> Result<Option<(RestorePoint, Plan)>, DamagedRow> {
     let window = timeline::window(store, retrier, meta).await?;
     let before = before.filter(|before| before.text == text);
-    let is_repeated = before.map_or(was_applied(meta, &config.cluster, text), |b| b.is_repeated);
-    let resolved = (!is_repeated).then(|| resolve(text, config.now_ms, before, window));
+    let is_repeated = before.map_or(was_applied(meta, config, text), |b| b.is_repeated);
+    let mut resolved = (!is_repeated).then(|| resolve(text, config.now_ms, before, window));
+    if let (Some(Ok(time_ms)), None) = (&resolved, before) {
+        let target = (text, *time_ms);
+        let checked = doubtful_times::check(store, retrier, meta, window, target, config.now_ms);
+        resolved = Some(checked.await.map(|()| target.1));
+    }
     status.send_modify(|status| {
         status.window = Some(window);
         status.refused_target = resolved.clone().and_then(Result::err);

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::frame::{Segment, TAG_DATA, encode};
-use crate::meta::{Backfill, BaseBackup, HISTORY, Meta, Span, millis};
+use crate::meta::{Backfill, BaseBackup, HISTORY, Meta, Span};
 use crate::retry::Retrier;
 use crate::status::percent;
 use crate::store::{Key, Store};
@@ -113,7 +113,7 @@ async fn record_base_time<R: Source, S: Store>(
 /// Whether there is damage, or the journal has too many batches or is too old.
 fn needs_new_base<R, S: Store>(session: &Session<'_, R, S>, meta: &Meta) -> bool {
     let Some((base, chain)) = meta.backup() else { return true };
-    let UploadConfig { history, max_journal_batches, .. } = session.config;
+    let UploadConfig { max_journal_batches, .. } = session.config;
     let stored_rows: u64 = base.spans.iter().map(|span| span.count).sum();
     // Only whole periods expire, so they should not be longer than the retention. That is not
     // worth a base backup if hardly anything has changed.
@@ -121,7 +121,7 @@ fn needs_new_base<R, S: Store>(session: &Session<'_, R, S>, meta: &Meta) -> bool
     let length_ms = meta.history.base_from_ms.map_or(0, |from_ms| chain.time_ms.abs_diff(from_ms));
     session.distrusts(base.id)
         || chain.count_after(base.start) > (*max_journal_batches).max(4 * stored_rows)
-        || (history.is_some_and(|history| length_ms > millis(history)) && changes > base.rows / 10)
+        || ((1..length_ms).contains(&meta.history.retention_ms) && changes > base.rows / 10)
 }
 
 /// Makes `backfill` the complete backup.
@@ -130,12 +130,13 @@ fn complete_base(meta: &mut Meta, backfill: &Backfill, config: &UploadConfig) {
     if meta.backfill.is_none() {
         return;
     }
+    let (history, stated_ms) = (config.history.unwrap_or_default(), meta.history.retention_ms);
     if meta.is_backup_of(&config.cluster) {
         // Under load, the next base backup may always be due before anything else.
         meta.drop_expired(config.retention);
     } else {
-        if config.restored_to.is_some() || config.history.is_some() || meta.history.is_kept() {
-            meta.history.hand_over(config.retention.max(config.history.unwrap_or_default()));
+        if config.restored_to.is_some() || !history.is_zero() || meta.history.is_kept() {
+            meta.history.hand_over(config.retention.max(history));
         }
         if config.restored_to.is_some() {
             meta.history.applied_target.clone_from(&config.restored_to);
@@ -143,6 +144,8 @@ fn complete_base(meta: &mut Meta, backfill: &Backfill, config: &UploadConfig) {
     }
     meta.backfill = Some(backfill.clone());
     meta.complete_backfill();
+    // The longer retention of a handover is only for what the other cluster wrote.
+    meta.history.retention_ms = stated_ms;
 }
 
 /// Whether the journal is so long that a new base backup is due.

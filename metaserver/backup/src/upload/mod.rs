@@ -29,14 +29,16 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::inspect::{Backup, contents};
-use crate::meta::{Activity, Cluster, Findings, Meta, Owner, Target, millis};
+use crate::meta::{
+    Activity, Cluster, DEFAULT_REPLACED_RETENTION, Findings, Meta, Owner, Target, millis,
+};
 use crate::owner::{Claim, Ownership, OwnershipError, foreign_table, read_meta};
 use crate::pack::{MAX_BLOB, RowTooLarge};
 use crate::retry::{Random, Retrier, now_ms};
 use crate::rights::{RestoredBackup, Rights};
 use crate::status::UploadStatus;
 use crate::store::{Store, StoreError, StoreErrorKind};
-use crate::traits::{ReplicaError, Source};
+use crate::traits::{Plan, ReplicaError, Source};
 
 pub(crate) use garbage::collect_garbage;
 pub use snapshot_reader::SnapshotError;
@@ -57,7 +59,9 @@ pub struct UploadConfig {
     pub restored_from: Option<RestoredBackup>,
     /// The time that this cluster went back to.
     pub restored_to: Option<Target>,
-    /// How far back a restore can go. It needs format 4.
+    /// The latest state that this cluster restored without becoming the owner.
+    pub copy_of: Option<Plan>,
+    /// How far back a restore can go; `None`: as last stated for this backup. It needs format 4.
     pub history: Option<Duration>,
     /// Time between two verifications; `None`: only on request.
     pub verify_interval: Option<Duration>,
@@ -100,12 +104,13 @@ impl UploadConfig {
             replace_backup_of: None,
             restored_from: None,
             restored_to: None,
+            copy_of: None,
             history: None,
             verify_interval: None,
             verify_requested: watch::Sender::default(),
             scratch: std::env::temp_dir(),
             now_ms,
-            retention: Duration::from_secs(24 * 3600),
+            retention: DEFAULT_REPLACED_RETENTION,
             owner_timeout: Duration::from_secs(60),
             heartbeat: Duration::from_secs(10),
             batch_interval: Duration::from_millis(200),

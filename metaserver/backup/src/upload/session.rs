@@ -4,7 +4,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::frame::{Position, Totals};
-use crate::meta::{BackupHistory, Findings, HISTORY, Meta};
+use crate::meta::{BackupHistory, Findings, HISTORY, Meta, SAFEGUARDS};
 use crate::owner::{Ownership, OwnershipError};
 use crate::retry::Retrier;
 use crate::status::UploadStatus;
@@ -110,6 +110,11 @@ impl<R, S: Store> Session<'_, R, S> {
                     }
                 }
                 meta.format = meta.format.max(self.source.format());
+                if meta.format.has(SAFEGUARDS)
+                    && let Some(times) = self.source.doubtful_times()
+                {
+                    meta.safeguards.add_doubtful(&self.config.cluster, times);
+                }
                 self.record_own_state(meta);
                 change(meta);
                 // The change may have completed the first backup of this cluster.
@@ -131,9 +136,14 @@ impl<R, S: Store> Session<'_, R, S> {
 
     /// Stores the retention and the findings, unless they are still those of another cluster.
     fn record_own_state(&self, meta: &mut Meta) {
-        let UploadConfig { cluster, history, .. } = self.config;
+        let UploadConfig { cluster, history, retention, .. } = self.config;
+        if meta.format.has(SAFEGUARDS) {
+            meta.safeguards.set_replaced_retention(*retention, !meta.replaced.is_empty());
+        }
         if meta.is_backup_of(cluster) {
-            meta.history.set_retention(cluster, history.unwrap_or_default());
+            if let Some(history) = history {
+                meta.history.set_retention(cluster, *history);
+            }
             meta.history.findings.clone_from(&self.findings.lock());
         }
     }

@@ -46,7 +46,8 @@ pub async fn take_over<'a, R: Source, S: Store>(
         },
     };
     let foreign = |damage| SessionEnd::Foreign(foreign_table(&damage));
-    let replaces_former = extend_claim(store, retrier, &mut claim).await.map_err(foreign)?;
+    let replaces_former =
+        extend_claim(store, retrier, config, &mut claim).await.map_err(foreign)?;
     let set_phase = |phase, owner| status.send_if_modified(|s| s.set_phase(phase, owner, None));
     let available = wait_until_free(store, retrier, &claim, |owner| {
         if set_phase(UploadPhase::WaitingForOwner, Some(owner.into())) {
@@ -73,7 +74,7 @@ pub async fn take_over<'a, R: Source, S: Store>(
     let meta = ownership.seal().await?;
     // Until the seal, a former leader could still add to the backup.
     if replaces_former
-        && included_backup(store, retrier, &config.cluster, &meta).await.map_err(foreign)?.is_none()
+        && included_backup(store, retrier, config, &meta).await.map_err(foreign)?.is_none()
     {
         return Err(SessionEnd::Retry);
     }
@@ -105,8 +106,11 @@ pub async fn take_over<'a, R: Source, S: Store>(
     let chain = end.as_ref().map(|(chain, _)| *chain);
     let start_run = |meta: &mut Meta| {
         meta.start_run(chain, superseded);
-        if meta.format.has(HISTORY) && meta.is_backup_of(&config.cluster) {
-            meta.history.set_retention(&config.cluster, config.history.unwrap_or_default());
+        if meta.format.has(HISTORY)
+            && meta.is_backup_of(&config.cluster)
+            && let Some(history) = config.history
+        {
+            meta.history.set_retention(&config.cluster, history);
         }
     };
     let meta = ownership.update(start_run).await?;

@@ -16,6 +16,7 @@ use std::io::{self, Write};
 use metafs_namespace::export::{Header, Writer};
 use metafs_types::{Backup, RestoreWindow, moment};
 
+use crate::doubtful_times;
 use crate::frame::{DamagedRow, Totals};
 use crate::inspect::{summary, table_exists};
 use crate::meta::{BaseBackup, Chain, Meta};
@@ -147,8 +148,13 @@ pub async fn export<S: Store>(
 ) -> Result<Verified, ReadError> {
     let now_ms = now_ms();
     let (meta, window) = open(store, retrier).await?;
+    let (text, at) = (at, at.map(doubtful_times::time_of));
     let at = at.map(|text| moment::resolve(text, now_ms, window.earliest_ms, window.latest_ms));
     let at = at.transpose().map_err(|error| ReadError::Time(error.to_string()))?;
+    if let Some(target) = text.zip(at) {
+        let checked = doubtful_times::check(store, retrier, &meta, window, target, now_ms);
+        checked.await.map_err(ReadError::Time)?;
+    }
     let write = async {
         let point = match at {
             Some(time_ms) => timeline::at(store, retrier, &meta, time_ms).await?,

@@ -1,7 +1,7 @@
 //! Clusters in memory: a replicated history of states, and replicas that follow it.
 
 use std::collections::BTreeMap;
-use std::ops::{Bound, ControlFlow};
+use std::ops::{Bound, ControlFlow, Range};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -57,6 +57,10 @@ pub struct History {
     pub progress: Option<RestoreProgress>,
     /// The rows that the restore has loaded.
     pub loading: State,
+    /// How far the replicated time is ahead of the real time.
+    pub ahead_ms: i64,
+    /// When it jumped ahead, if the leader knows that the clock was wrong.
+    pub jumped_ms: Option<i64>,
 }
 
 impl History {
@@ -77,6 +81,8 @@ impl History {
             leader: 0,
             progress: None,
             loading: State::new(),
+            ahead_ms: 0,
+            jumped_ms: None,
         }
     }
 
@@ -119,14 +125,18 @@ impl History {
             state: Arc::new(state),
             next_inode,
             changed_keys,
-            time_ms: now_ms(),
+            time_ms: now_ms() + self.ahead_ms,
         });
     }
 
     /// Appends an entry that changes no row.
     fn write_nothing(&mut self) {
         let last = self.last().clone();
-        self.entries.push(Entry { changed_keys: Vec::new(), time_ms: now_ms(), ..last });
+        self.entries.push(Entry {
+            changed_keys: Vec::new(),
+            time_ms: now_ms() + self.ahead_ms,
+            ..last
+        });
     }
 }
 
@@ -166,6 +176,11 @@ pub fn leader_replica(history: &SharedHistory) -> Arc<Replica> {
 impl Source for Replica {
     fn format(&self) -> Format {
         self.history.lock().format
+    }
+
+    fn doubtful_times(&self) -> Option<Range<i64>> {
+        let history = self.history.lock();
+        Some(history.jumped_ms?..now_ms() + history.ahead_ms)
     }
 
     fn applied(&self) -> watch::Receiver<u64> {

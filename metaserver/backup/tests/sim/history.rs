@@ -23,48 +23,48 @@ use crate::sim::restore::{Restored, restore_rows, restore_to, restore_with};
 use crate::sim::rng::SeededRng;
 use crate::sim::store::Client;
 
-const SECOND: Duration = Duration::from_secs(1);
-const MINUTE: Duration = Duration::from_secs(60);
-const HOUR: Duration = Duration::from_secs(3600);
+pub const SECOND: Duration = Duration::from_secs(1);
+pub const MINUTE: Duration = Duration::from_secs(60);
+pub const HOUR: Duration = Duration::from_secs(3600);
 
 /// A time, and the state that was backed up then.
-type Moment = (i64, State);
+pub type Moment = (i64, State);
 
 /// One store, for several clusters.
-struct Site {
-    rng: SeededRng,
-    store: Arc<Client>,
+pub struct Site {
+    pub rng: SeededRng,
+    pub store: Arc<Client>,
 }
 
 /// A leader that uploads until it is dropped.
-struct Leader {
-    rng: SeededRng,
-    replica: Arc<Replica>,
-    status: watch::Receiver<UploadStatus>,
+pub struct Leader {
+    pub rng: SeededRng,
+    pub replica: Arc<Replica>,
+    pub status: watch::Receiver<UploadStatus>,
     verify_requested: watch::Sender<bool>,
     _task: AbortOnDropHandle<metafs_backup::UploadOutcome>,
 }
 
-fn cluster(id: &str, format: Format) -> SharedHistory {
+pub fn cluster(id: &str, format: Format) -> SharedHistory {
     Arc::new(Mutex::new(History { format, ..History::new(id, State::new()) }))
 }
 
-fn keep_an_hour(config: &mut UploadConfig) {
+pub fn keep_an_hour(config: &mut UploadConfig) {
     config.history = Some(HOUR);
 }
 
-fn keep_one_base(config: &mut UploadConfig) {
+pub fn keep_one_base(config: &mut UploadConfig) {
     config.max_journal_changes = u64::MAX;
 }
 
 impl Site {
-    fn new() -> Self {
+    pub fn new() -> Self {
         let rng = SeededRng::new(1);
         let network = Network::new(&rng, Faults::default());
         Self { rng, store: Arc::new(Client { server: Arc::default(), network }) }
     }
 
-    fn lead(&self, history: &SharedHistory, change: impl FnOnce(&mut UploadConfig)) -> Leader {
+    pub fn lead(&self, history: &SharedHistory, change: impl FnOnce(&mut UploadConfig)) -> Leader {
         history.lock().leader += 1;
         let mut config = upload_config(history.lock().cluster.clone(), &self.rng);
         config.restored_to = history.lock().target();
@@ -78,30 +78,30 @@ impl Site {
         Leader { rng: self.rng.clone(), replica, status, verify_requested, _task }
     }
 
-    async fn restore(&self, into: &SharedHistory, time: &str) -> Result<Restored, String> {
+    pub async fn restore(&self, into: &SharedHistory, time: &str) -> Result<Restored, String> {
         let config = restore_config(into.lock().cluster.clone(), &self.rng);
         let config = RestoreConfig { target_time: Some(time.into()), takeover: true, ..config };
         restore_with(into, self.store.clone(), config).await
     }
 
-    async fn assert_restores(&self, moments: &[Moment]) {
+    pub async fn assert_restores(&self, moments: &[Moment]) {
         for (time_ms, state) in moments {
             let restored = restore_to(*time_ms, self.store.clone(), &self.rng).await.unwrap();
             assert_eq!(restored.state, *state, "at {time_ms}");
         }
     }
 
-    async fn latest(&self) -> Restored {
+    pub async fn latest(&self) -> Restored {
         let rows = self.store.server.lock().rows.clone();
         restore_rows(rows, &self.rng).await.unwrap()
     }
 
-    async fn contents(&self) -> Contents {
+    pub async fn contents(&self) -> Contents {
         inspect(&*self.store, &Retrier::new(self.rng.random(), |_| ())).await.unwrap().unwrap()
     }
 
     /// Cuts a byte off the newest row of an area.
-    fn damage(&self, is_area: fn(Area) -> bool) -> Key {
+    pub fn damage(&self, is_area: fn(Area) -> bool) -> Key {
         let rows = &mut self.store.server.lock().rows;
         let in_area = rows.iter_mut().filter(|(key, _)| is_area(key.area));
         let (key, row) = in_area.max_by_key(|(key, _)| (key.epoch, key.number)).unwrap();
@@ -109,18 +109,18 @@ impl Site {
         *key
     }
 
-    fn has(&self, key: Key) -> bool {
+    pub fn has(&self, key: Key) -> bool {
         self.store.server.lock().rows.contains_key(&key)
     }
 }
 
 impl Leader {
-    async fn until(&mut self, holds: impl FnMut(&UploadStatus) -> bool) -> UploadStatus {
+    pub async fn until(&mut self, holds: impl FnMut(&UploadStatus) -> bool) -> UploadStatus {
         timeout(HOUR, self.status.wait_for(holds)).await.unwrap().unwrap().clone()
     }
 
     /// Writes once a second.
-    async fn write_for(&mut self, seconds: u64) -> Vec<Moment> {
+    pub async fn write_for(&mut self, seconds: u64) -> Vec<Moment> {
         let mut moments = Vec::new();
         self.until(UploadStatus::synced).await;
         for _ in 0..seconds {
@@ -136,7 +136,7 @@ impl Leader {
         moments
     }
 
-    async fn verify(&mut self) -> metafs_types::BackupVerification {
+    pub async fn verify(&mut self) -> metafs_types::BackupVerification {
         self.verify_requested.send_replace(true);
         let mut requested = self.verify_requested.subscribe();
         timeout(HOUR, requested.wait_for(|requested| !requested)).await.unwrap().unwrap();

@@ -90,7 +90,7 @@ fn table_json(prefix: &str, contents: &Contents, owner_is_alive: bool) -> Value 
 
 fn table_rows(prefix: &str, contents: &Contents, owner_is_alive: bool) -> Vec<Vec<String>> {
     let row = |backup: &Backup, state: String| {
-        let Backup { summary, stored, index: _ } = backup;
+        let Backup { summary, stored, .. } = backup;
         let size = format!("{:.1} MiB", *stored as f64 / f64::from(1 << 20));
         let (id, name) = (summary.cluster_id.clone(), summary.cluster_name.clone());
         let time = format_time(summary.last_write_ms);

@@ -21,7 +21,7 @@ use crate::batch::Batch;
 use crate::checksum::{RowEncoder, append_raw};
 use crate::command::{RestoreAction, RestoreStep};
 use crate::error::{ErrorKind, Failure, RowsError};
-use crate::features::LARGE_ACL_IN_INODE;
+use crate::features::{LARGE_ACL_IN_INODE, RESUMED_RESTORE};
 use crate::inode::{Inode, MAX_NUMBER, ROOT};
 use crate::keys::{self, Origin, Row};
 use crate::reply::Reply;
@@ -132,12 +132,20 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             (None, _) => return fail(ErrorKind::Io, "The restore has not started".into()),
         };
+        let resumes = format.has(RESUMED_RESTORE)
+            && restore.phase == RestorePhase::Finished
+            && *action == RestoreAction::Begin { afresh: false };
         // The numbers reject steps that a former leader sent.
-        if restore.phase != RestorePhase::Loading || *number != restore.next_step {
+        if (restore.phase != RestorePhase::Loading && !resumes) || *number != restore.next_step {
             let message = format!("Expected restore step {}, got {number}", restore.next_step);
             return fail(ErrorKind::Io, message);
         }
         match action {
+            // As in a new cluster, the mode AsyncUpload now waits for the end of the restore.
+            RestoreAction::Begin { .. } if resumes => {
+                (restore.phase, self.state.admission) =
+                    (RestorePhase::Loading, Admission::Restoring);
+            }
             RestoreAction::Begin { afresh } => {
                 if *afresh && restore.rows > 0 {
                     self.delete_tree(&settings)?;

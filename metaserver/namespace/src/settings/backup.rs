@@ -37,7 +37,7 @@ pub struct BackupSettings {
     #[serde(default = "day")]
     pub replaced_backup_retention_hours: u32,
     pub stands_in_for: Option<String>,
-    /// How far back a restore can go. `None` or 0: no history is kept.
+    /// How far back a restore can go. 0: no history is kept; `None`: as last stated for the backup.
     pub retention_hours: Option<Hours>,
     /// Time between two verifications. `None`: 24; 0: only on request.
     pub verify_interval_hours: Option<Hours>,
@@ -94,9 +94,9 @@ impl BackupSettings {
         })
     }
 
-    /// How far back a restore can go; `None`: no history is kept.
+    /// How far back a restore can go; `None`: the settings do not state it.
     pub fn retention(&self) -> Option<Duration> {
-        self.retention_hours?.period()
+        Some(self.retention_hours?.period().unwrap_or_default())
     }
 
     /// Time between two verifications; `None`: there is no schedule.
@@ -123,6 +123,18 @@ impl BackupSettings {
     /// Whether the cluster goes back to [`Self::target_time`], and is not opened yet.
     pub fn restores_to_a_time(&self) -> bool {
         self.mode == BackupMode::Recovery && self.target_time.is_some()
+    }
+
+    /// Whether the user asks that the cluster becomes the owner of the backup.
+    pub fn claims_ownership(&self) -> bool {
+        match self.mode {
+            BackupMode::Disabled => false,
+            BackupMode::AsyncUpload => true,
+            BackupMode::Recovery => {
+                self.target_time.is_none()
+                    && (self.takeover || self.on_recovered == OnRecovered::AsyncUpload)
+            }
+        }
     }
 
     /// The part that servers of format 3 know; `None` for another store than Tablestore.

@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::caller::Caller;
 use crate::error::{ErrorKind, FsError};
-use crate::features::SETTINGS_IN_BACKUP;
+use crate::features::{BACKUP_SETTINGS, SETTINGS_IN_BACKUP};
 use crate::principal::check_name;
 
 pub use backup::{BackupMode, BackupSettings};
@@ -262,6 +262,13 @@ impl Settings {
         if !format.has(SETTINGS_IN_BACKUP) {
             // Nothing is held back, as no backup of this format has settings.
             self.inherit.clear();
+        }
+        if !format.has(BACKUP_SETTINGS)
+            && let Some(mut backup) = self.backup.clone()
+        {
+            // This format keeps no history anyway.
+            backup.retention_hours.take_if(|hours| hours.period().is_none());
+            self.set_backup(Some(backup));
         }
         let mut reset = Vec::new();
         let backup = self.backup.as_ref().filter(|backup| !backup.restores_to_a_time());

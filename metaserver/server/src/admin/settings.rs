@@ -1,13 +1,20 @@
 //! Reads and replaces the replicated settings.
 
+use std::time::Duration;
+
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use metafs_admin_api::{Done, ErrorCode};
+use metafs_format::Form as _;
 use metafs_namespace::{Op, Settings};
+use tokio::time::{Instant, timeout_at};
 
 use super::{AdminError, AdminState, parse};
-use crate::backup::check_target_time;
+use crate::backup::{check_target_time, prepare_opening};
+
+/// How long the answer waits for a resumed restore. It is below the timeout of `metactl`.
+const RESTORE_WAIT: Duration = Duration::from_secs(3);
 
 /// `GET /v1/settings`: the settings that this server has applied.
 pub async fn get(State(admin): State<AdminState>) -> Result<Json<Settings>, AdminError> {
@@ -28,11 +35,26 @@ pub async fn put(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Do
     let settings: Settings = parse(&body)?;
     check(&settings)?;
     let node = admin.node()?;
+    let conflict = |message| AdminError::new(ErrorCode::Conflict, message);
+    let (deadline, mut resumption) = (Instant::now() + RESTORE_WAIT, None);
     if let Some(present) = node.settings()
         && matches!(node.view(|view| view.restore_state()), Ok(Ok(Some(_))))
     {
-        check_target_time(&present, &settings)
-            .map_err(|message| AdminError::new(ErrorCode::Conflict, message))?;
+        check_target_time(&present, &settings).map_err(conflict)?;
+        // A new leader must know how the restore has ended.
+        node.read().await?;
+        let prepared = prepare_opening(&admin.server, node, &settings).await;
+        resumption = prepared.map_err(|error| conflict(error.to_string()))?;
     }
-    admin.propose(Op::SetSettings(Box::new(settings))).await
+    let set = Op::SetSettings(Box::new(settings));
+    let Some(resumption) = resumption else { return admin.propose(set).await };
+    // Settings that are refused must fence nobody.
+    node.format().require(set.needs()).map_err(|error| conflict(error.to_string()))?;
+    let Json(_) = admin.propose(resumption).await?;
+    let done = admin.propose(set).await?;
+    let mut applied = node.applied();
+    while matches!(node.view(|view| view.restore_state()), Ok(Ok(Some(now))) if now.is_resumed())
+        && matches!(timeout_at(deadline, applied.changed()).await, Ok(Ok(())))
+    {}
+    Ok(done)
 }

@@ -119,7 +119,8 @@ pub async fn stored_backup(
     let Some(backup) = settings.backup() else { return Ok(Json(None)) };
     let credentials = admin.server.config().tablestore_credentials.clone();
     let found = crate::backup::find_stored(&backup, credentials).await;
-    found.map(Json).map_err(|error| unavailable(error.to_string()))
+    let found = found.map_err(|error| unavailable(error.to_string()))?;
+    Ok(Json(found.map(|found| StoredBackup { backup: found.summary, index: found.index })))
 }
 
 fn conflict(message: impl Into<String>) -> AdminError {

@@ -6,6 +6,7 @@
 
 mod existing_backup;
 mod metrics;
+mod opening;
 mod replica;
 mod restore;
 mod settings_differences;
@@ -19,11 +20,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_admin_api::StoredBackup;
 use metafs_backup::status::{RestoreStatus, UploadStatus};
 use metafs_backup::{
-    Cluster, Outage, Random, RestoreConfig, Retrier, StoreError, StoreErrorKind, UploadConfig,
-    UploadOutcome, inspect, release, run_restore, run_upload,
+    Backup, Cluster, Outage, Plan, Random, RestoreConfig, Retrier, StoreError, StoreErrorKind,
+    UploadConfig, UploadOutcome, inspect, release, run_restore, run_upload,
 };
 use metafs_backup_stores::{AnyStore, Stores};
 use metafs_consensus::RaftRole;
@@ -41,6 +41,7 @@ use restore::ReplicaSink;
 use task::{Situation, Task, next_task};
 
 pub use metrics::BackupMetrics;
+pub use opening::prepare_opening;
 pub use status::backup_status;
 pub use target_time::check_target_time;
 
@@ -191,16 +192,32 @@ fn announce(task: &Task, live: &LiveStatus, error: Option<&StoreError>) {
 pub async fn find_stored(
     backup: &BackupSettings,
     credentials: Option<PathBuf>,
-) -> anyhow::Result<Option<StoredBackup>> {
+) -> anyhow::Result<Option<Backup>> {
+    find_within(FIND_TIMEOUT, backup, credentials).await
+}
+
+/// Like [`find_stored`], but a store that is only slow gets up to `timeout`.
+async fn find_within(
+    timeout: Duration,
+    backup: &BackupSettings,
+    credentials: Option<PathBuf>,
+) -> anyhow::Result<Option<Backup>> {
     let store = store(backup, credentials)?;
-    let (publish, outage) = tokio::sync::watch::channel(None);
+    let (publish, mut outage) = tokio::sync::watch::channel(None);
     let retrier = Retrier::new(Random::default(), move |now| drop(publish.send_replace(now)));
-    let Ok(contents) = tokio::time::timeout(FIND_TIMEOUT, inspect(&*store, &retrier)).await else {
+    let fails = async {
+        tokio::time::sleep(FIND_TIMEOUT).await;
+        outage.wait_for(Option::is_some).await.ok();
+    };
+    let contents = tokio::select! {
+        contents = inspect(&*store, &retrier) => Some(contents),
+        _ = tokio::time::timeout(timeout, fails) => None,
+    };
+    let Some(contents) = contents else {
         let reason = outage.borrow().clone().map(|outage| outage.message);
         anyhow::bail!(reason.unwrap_or_else(|| "the store of the backup does not answer".into()));
     };
-    let found = contents?.and_then(|contents| contents.backup);
-    Ok(found.map(|found| StoredBackup { backup: found.summary, index: found.index }))
+    Ok(contents?.and_then(|contents| contents.backup))
 }
 
 async fn run_task(
@@ -253,6 +270,7 @@ async fn run_task(
                 restored_from: restore::restored_backup(&replica.node),
                 retention: Duration::from_secs(hours * 3600),
                 restored_to: restore::restored_target(&replica.node),
+                copy_of: restore::restored_plan(&replica.node).filter(Plan::is_copy),
                 history: backup.retention(),
                 verify_interval: backup.verify_interval(),
                 verify_requested: live.verify_requested.clone(),
@@ -271,6 +289,11 @@ async fn run_task(
         Task::Restore(backup) => {
             let config = RestoreConfig {
                 takeover: backup.takeover,
+                only_reads: !backup.claims_ownership(),
+                inherits_name: replica
+                    .node
+                    .settings()
+                    .is_some_and(|settings| settings.inherits("nameservice")),
                 // With mode AsyncUpload, the target time was applied before.
                 target_time: backup.target_time.clone().filter(|_| backup.restores_to_a_time()),
                 ..RestoreConfig::new(cluster)

@@ -1,6 +1,6 @@
 //! Implements [`Source`], through which an upload reads the leader's replica.
 
-use std::ops::{Bound, ControlFlow};
+use std::ops::{Bound, ControlFlow, Range};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -53,6 +53,12 @@ impl Source for LeaderReplica {
 
     fn format(&self) -> Format {
         self.node.format()
+    }
+
+    fn doubtful_times(&self) -> Option<Range<i64>> {
+        let (jumps, time_ms) = self.node.view(|view| (view.time_jumps(), view.time_ms())).ok()?;
+        let clock = self.server.clock();
+        jumps.ok()?.contradicted(clock.wall_ms(), clock.time(time_ms))
     }
 
     fn upload_progress(&self) -> UploadProgress {

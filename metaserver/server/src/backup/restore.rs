@@ -68,7 +68,7 @@ pub(super) fn restored_target(node: &Replica) -> Option<Target> {
     restored_plan(node)?.target
 }
 
-fn restored_plan(node: &Replica) -> Option<Plan> {
+pub(super) fn restored_plan(node: &Replica) -> Option<Plan> {
     let read = node.view(|view| view.restore_state()).and_then(|read| read).map_err(unreadable);
     match read.and_then(|restore| restore.as_ref().map_or(Ok(None), Checkpoint::decode)) {
         Ok(checkpoint) => checkpoint.map(|checkpoint| checkpoint.plan),

@@ -132,7 +132,8 @@ fn recovery_status(
             .filter(|plan| target.is_none() && plan.reported_index >= plan.index)
             .map(|plan| plan.reported_index - plan.index),
         started_ms: replicated.map(|restore| restore.started_ms),
-        finished_ms: replicated.and_then(|restore| restore.ended_ms),
+        finished_ms: replicated
+            .and_then(|restore| restore.ended_ms.filter(|_| !restore.is_resumed())),
         target_time_ms: target.filter(|target| !target.is_repeated).map(|target| target.time_ms),
         target_applied_before: target.is_some_and(|target| target.is_repeated),
         blocks: blocks.filter(|_| state == RecoveryState::Finished),

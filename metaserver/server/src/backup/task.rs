@@ -54,7 +54,10 @@ pub(super) fn next_task(situation: &Situation<'_>) -> Task {
             _ => Task::Upload(backup),
         },
         BackupMode::Recovery => match restore.map(|restore| &restore.phase) {
-            None | Some(RestorePhase::Loading) => Task::Restore(backup),
+            None | Some(RestorePhase::Loading) => {
+                let takeover = backup.takeover || restore.is_some_and(RestoreState::is_resumed);
+                Task::Restore(BackupSettings { takeover, ..backup })
+            }
             Some(RestorePhase::Finished | RestorePhase::Failed { .. }) => Task::None,
         },
     }

@@ -1,0 +1,66 @@
+//! What the metadata row remembers so that an omitted setting or a wrong clock does no harm.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use metafs_format::{Feature, Format, form};
+use serde::{Deserialize, Serialize};
+
+use super::chain::Cluster;
+use super::history::millis;
+
+/// [`Safeguards`].
+pub const SAFEGUARDS: Feature = Feature { format: Format::V5, name: "The safeguards of a backup" };
+
+/// How long a replaced backup is kept if the settings do not say it.
+pub const DEFAULT_REPLACED_RETENTION: Duration = Duration::from_secs(24 * 3600);
+
+/// Above this number the oldest [`DoubtfulTimes`] are dropped: each heartbeat writes the list.
+const MAX_DOUBTFUL: usize = 32;
+
+/// The times after `from_ms` up to `to_ms`, in which the time of a cluster was ahead.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DoubtfulTimes {
+    pub cluster_id: String,
+    pub from_ms: i64,
+    pub to_ms: i64,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Safeguards {
+    /// The replaced backups are kept at least this long, ms.
+    pub replaced_keep_ms: u64,
+    /// The oldest first.
+    pub doubtful: Vec<DoubtfulTimes>,
+}
+
+form!(Safeguards);
+
+impl Safeguards {
+    /// Records the retention of replaced backups. The default shortens none that has begun, as it
+    /// is also what settings without the field have.
+    pub fn set_replaced_retention(&mut self, retention: Duration, has_replaced: bool) {
+        if retention != DEFAULT_REPLACED_RETENTION || !has_replaced {
+            self.replaced_keep_ms = millis(retention);
+        }
+    }
+
+    pub fn add_doubtful(&mut self, cluster: &Cluster, Range { start, end }: Range<i64>) {
+        match self.doubtful.last_mut() {
+            Some(last) if last.cluster_id == cluster.id && start <= last.to_ms => {
+                (last.from_ms, last.to_ms) = (last.from_ms.min(start), last.to_ms.max(end));
+            }
+            _ => {
+                let cluster_id = cluster.id.clone();
+                self.doubtful.push(DoubtfulTimes { cluster_id, from_ms: start, to_ms: end });
+                self.doubtful.drain(..self.doubtful.len().saturating_sub(MAX_DOUBTFUL));
+            }
+        }
+    }
+
+    /// If a time of the cluster is doubtful: the last time before it that is not.
+    pub fn doubtful_since(&self, cluster: &Cluster, time_ms: i64) -> Option<i64> {
+        let mut own = self.doubtful.iter().filter(|times| times.cluster_id == cluster.id);
+        Some(own.find(|times| times.from_ms < time_ms && time_ms <= times.to_ms)?.from_ms)
+    }
+}

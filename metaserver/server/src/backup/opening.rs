@@ -1,0 +1,127 @@
+//! Prepares the step with which a cluster takes over the backup that it has only read so far.
+//!
+//! The owner may have uploaded more since. So the restore resumes: it fences the owner and loads
+//! the rest, and only then do clients write. That state is replicated, and outlasts the leader.
+
+use std::time::Duration;
+
+use metafs_backup::{Backup, Plan};
+use metafs_namespace::backup::RestorePhase;
+use metafs_namespace::command::{RestoreAction, RestoreStep};
+use metafs_namespace::features::RESUMED_RESTORE;
+use metafs_namespace::settings::{BackupMode, BackupSettings};
+use metafs_namespace::{Format, Op, Settings};
+
+use super::find_within;
+use super::restore::Checkpoint;
+use crate::replica::Replica;
+use crate::state::ServerState;
+
+/// How long a slow store may take to say what it has.
+const STORE_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Returns the operation that must precede the settings `next`, if any.
+///
+/// # Errors
+/// Why the settings are refused. Nothing has changed then, and no cluster is fenced.
+pub async fn prepare_opening(
+    server: &ServerState,
+    node: &Replica,
+    next: &Settings,
+) -> anyhow::Result<Option<Op>> {
+    let is_current = node.settings().is_some_and(|present| present.generation <= next.generation);
+    let wanted = next.backup().filter(|backup| is_current && backup.claims_ownership());
+    let (mode, restore) = node.view(|view| (view.tablestore_mode(), view.restore_state()))?;
+    let finished = restore?.filter(|restore| restore.phase == RestorePhase::Finished);
+    let (Some(wanted), BackupMode::Recovery, Some(restore)) = (wanted, mode?, finished) else {
+        return Ok(None);
+    };
+    let plan = Checkpoint::decode(&restore)?.map(|checkpoint| checkpoint.plan);
+    let Some(plan) = plan.filter(Plan::is_copy) else { return Ok(None) };
+    let credentials = server.config().tablestore_credentials.clone();
+    let stored = find_within(STORE_TIMEOUT, &wanted, credentials).await;
+    let resumes = stored
+        .map_err(|error| format!("the backup cannot be read: {error}"))
+        .and_then(|stored| must_resume(&plan, stored.as_ref(), &wanted, node.format()))
+        .map_err(|reason| {
+            anyhow::anyhow!(
+                "The restored cluster stays read-only, because {reason}. To make it writable as it \
+                 is and without a backup, set the mode to Disabled"
+            )
+        })?;
+    let action = RestoreAction::Begin { afresh: false };
+    let step = RestoreStep { number: restore.next_step, cursor: restore.cursor, action };
+    Ok(resumes.then_some(Op::Restore(step)))
+}
+
+/// Decides whether the restore of `plan` resumes. An error is the reason for a refusal.
+fn must_resume(
+    plan: &Plan,
+    stored: Option<&Backup>,
+    wanted: &BackupSettings,
+    format: Format,
+) -> Result<bool, String> {
+    let Some(stored) = stored else { return Ok(false) };
+    let (id, name) = (&stored.summary.cluster_id, &stored.summary.cluster_name);
+    if plan.is_of(id) && stored.index >= plan.index && format.has(RESUMED_RESTORE) {
+        Ok(true)
+    } else if plan.includes(stored) || wanted.replace_backup_of.as_ref() == Some(id) {
+        Ok(false)
+    } else {
+        Err(format!(
+            "the backup now has changes of {name} ({id}) that this cluster lacks. To get them, \
+             restore the backup into a new cluster"
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use metafs_backup::Totals;
+    use metafs_namespace::settings::Location;
+
+    use super::*;
+
+    #[test]
+    fn newer_changes_are_loaded_or_prevent_the_opening() {
+        let plan = Plan {
+            base_id: 1,
+            cluster: "demo (a)".into(),
+            epoch: 0,
+            index: 10,
+            time_ms: 0,
+            reported_index: 0,
+            reported_ms: 0,
+            totals: Totals { checksum: 7, ..Totals::default() },
+            rows: 0,
+            changes: 0,
+            target: None,
+        };
+        let location = Location::S3(Default::default());
+        let wanted = BackupSettings {
+            replace_backup_of: Some("given up".into()),
+            ..BackupSettings::new(BackupMode::AsyncUpload, location, "p".into())
+        };
+        assert_eq!(must_resume(&plan, None, &wanted, Format::V5), Ok(false));
+        for (case, id, index, checksum, format, expected) in [
+            ("changed", "a", 11, 8, Format::V5, Some(true)),
+            ("may change until it is fenced", "a", 10, 7, Format::V5, Some(true)),
+            ("the store was set back", "a", 9, 6, Format::V5, Some(false)),
+            ("replaced", "b", 10, 7, Format::V5, None),
+            ("replaced, and given up", "given up", 1, 1, Format::V5, Some(false)),
+            ("changed, and cannot resume", "a", 11, 8, Format::V4, None),
+            ("idle", "a", 11, 7, Format::V4, Some(false)),
+        ] {
+            let summary = metafs_admin_api::Backup {
+                cluster_id: id.into(),
+                cluster_name: "demo".into(),
+                directories: 1,
+                files: 0,
+                bytes: 0,
+                last_write_ms: 0,
+            };
+            let stored = Backup { summary, stored: 0, index, checksum };
+            assert_eq!(must_resume(&plan, Some(&stored), &wanted, format).ok(), expected, "{case}");
+        }
+    }
+}
