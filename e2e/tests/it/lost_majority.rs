@@ -52,6 +52,27 @@ async fn the_request_works_once_and_only_without_a_quorum() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restarted_survivor_whose_log_has_all_changes_continues_the_backup() {
+    with_cluster(Options::stable_leader(), TIMEOUT * 4, async |cluster| {
+        let _emulator = back_up_files(cluster).await?;
+        write_files(&mut cluster.client(), "/last", 1).await?;
+        cluster.wait_for_backup(TIMEOUT).await?;
+        cluster.wait_until_converged().await?;
+        let survivor = cluster.follower().await?;
+        cluster.kill_all().await?;
+        cluster.server_mut(survivor).start()?;
+        cluster.server_mut(survivor).wait_for_admin_api(TIMEOUT).await?;
+        cluster.continue_from(survivor).await?;
+        write_files(&mut cluster.client(), "/new", 1).await?;
+        cluster.wait_for_backup(TIMEOUT).await?;
+        let stored = cluster.server(survivor).admin().stored_backup().await?;
+        ensure!(stored.is_some_and(|stored| stored.backup.files == 7));
+        Ok(())
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_that_is_newer_than_the_survivor_is_kept() {
     with_cluster(Options::default(), TIMEOUT * 4, async |cluster| {
         let _emulator = back_up_files(cluster).await?;

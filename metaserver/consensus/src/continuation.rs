@@ -70,12 +70,13 @@ pub fn inspect(log: &Segments, state: &dyn StateMachine) -> (Option<LogId>, Memb
     (last, members)
 }
 
-/// Applies the readable entries, up to the first one that fails. Blocks.
+/// Applies the readable entries up to the index `last`, or to the first one that fails. Blocks.
 ///
 /// It includes those that are not known to be committed: a lost leader may have acknowledged them.
-pub fn apply_readable(log: &Segments, state: &dyn StateMachine) -> io::Result<()> {
+pub fn apply_readable(log: &Segments, state: &dyn StateMachine, last: u64) -> io::Result<()> {
+    let entries = readable(log, state.last_applied()).flatten();
     // One at a time, because a batch fails as a whole.
-    readable(log, state.last_applied()).flatten().try_for_each(|entry| apply(state, entry))
+    entries.take_while(|entry| entry.log_id.index <= last).try_for_each(|entry| apply(state, entry))
 }
 
 fn apply(state: &dyn StateMachine, entry: Entry) -> io::Result<()> {

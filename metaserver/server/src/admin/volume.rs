@@ -12,9 +12,11 @@ use metafs_admin_api::{
     Continuation, ContinueRequest, Done, ErrorCode, HaltRequest, NodeId, Role, SetAsideRequest,
     Status, StoredBackup,
 };
+use metafs_backup::Backup;
 use metafs_consensus::identity::Identity;
 use metafs_consensus::{continuation, set_aside as files};
 use tokio::sync::MutexGuard;
+use tokio::time::timeout;
 
 use super::members::peer;
 use super::{AdminError, AdminState, parse, status};
@@ -24,6 +26,8 @@ use crate::state::now_ms;
 
 /// How long one request waits for the verification of the survivor.
 const VERIFICATION_WAIT: Duration = Duration::from_secs(1);
+/// How long it waits for the store of the backup.
+const BACKUP_WAIT: Duration = Duration::from_secs(2);
 
 /// `POST /v1/set-aside`.
 pub async fn set_aside(
@@ -53,10 +57,19 @@ pub async fn continue_from(
         let remains = remains(&admin)?;
         former_members(&admin, &own).await?;
         verify_survivor(&admin).await?;
+        // Without an answer of the store, only the applied entries count as committed.
+        let backup =
+            timeout(BACKUP_WAIT, find_backup(&admin)).await.ok().and_then(Result::ok).flatten();
         let status = own.clone();
         on_volume(&admin, move |dir| {
             let draft = files::draft(dir)?;
-            remains.continue_at(&draft, &status, peer(status.own.clone()), now_ms())?;
+            remains.continue_at(
+                &draft,
+                &status,
+                peer(status.own.clone()),
+                backup.as_ref(),
+                now_ms(),
+            )?;
             let mut addresses = continuation::former_addresses(dir);
             addresses.extend(status.members.values().map(|known| known.member.admin.clone()));
             Ok(continuation::record_former_addresses(&draft, &addresses)?)
@@ -114,13 +127,17 @@ pub async fn halt(State(admin): State<AdminState>, body: Bytes) -> Result<Json<D
 pub async fn stored_backup(
     State(admin): State<AdminState>,
 ) -> Result<Json<Option<StoredBackup>>, AdminError> {
-    let settings = remains(&admin)?.store.settings();
+    let found = find_backup(&admin).await?;
+    Ok(Json(found.map(|found| StoredBackup { backup: found.summary, index: found.index })))
+}
+
+async fn find_backup(admin: &AdminState) -> Result<Option<Backup>, AdminError> {
+    let settings = remains(admin)?.store.settings();
     let settings = settings.ok_or_else(|| conflict("this server does not have the settings"))?;
-    let Some(backup) = settings.backup() else { return Ok(Json(None)) };
+    let Some(backup) = settings.backup() else { return Ok(None) };
     let credentials = admin.server.config().tablestore_credentials.clone();
     let found = crate::backup::find_stored(&backup, credentials).await;
-    let found = found.map_err(|error| unavailable(error.to_string()))?;
-    Ok(Json(found.map(|found| StoredBackup { backup: found.summary, index: found.index })))
+    found.map_err(|error| unavailable(error.to_string()))
 }
 
 fn conflict(message: impl Into<String>) -> AdminError {

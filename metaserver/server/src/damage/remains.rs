@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
 use metafs_admin_api::{Continuation, Status};
+use metafs_backup::Backup;
 use metafs_consensus::log::segments::Segments;
 use metafs_consensus::{Peer, StateMachine as _, Volume, continuation};
 use metafs_namespace::block_ids::Counters;
@@ -25,6 +26,13 @@ fn numbers_to_skip(last_stamp: u64, time_ms: i64) -> u64 {
     time_ms.unsigned_abs().saturating_mul(NUMBERS_PER_MS).saturating_sub(last_stamp)
 }
 
+/// Whether the store has the rows of the backup. The index does not tell: a later leader may have
+/// replaced entries that this server never saw committed, or have added some that change no row.
+fn equals(store: &Store, backup: &Backup) -> bool {
+    let totals = store.read(|rows| View::new(rows)?.backup_totals(0));
+    totals.is_ok_and(|totals| totals.checksum == backup.checksum)
+}
+
 /// The rows and the log of a server, whether its Raft runs or not.
 #[derive(Clone)]
 pub struct Remains {
@@ -39,15 +47,24 @@ impl Remains {
         dir: &Path,
         status: &Status,
         own: Peer,
+        backup: Option<&Backup>,
         time_ms: i64,
     ) -> anyhow::Result<()> {
         let former = status.cluster_id.as_deref().context("the volume belongs to no cluster")?;
         let volume = Volume::open(dir)?;
-        let id = Continuation::new(former, status.node_id, status.applied_index, time_ms);
-        volume.identity.join(&id.to_string())?;
         self.store.copy_to(&volume.identity)?;
         let store = Store::open(volume.clone(), CACHES)?;
-        let applied = continuation::apply_readable(&self.log, &store);
+        let (mut committed, mut applied) = (status.applied_index, Ok(()));
+        if let Some(backup) = backup.filter(|backup| backup.summary.cluster_id == former) {
+            applied = continuation::apply_readable(&self.log, &store, backup.index);
+            if equals(&store, backup) {
+                committed = committed.max(backup.index);
+            }
+        }
+        let applied =
+            applied.and_then(|()| continuation::apply_readable(&self.log, &store, u64::MAX));
+        let id = Continuation::new(former, status.node_id, committed, time_ms);
+        volume.identity.join(&id.to_string())?;
         let reached = store.last_applied().map_or(0, |id| id.index);
         // Entries are given up only for damage that the administrator has seen in the status.
         if status.integrity.damage.is_none() || store.damage().is_none() {

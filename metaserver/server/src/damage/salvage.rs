@@ -28,7 +28,7 @@ pub async fn start(
     let Some(remains) = halted.remains.as_ref().filter(|_| is_alone) else { return Ok(None) };
     let dir = Identity::snapshots_dir(&server.config().data_dir).join("salvage");
     let own = admin::peer(status.own.clone());
-    remains.continue_at(&dir, &status, own.clone(), now_ms())?;
+    remains.continue_at(&dir, &status, own.clone(), None, now_ms())?;
     // A node needs a port, but this one has no peers.
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let (timings, limits) = (Timings::default(), LogLimits::default());
