@@ -40,3 +40,4 @@ mod tokens;
 mod trash;
 mod volumes;
 mod web_port;
+mod wishes;

@@ -23,3 +23,4 @@ mod subtree;
 mod tokens;
 mod tree;
 mod undelete;
+mod wishes;

@@ -1,0 +1,148 @@
+//! Tests that a wrong clock releases no kept tree, and what a restore does before clients write.
+
+use metafs_namespace::admission::Admission;
+use metafs_namespace::backup::{READ_ONLY, RestorePhase, read_restored_settings};
+use metafs_namespace::command::RestoreAction;
+use metafs_namespace::settings::TablestoreMode::{AsyncUpload, Disabled, Recovery};
+use metafs_namespace::settings::{BackupMode, Hours, OnRecovered, UndeleteSettings};
+use metafs_namespace::{Format, Mutation, Op, Settings};
+
+use crate::fs::{Fs, mkdirs};
+use crate::restore::{self, backup, phase, step};
+
+const HOUR_MS: i64 = 3_600_000;
+
+fn in_mode(mode: BackupMode) -> Settings {
+    restore::settings(1, mode, OnRecovered::StayReadOnly)
+}
+
+fn inheriting(settings: Settings, stated: &[&str]) -> Settings {
+    let names = Settings::backed_up_names().filter(|name| !stated.contains(name));
+    Settings { inherit: names.map(Into::into).collect(), ..settings }
+}
+
+/// A cluster with settings of its own and a tree that is kept for three hours.
+fn source(format: Format) -> Fs {
+    let mut settings = Settings {
+        supergroup: "admins".into(),
+        trash_interval_minutes: 60,
+        min_block_size: Some(1 << 20),
+        observers: ["old-2".into()].into(),
+        undelete: Some(UndeleteSettings { retention_hours: Hours::whole(3) }),
+        ..in_mode(Disabled)
+    };
+    settings.tablestore.as_mut().unwrap().takeover = true;
+    let mut fs = Fs::formed(Some(format), settings);
+    fs.must(mkdirs("/deleted"));
+    fs.must(Mutation::Delete { path: "/deleted".into(), recursive: true });
+    fs
+}
+
+fn load(fs: &mut Fs, source: &Fs) {
+    let (rows, totals) = backup(source);
+    step(fs, 0, RestoreAction::Begin { afresh: true }).unwrap();
+    step(fs, 1, RestoreAction::Fresh(rows)).unwrap();
+    step(fs, 2, RestoreAction::Complete(totals)).unwrap();
+    assert_eq!(phase(fs), RestorePhase::Finished);
+}
+
+fn set(fs: &mut Fs, settings: Settings) {
+    fs.apply(Op::SetSettings(Box::new(settings))).unwrap();
+}
+
+fn settings(fs: &Fs) -> Settings {
+    Settings::clone(&fs.view().settings().unwrap())
+}
+
+fn is_kept_after(fs: &mut Fs, hours: i64) -> bool {
+    fs.now += hours * HOUR_MS;
+    let is_due = fs.view().next_kept_expiry_ms().unwrap().unwrap() <= fs.now;
+    fs.apply(Op::ExpireKept).unwrap();
+    assert_eq!(fs.view().kept_totals().unwrap().deletions == 0, is_due);
+    !is_due
+}
+
+#[test]
+fn kept_trees_age_by_running_time() {
+    let mut fs = source(Format::V5);
+    assert!(is_kept_after(&mut fs, 1));
+    fs.now += 96 * HOUR_MS;
+    for _ in 0..2 {
+        fs.apply(Op::RecordTime { jumped_from_ms: Some(0) }).unwrap();
+    }
+    assert!(is_kept_after(&mut fs, 1));
+    assert!(!is_kept_after(&mut fs, 1));
+}
+
+#[test]
+fn kept_trees_do_not_age_between_their_backup_and_its_restore() {
+    let mut fs = Fs::formed(Some(Format::V5), in_mode(Recovery));
+    fs.now += 96 * HOUR_MS;
+    load(&mut fs, &source(Format::V5));
+    set(&mut fs, in_mode(Disabled));
+    assert!(is_kept_after(&mut fs, 2));
+    assert!(!is_kept_after(&mut fs, 1));
+}
+
+#[test]
+fn a_restore_inherits_what_is_not_stated_but_no_request_and_no_member() {
+    let mut source = source(Format::V4);
+    source.apply(Op::RaiseFormat(Format::V5)).unwrap();
+    for mode in [Recovery, AsyncUpload] {
+        // The trash is stated with its default, and the block size contradicts the minimum.
+        let stated = Settings { default_block_size: 512, ..in_mode(mode) };
+        let sent = inheriting(stated.clone(), &["trashIntervalMinutes", "defaultBlockSize"]);
+        let mut fs = Fs::formed(Some(Format::V5), sent.clone());
+        if mode == AsyncUpload {
+            fs.apply(Op::Admit(Admission::Restoring)).unwrap();
+        }
+        load(&mut fs, &source);
+        let Settings { supergroup, undelete, .. } = source.settings.clone();
+        let expected = Settings { supergroup, undelete, ..stated };
+        assert_eq!(settings(&fs), expected);
+        set(&mut fs, sent);
+        assert_eq!(settings(&fs), expected, "the same manifest again");
+        let restored = read_restored_settings(&fs.rows).unwrap().unwrap();
+        assert_eq!((restored.trash_interval_minutes, restored.backup()), (60, None));
+    }
+}
+
+#[test]
+fn a_backup_without_settings_changes_none() {
+    let mut fs = Fs::formed(Some(Format::V5), in_mode(Disabled));
+    set(&mut fs, inheriting(in_mode(Recovery), &[]));
+    load(&mut fs, &source(Format::V4));
+    assert_eq!(settings(&fs), in_mode(Recovery));
+    assert_eq!(read_restored_settings(&fs.rows).unwrap(), None);
+}
+
+#[test]
+fn an_import_leaves_the_own_settings_in_the_backup() {
+    let mut importing = Fs::formed(Some(Format::V5), in_mode(Disabled));
+    importing.import(&source(Format::V5));
+    let mut fs = Fs::formed(Some(Format::V5), in_mode(Recovery));
+    load(&mut fs, &importing);
+    assert_eq!(read_restored_settings(&fs.rows).unwrap(), Some(Settings::default()));
+}
+
+#[test]
+fn a_resumed_restore_takes_no_write_before_it_has_the_later_changes() {
+    let resume = || RestoreAction::Begin { afresh: false };
+    let mut source = source(Format::V4);
+    let mut fs = Fs::formed(Some(Format::V4), in_mode(Recovery));
+    load(&mut fs, &source);
+    assert!(step(&mut fs, 3, resume()).is_err());
+    fs.apply(Op::RaiseFormat(Format::V5)).unwrap();
+    step(&mut fs, 3, resume()).unwrap();
+    set(&mut fs, in_mode(AsyncUpload));
+    assert_eq!(fs.mutate(mkdirs("/early")).unwrap_err().message, READ_ONLY);
+
+    source.must(mkdirs("/later"));
+    let (rows, totals) = backup(&source);
+    let changes = rows.into_iter().map(|(key, row)| (key, Some(row))).collect();
+    step(&mut fs, 4, RestoreAction::Changed(changes)).unwrap();
+    step(&mut fs, 5, RestoreAction::Complete(totals)).unwrap();
+    assert!(fs.status("/later").is_some());
+    fs.must(mkdirs("/own"));
+    assert!(step(&mut fs, 6, resume()).is_err(), "a writable cluster never resumes");
+}
