@@ -1,6 +1,6 @@
 //! The spans of the cluster time for which only a wall clock vouches.
 //!
-//! After all servers were down, nobody knows whether the first leader's clock is right. So such a
+//! After all servers were down, the clock of the first leader may be wrong. So such a
 //! span does not count when kept trees and the trash age: they age by *running time*.
 
 use std::ops::Range;

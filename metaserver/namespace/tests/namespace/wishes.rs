@@ -7,7 +7,7 @@ use metafs_namespace::settings::TablestoreMode::{AsyncUpload, Disabled, Recovery
 use metafs_namespace::settings::{BackupMode, Hours, OnRecovered, UndeleteSettings};
 use metafs_namespace::{Format, Mutation, Op, Settings};
 
-use crate::fs::{Fs, mkdirs};
+use crate::fs::{Fs, mkdirs, options};
 use crate::restore::{self, backup, phase, step};
 
 const HOUR_MS: i64 = 3_600_000;
@@ -82,6 +82,17 @@ fn kept_trees_do_not_age_between_their_backup_and_its_restore() {
     set(&mut fs, in_mode(Disabled));
     assert!(is_kept_after(&mut fs, 2));
     assert!(!is_kept_after(&mut fs, 1));
+}
+
+#[test]
+fn settings_that_omit_a_long_lease_limit_close_no_file_at_once() {
+    let mut fs =
+        Fs::with_settings(Settings { lease_hard_limit_seconds: 86_400, ..Settings::default() });
+    fs.must(Mutation::Create { path: "/f".into(), options: options(), holder: "c".into() });
+    fs.now += HOUR_MS;
+    set(&mut fs, Settings::default());
+    assert!(!fs.view().leases_expired(fs.now + 1000).unwrap());
+    assert!(fs.view().leases_expired(fs.now + HOUR_MS).unwrap());
 }
 
 #[test]

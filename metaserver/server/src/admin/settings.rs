@@ -48,7 +48,7 @@ pub async fn put(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Do
     }
     let set = Op::SetSettings(Box::new(settings));
     let Some(resumption) = resumption else { return admin.propose(set).await };
-    // Settings that are refused must fence nobody.
+    // Settings that are refused must fence no cluster.
     node.format().require(set.needs()).map_err(|error| conflict(error.to_string()))?;
     let Json(_) = admin.propose(resumption).await?;
     let done = admin.propose(set).await?;

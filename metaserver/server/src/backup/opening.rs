@@ -54,7 +54,7 @@ pub async fn prepare_opening(
     Ok(resumes.then_some(Op::Restore(step)))
 }
 
-/// Decides whether the restore of `plan` resumes. An error is the reason for a refusal.
+/// Decides whether the restore of `plan` resumes. An error says why the settings are refused.
 fn must_resume(
     plan: &Plan,
     stored: Option<&Backup>,
