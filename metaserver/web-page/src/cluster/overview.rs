@@ -72,6 +72,11 @@ async fn gather(
     }
     members.sort_by(|a, b| a.name.cmp(&b.name));
     let samples = Vec::from_iter(samples.into_iter().flatten().chain([activity.samples()]));
+    let mut backup = best.backup.clone();
+    if let Some(restore) = backup.as_mut().and_then(|backup| backup.recovery.as_mut()) {
+        // They can name the groups of all users, which only administrators may see.
+        restore.settings_differences = None;
+    }
     Ok(json!({
         "name": host.settings().ok().map(|settings| settings.nameservice.clone()),
         "server": own.own.name,
@@ -83,7 +88,7 @@ async fn gather(
         "bytes": best.namespace.bytes,
         "openFiles": best.namespace.open_files,
         "storage": facts.storage().unwrap_or_default(),
-        "backup": best.backup,
+        "backup": backup,
         "undelete": best.undelete,
         "activity": activity::points(&samples),
     }))
