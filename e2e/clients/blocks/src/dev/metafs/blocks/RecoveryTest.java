@@ -1,11 +1,18 @@
 package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Client.BLOCK;
+import static dev.metafs.blocks.Conditions.eventually;
 import static org.junit.Assert.assertFalse;
+import static org.junit.Assert.assertTrue;
 
 import dev.metafs.rpc.Tools;
+import java.net.InetSocketAddress;
 import java.util.Arrays;
+import java.util.EnumSet;
+import org.apache.hadoop.fs.CreateFlag;
+import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.hdfs.DFSClient;
 import org.apache.hadoop.hdfs.tools.DebugAdmin;
 import org.junit.Test;
 
@@ -33,6 +40,35 @@ public class RecoveryTest extends ClusterTest {
     recoverLease().mentions("recoverLease SUCCEEDED");
     awaitIntact("/log", flushed);
     awaitIntact("/log", Client.concat(flushed, client.append("/log", 100)));
+  }
+
+  @Test
+  public void filesWhoseOpenBlocksAreLostCanBeClosedAfterARestart() throws Exception {
+    addNodes(1);
+    byte[] kept = client.write("/log", 1, BLOCK);
+    EmbeddedNode lost = addNodes(1).get(0);
+    InetSocketAddress[] favoured = {new InetSocketAddress("localhost", lost.port)};
+    FSDataOutputStream out =
+        client.fs.append(new Path("/log"), EnumSet.of(CreateFlag.APPEND), 4096, null, favoured);
+    out.write(kept, 0, 1000);
+    out.hflush();
+    client.create("/empty", 1);
+    DFSClient writer = client.fs.getClient();
+    String[] names = {lost.address()};
+    writer.getNamenode().addBlock("/empty", writer.getClientName(), null, null, 0, names, null);
+    client.abandonFiles();
+    lost.stop();
+    for (String host : servers.hosts) servers.kill(host);
+    for (String host : servers.hosts) servers.start(host);
+    servers.change("datanodes dead-after 9");
+
+    assertFalse(client.fs.recoverLease(new Path("/log")));
+    eventually(() -> assertTrue(client.fs.recoverLease(new Path("/empty"))));
+    servers.awaitBlocks("missing", 1);
+    eventually(() -> assertTrue(client.fsck("/").out().contains("give-up-block")));
+    servers.change("datanodes give-up-block /log");
+    client.awaitHealthy();
+    client.assertContent("/log", kept);
   }
 
   @Test
