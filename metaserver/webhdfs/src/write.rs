@@ -218,9 +218,11 @@ async fn set_xattr(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
         "org.apache.hadoop.fs.XAttrSetFlag",
         &["CREATE", "REPLACE"],
     )?;
+    let name = xattr::parse_name(name)?;
+    xattr::check_supported(&name)?;
     let mutation = Mutation::SetXAttr {
         path: path(call),
-        name: xattr::parse_name(name)?,
+        name,
         value: xattr_codec::decode(call.params.get("xattr.value").unwrap_or_default())?,
         create: flags.contains(&"CREATE"),
         replace: flags.contains(&"REPLACE"),

@@ -30,7 +30,7 @@ pub enum XAttrNamespace {
     Security,
     /// `system.`: for the server itself.
     System,
-    /// `raw.`: only for `/.reserved/raw`, which is not supported.
+    /// `raw.`: only for `/.reserved/raw`.
     Raw,
 }
 
@@ -108,6 +108,25 @@ pub fn parse_name(text: &str) -> Result<XAttrName, FsError> {
                 .into(),
         )),
     }
+}
+
+/// Refuses to set an attribute with which HDFS marks encrypted files and their zones. Without
+/// encryption zones, readers would take the ciphertext for the content.
+///
+/// The frontends call this before they propose the change. Stored attributes can be removed.
+///
+/// # Errors
+/// Unsupported.
+pub fn check_supported(name: &XAttrName) -> Result<(), FsError> {
+    if name.namespace != XAttrNamespace::Raw || !name.name.starts_with("hdfs.crypto.") {
+        return Ok(());
+    }
+    let message = format!(
+        "Cannot set raw.{:.100}: this file system has no encryption zones. Copy encrypted files \
+         from their normal paths, not from /.reserved/raw",
+        name.name
+    );
+    Err(FsError::new(ErrorKind::Unsupported, message))
 }
 
 /// The names in a query, without repetitions.

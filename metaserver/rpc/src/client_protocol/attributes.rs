@@ -3,7 +3,7 @@
 use metafs_namespace::acl::{AclChange, AclEntry};
 use metafs_namespace::command::Mutation;
 use metafs_namespace::path;
-use metafs_namespace::xattr::RequestedXAttrs;
+use metafs_namespace::xattr::{RequestedXAttrs, check_supported};
 
 use super::convert;
 use super::write::write_attribute;
@@ -70,9 +70,11 @@ pub(super) async fn set_xattr(call: &mut Call<'_>, request: &[u8]) -> CallResult
     call.set_audit_status(&path);
     let flag = flag.unwrap_or(0);
     let value = xattr.value.take().unwrap_or_default().into();
+    let name = convert::xattr_name(xattr);
+    check_supported(&name)?;
     let mutation = Mutation::SetXAttr {
         path,
-        name: convert::xattr_name(xattr),
+        name,
         value,
         create: flag & XATTR_CREATE != 0,
         replace: flag & XATTR_REPLACE != 0,
