@@ -10,7 +10,10 @@ pub fn require_superuser(caller: &Caller) -> Result<(), FsError> {
     if caller.superuser {
         return Ok(());
     }
-    let message =
-        format!("Access denied for user {}. Superuser privilege is required", caller.user);
+    let message = format!(
+        "Access denied for user {}. Superuser privilege is required{}",
+        caller.user,
+        caller.note_on_groups()
+    );
     Err(FsError::new(ErrorKind::AccessControl, message))
 }

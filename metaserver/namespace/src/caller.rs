@@ -23,6 +23,14 @@ impl Caller {
     pub fn has_unknown_groups(&self) -> bool {
         self.groups.last().is_some_and(|group| group == UNKNOWN_GROUPS)
     }
+
+    /// The end of a denial that further groups might have prevented. It is usually empty.
+    pub fn note_on_groups(&self) -> &'static str {
+        match self.has_unknown_groups() {
+            true => " (LDAP has not returned all groups of this user)",
+            false => "",
+        }
+    }
 }
 
 /// The id of a Hadoop RPC call. All retries of the call have the same one.

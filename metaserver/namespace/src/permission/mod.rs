@@ -244,7 +244,7 @@ pub fn check_superuser(caller: &Caller, operation: Option<&str>) -> Result<(), F
         message.push_str(" for operation ");
         message.push_str(operation);
     }
-    Err(access_control(message))
+    Err(access_control(message + caller.note_on_groups()))
 }
 
 /// Checks the new owner and group (`FSDirAttrOp.setOwner`). [`Checks::owner`] checks ownership.
@@ -268,9 +268,10 @@ pub fn check_set_owner(
         )));
     }
     match group {
-        Some(group) if !in_group(caller, group) => {
-            Err(access_control(format!("User {user} does not belong to {group}")))
-        }
+        Some(group) if !in_group(caller, group) => Err(access_control(format!(
+            "User {user} does not belong to {group}{}",
+            caller.note_on_groups()
+        ))),
         _ => Ok(()),
     }
 }
@@ -353,9 +354,10 @@ fn describe(inode: &Inode) -> String {
 
 fn denied(caller: &Caller, inode: &Inode, access: Access, path: &str) -> FsError {
     access_control(format!(
-        "Permission denied: user={}, access={access}, inode=\"{path}\":{}",
+        "Permission denied: user={}, access={access}, inode=\"{path}\":{}{}",
         caller.user,
-        describe(inode)
+        describe(inode),
+        caller.note_on_groups()
     ))
 }
 
