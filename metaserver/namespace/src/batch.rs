@@ -14,6 +14,7 @@ use crate::caller::{CallId, Caller};
 use crate::command::{Command, Mutation, Op};
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::features::{EMPTY_TRASH, RESERVED_PATHS};
+use crate::hidden_names::conceal_quota;
 use crate::inode::{Dentry, Inode};
 use crate::keys;
 use crate::overlay::Overlay;
@@ -307,9 +308,16 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         let effective = permission::effective_caller(caller, &settings, Some(mutation));
         let actor = Actor { caller, effective: &effective, settings: &settings, is_raw: false };
         if self.state.format.has(RESERVED_PATHS) && mutation.has_reserved_path() {
-            return self.mutate_reserved(actor, mutation.clone());
+            return self.mutate_reserved(actor, mutation);
         }
-        self.mutate(&actor, mutation)
+        self.mutate(&actor, mutation).map_err(|failure| match mutation {
+            Mutation::Complete { path, inode, .. }
+            | Mutation::AddBlock { path, inode, .. }
+            | Mutation::CompleteBlocks { path, inode, .. } => {
+                conceal_quota(self, &effective, (path, *inode), failure)
+            }
+            _ => failure,
+        })
     }
 
     /// Removes a large tree if the leader has checked it, or registers a check.

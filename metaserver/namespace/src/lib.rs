@@ -29,6 +29,7 @@ pub mod export;
 pub mod features;
 pub mod format_1;
 mod forms;
+mod hidden_names;
 pub mod inode;
 mod kept_trees;
 pub mod keys;

@@ -26,6 +26,7 @@ use std::sync::Arc;
 use crate::access::{Access, STICKY};
 use crate::caller::Caller;
 use crate::error::{Failure, RowsError};
+use crate::hidden_names::conceal;
 use crate::inode::{Dentry, Inode, Kind};
 use crate::keys;
 use crate::path::{self, MAX_PATH_LENGTH};
@@ -71,13 +72,14 @@ pub fn check_subtree<R: Rows + ?Sized>(
         return Ok(SubtreeVerdict::Outdated);
     };
     let mut tree = Committed(rows);
-    let path = &*real_path(&mut tree, path)?;
-    let resolved = lookup_path(&mut tree, path)?;
+    let real = &*real_path(&mut tree, path)?;
+    let resolved = lookup_path(&mut tree, real)?;
     match resolved.target().filter(|inode| inode.id == check.directory) {
         None => Ok(SubtreeVerdict::Outdated),
-        Some(top) => match check_below(&mut tree, &check.caller, top, path, go_on)? {
-            true => Ok(SubtreeVerdict::Allowed),
-            false => Ok(SubtreeVerdict::Cancelled),
+        Some(top) => match check_below(&mut tree, &check.caller, top, real, go_on) {
+            Ok(true) => Ok(SubtreeVerdict::Allowed),
+            Ok(false) => Ok(SubtreeVerdict::Cancelled),
+            Err(failure) => Err(conceal(&mut tree, &check.caller, path, failure)),
         },
     }
 }

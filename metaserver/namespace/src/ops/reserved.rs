@@ -4,6 +4,7 @@ use super::fail;
 use crate::batch::{Actor, Batch};
 use crate::command::Mutation;
 use crate::error::{ErrorKind, Failure};
+use crate::hidden_names::conceal;
 use crate::path::is_reserved;
 use crate::permission::check_superuser;
 use crate::reply::Reply;
@@ -71,20 +72,24 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(crate) fn mutate_reserved(
         &mut self,
         mut actor: Actor<'_>,
-        mut mutation: Mutation,
+        mutation: &Mutation,
     ) -> Result<Reply, Failure> {
         if let Some(path) = mutation.reserved_path_of_concat() {
             let message =
                 format!("Concat operation doesn't support .reserved relative path : {path}");
             return fail(ErrorKind::Io, message);
         }
-        for path in paths!(&mut mutation) {
+        let mut real = mutation.clone();
+        for path in paths!(&mut real) {
             if is_raw(path) {
                 check_superuser(actor.effective, None)?;
                 actor.is_raw = true;
             }
             *path = real_path(self, path)?.into_owned();
         }
-        self.mutate(&actor, &mutation)
+        self.mutate(&actor, &real).map_err(|failure| {
+            paths!(mutation)
+                .fold(failure, |failure, given| conceal(self, actor.effective, given, failure))
+        })
     }
 }

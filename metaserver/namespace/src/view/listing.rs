@@ -12,6 +12,7 @@ use crate::caller::Caller;
 use crate::error::{ErrorKind, Failure, FsError};
 use crate::inode::Inode;
 use crate::reply::{FileStatus, Listing};
+use crate::resolve::ResolvedPath;
 use crate::rows::{Children, Rows, read_page};
 use crate::{path, reserved};
 
@@ -80,10 +81,18 @@ impl<R: Rows + ?Sized> View<'_, R> {
         start_after: Option<&[u8]>,
         limit: usize,
     ) -> Result<Option<Page>, Failure> {
-        let real = self.real_path(path)?;
-        let resolved = self.resolve(caller, &real)?;
+        self.at(caller, path, |resolved| self.page_at(caller, resolved, start_after, limit))
+    }
+
+    fn page_at(
+        &self,
+        caller: &Caller,
+        resolved: &ResolvedPath<'_>,
+        start_after: Option<&[u8]>,
+        limit: usize,
+    ) -> Result<Option<Page>, Failure> {
         let Some(inode) = resolved.target() else {
-            return Ok(self.reserved_page(&real, start_after));
+            return Ok(self.reserved_page(resolved.path, start_after));
         };
         let policy = resolved.storage_policy();
         let Some(directory) = inode.directory() else {
@@ -96,8 +105,8 @@ impl<R: Rows + ?Sized> View<'_, R> {
                 format: self.format(),
             }));
         };
-        self.check_target(caller, &resolved, Access::READ_EXECUTE)?;
-        let named = start_after.map(|after| self.name_by_id(after)).transpose()?.flatten();
+        self.check_target(caller, resolved, Access::READ_EXECUTE)?;
+        let named = start_after.map(|after| self.name_by_id(caller, after)).transpose()?.flatten();
         let start_after = named.as_deref().or(start_after);
         let mut children = if directory.children <= SMALL {
             self.rows.children(inode.id)?
@@ -129,13 +138,20 @@ impl<R: Rows + ?Sized> View<'_, R> {
     }
 
     /// The name of an entry that is given as `/.reserved/.inodes/ID`, as the NFS gateway does.
-    fn name_by_id(&self, entry: &[u8]) -> Result<Option<Vec<u8>>, Failure> {
+    ///
+    /// The start of the page would reveal the name, so the caller must be allowed to list it.
+    fn name_by_id(&self, caller: &Caller, entry: &[u8]) -> Result<Option<Vec<u8>>, Failure> {
         if !entry.starts_with(reserved::BY_ID.as_bytes()) {
             return Ok(None);
         }
         let given = String::from_utf8_lossy(entry);
-        match self.real_path(&given) {
-            Ok(real) => Ok(Some(path::split(&real).unwrap_or_default().1.into())),
+        let name = self.real_path(&given).and_then(|real| {
+            let Some((parent, name)) = path::split(&real) else { return Ok(Vec::new()) };
+            self.check_access(caller, parent, Access::READ_EXECUTE.bits())?;
+            Ok(name.into())
+        });
+        match name {
+            Ok(name) => Ok(Some(name)),
             Err(Failure::Fs(_)) => {
                 let message = format!("Can't find startAfter {given}");
                 Err(FsError::new(ErrorKind::StartAfterNotFound, message).into())

@@ -22,6 +22,7 @@ use crate::backup::{self, BackupTotals, RestoreState};
 use crate::blocks::on_datanodes;
 use crate::caller::Caller;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::hidden_names::conceal;
 use crate::inode::{Inode, ROOT};
 use crate::keys;
 use crate::permission::{self, Checks};
@@ -243,10 +244,20 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         }
     }
 
-    /// Resolves a result of [`View::real_path`], and checks that the caller may traverse it.
-    fn resolve<'p>(&self, caller: &Caller, path: &'p str) -> Result<ResolvedPath<'p>, Failure> {
+    /// Resolves a path that the caller may traverse, and runs `query` on it. No error names a path
+    /// that is hidden from the caller.
+    #[inline]
+    fn at<T>(
+        &self,
+        caller: &Caller,
+        path: &str,
+        query: impl FnOnce(&ResolvedPath<'_>) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let (real, tree) = (self.real_path(path)?, &mut Committed(self.rows));
         let effective = self.effective_caller(caller)?;
-        resolve_path(&mut Committed(self.rows), &effective, path, false)
+        resolve_path(tree, &effective, &real, false)
+            .and_then(|resolved| query(&resolved))
+            .map_err(|failure| conceal(tree, &effective, path, failure))
     }
 
     /// Checks the caller's rights on the path's own inode.
@@ -280,16 +291,17 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// AccessControl.
     pub fn find(&self, caller: &Caller, path: &str) -> Result<Option<Arc<Inode>>, Failure> {
-        let real = self.real_path(path)?;
-        match self.resolve(caller, &real) {
-            Ok(_) if real == reserved::TOP => Ok(self.settings.as_deref().map(reserved::top)),
-            Ok(resolved) => {
-                Ok(resolved.target().map(|inode| inode.inheriting(resolved.storage_policy())))
-            }
+        let found = self.at(caller, path, |resolved| {
+            Ok(match resolved.path {
+                reserved::TOP => self.settings.as_deref().map(reserved::top),
+                _ => resolved.target().map(|inode| inode.inheriting(resolved.storage_policy())),
+            })
+        });
+        match found {
             Err(Failure::Fs(e)) if e.kind == ErrorKind::AccessControl && caller.superuser => {
                 Ok(None)
             }
-            Err(error) => Err(error),
+            other => other,
         }
     }
 
@@ -298,10 +310,10 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// AccessControl, for a path below a file also for superusers.
     pub fn readable(&self, caller: &Caller, path: &str) -> Result<Option<Arc<Inode>>, Failure> {
-        let real = self.real_path(path)?;
-        let resolved = self.resolve(caller, &real)?;
-        self.check_target(caller, &resolved, Access::READ)?;
-        Ok(resolved.target().map(|inode| inode.inheriting(resolved.storage_policy())))
+        self.at(caller, path, |resolved| {
+            self.check_target(caller, resolved, Access::READ)?;
+            Ok(resolved.target().map(|inode| inode.inheriting(resolved.storage_policy())))
+        })
     }
 
     /// `getStoragePolicy`: the id of the policy in force; 0: none is set.
@@ -322,25 +334,25 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// FileNotFound; AccessControl.
     pub fn content_summary(&self, caller: &Caller, path: &str) -> Result<ContentSummary, Failure> {
-        let real = self.real_path(path)?;
-        let resolved = self.resolve(caller, &real)?;
-        let Some(inode) = resolved.target() else {
-            return Err(not_found("File", path).into());
-        };
-        if inode.is_directory() {
-            self.check_target(caller, &resolved, Access::READ_EXECUTE)?;
-        }
-        let usage = inode.usage();
-        let directory = inode.directory();
-        Ok(ContentSummary {
-            directories: usage.directories,
-            files: usage.files,
-            length: usage.length,
-            space_consumed: usage.space,
-            quota: directory.and_then(|d| d.quota),
-            space_quota: directory.and_then(|d| d.space_quota),
-            type_quotas: inode.type_quotas.all(),
-            disk_consumed: disk_consumed(&resolved.inodes),
+        self.at(caller, path, |resolved| {
+            let Some(inode) = resolved.target() else {
+                return Err(not_found("File", path).into());
+            };
+            if inode.is_directory() {
+                self.check_target(caller, resolved, Access::READ_EXECUTE)?;
+            }
+            let usage = inode.usage();
+            let directory = inode.directory();
+            Ok(ContentSummary {
+                directories: usage.directories,
+                files: usage.files,
+                length: usage.length,
+                space_consumed: usage.space,
+                quota: directory.and_then(|d| d.quota),
+                space_quota: directory.and_then(|d| d.space_quota),
+                type_quotas: inode.type_quotas.all(),
+                disk_consumed: disk_consumed(&resolved.inodes),
+            })
         })
     }
 
@@ -362,9 +374,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// FileNotFound; AccessControl.
     pub fn acl_status(&self, caller: &Caller, path: &str) -> Result<AclStatus, Failure> {
-        let real = self.real_path(path)?;
-        let resolved = self.resolve(caller, &real)?;
-        Ok(AclStatus::of(resolved.existing()?))
+        self.at(caller, path, |resolved| Ok(AclStatus::of(resolved.existing()?)))
     }
 
     /// `getXAttrs`: the requested attributes, or all that the caller may see.
@@ -382,10 +392,10 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         for name in names.unwrap_or_default() {
             xattr::check_name(scope, name)?;
         }
-        let real = self.real_path(path)?;
-        let resolved = self.resolve(caller, &real)?;
-        self.check_target(caller, &resolved, Access::READ)?;
-        let inode = resolved.existing()?;
+        let inode = &self.at(caller, path, |resolved| {
+            self.check_target(caller, resolved, Access::READ)?;
+            Ok(resolved.existing()?.clone())
+        })?;
         let Some(names) = names else {
             let mut all = Vec::new();
             self.visit_xattrs(scope, inode, |name, value| {
@@ -412,12 +422,12 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// FileNotFound; AccessControl.
     pub fn list_xattrs(&self, caller: &Caller, path: &str) -> Result<Vec<XAttrName>, Failure> {
-        let real = self.real_path(path)?;
-        let resolved = self.resolve(caller, &real)?;
-        self.check_target(caller, &resolved, Access::READ)?;
-        let (scope, mut names) = (Scope::new(caller, reserved::is_raw(path)), Vec::new());
-        self.visit_xattrs(scope, resolved.existing()?, |name, _| names.push(name))?;
-        Ok(names)
+        self.at(caller, path, |resolved| {
+            self.check_target(caller, resolved, Access::READ)?;
+            let (scope, mut names) = (Scope::new(caller, reserved::is_raw(path)), Vec::new());
+            self.visit_xattrs(scope, resolved.existing()?, |name, _| names.push(name))?;
+            Ok(names)
+        })
     }
 
     /// Calls `visit` for each attribute that the caller may see.
@@ -453,13 +463,13 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// FileNotFound; AccessControl.
     pub fn check_access(&self, caller: &Caller, path: &str, rwx: u8) -> Result<(), Failure> {
-        let real = self.real_path(path)?;
-        let resolved = self.resolve(caller, &real)?;
-        if resolved.target().is_none() {
-            let message = format!("Path not found: {path}");
-            return Err(FsError::new(ErrorKind::FileNotFound, message).into());
-        }
-        self.check_target(caller, &resolved, Access::from_bits(rwx))
+        self.at(caller, path, |resolved| {
+            if resolved.target().is_none() {
+                let message = format!("Path not found: {path}");
+                return Err(FsError::new(ErrorKind::FileNotFound, message).into());
+            }
+            self.check_target(caller, resolved, Access::from_bits(rwx))
+        })
     }
 
     /// Reads up to `length` bytes of a file from `offset` on, and none beyond its end.
@@ -493,15 +503,15 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
 
     /// Finds a file, and checks that the caller may read its content.
     fn readable_file(&self, caller: &Caller, path: &str) -> Result<Arc<Inode>, Failure> {
-        let real = self.real_path(path)?;
-        let resolved = self.resolve(caller, &real)?;
-        let inode = resolved.file()?.clone();
-        self.check_target(caller, &resolved, Access::READ)?;
-        if caller.superuser && inode.xattrs > 0 {
-            let key = keys::xattr(inode.id, &XAttrName::unreadable_by_superuser());
-            xattr::check_content(caller, self.rows.get(&key)?.is_some())?;
-        }
-        Ok(inode)
+        self.at(caller, path, |resolved| {
+            let inode = resolved.file()?.clone();
+            self.check_target(caller, resolved, Access::READ)?;
+            if caller.superuser && inode.xattrs > 0 {
+                let key = keys::xattr(inode.id, &XAttrName::unreadable_by_superuser());
+                xattr::check_content(caller, self.rows.get(&key)?.is_some())?;
+            }
+            Ok(inode)
+        })
     }
 
     /// `getHomeDirectory`.

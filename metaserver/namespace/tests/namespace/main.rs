@@ -11,6 +11,7 @@ mod format_1;
 mod formats;
 mod fs;
 mod given_up;
+mod hidden_names;
 mod inode_paths;
 mod limits;
 mod model;

@@ -42,9 +42,9 @@ pub(crate) struct Usage {
 }
 
 impl Entry {
-    pub fn new(inode: &Inode, usage: Option<Usage>) -> Self {
+    pub fn new(name: &str, inode: &Inode, usage: Option<Usage>) -> Self {
         Self {
-            name: inode.name.to_string(),
+            name: name.to_owned(),
             directory: inode.is_directory(),
             owner: inode.owner.to_string(),
             group: inode.group.to_string(),
@@ -110,13 +110,18 @@ impl Usage {
     }
 }
 
+/// The last name of the path. For an inode id, the real name may be hidden from the caller.
+pub(crate) fn given_name<'a>(at: Scope<'a, '_>) -> &'a str {
+    path::split(at.path).unwrap_or_default().1
+}
+
 /// Describes the path itself, and the caller's trash.
 pub(crate) fn details(at: Scope<'_, '_>) -> Result<Value, Failure> {
     let inode = at.view.find(at.caller, at.path)?.ok_or_else(|| missing(at.path))?;
     let minutes = at.view.settings().map_or(0, |settings| settings.trash_interval_minutes);
     let retention = at.view.settings().and_then(|settings| settings.undelete_retention());
     Ok(json!({
-        "entry": Entry::new(&inode, Usage::of(at)?),
+        "entry": Entry::new(given_name(at), &inode, Usage::of(at)?),
         "children": inode.directory().map_or(0, |directory| directory.children),
         "blocks": inode.block_count(),
         "replication": inode.file().map_or(0, |file| file.replication),

@@ -10,7 +10,7 @@ use metafs_namespace::Failure;
 use metafs_namespace::inode::Inode;
 use serde::{Deserialize, Serialize};
 
-use super::entry::{Entry, Usage};
+use super::entry::{Entry, Usage, given_name};
 use super::reader::Scope;
 use crate::error::missing;
 
@@ -78,12 +78,12 @@ impl Query {
     }
 
     /// Adds an entry to the sorted `rows`, if it belongs to the page as far as they show.
-    fn offer(&self, rows: &mut Vec<Row>, inode: &Inode, usage: Option<Usage>) {
-        let own @ (key, _) = (self.key(inode, usage.unwrap_or_default()), inode.name.as_str());
+    fn offer(&self, rows: &mut Vec<Row>, name: &str, inode: &Inode, usage: Option<Usage>) {
+        let own @ (key, _) = (self.key(inode, usage.unwrap_or_default()), name);
         let place = rows.partition_point(|row| self.precedes((row.key, &row.entry.name), own));
         let is_new = self.after.is_empty() || self.precedes((self.after_key, &self.after), own);
         if is_new && place < LIMIT {
-            rows.insert(place, Row { key, entry: Entry::new(inode, usage) });
+            rows.insert(place, Row { key, entry: Entry::new(name, inode, usage) });
             rows.truncate(LIMIT);
         }
     }
@@ -103,7 +103,9 @@ pub(crate) fn step(at: Scope<'_, '_>, query: &Query, budget: usize) -> Result<St
                 return Ok(Step { next: Some(last), ..step });
             }
             if filter.is_empty() || name.to_lowercase().contains(&filter) {
-                query.offer(&mut step.rows, inode, Usage::of_child(at, inode, &mut cost)?);
+                // A file is listed as itself, without a name.
+                let name = if name.is_empty() { given_name(at) } else { name };
+                query.offer(&mut step.rows, name, inode, Usage::of_child(at, inode, &mut cost)?);
             }
             step.read += 1;
             name.clone_into(&mut last);

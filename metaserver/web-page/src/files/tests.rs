@@ -154,3 +154,16 @@ fn a_table_stands_for_its_partitions_unless_the_search_starts_at_it() {
     assert_eq!(paths(&search("/")), ["/db/events", "/db/users"]);
     assert_eq!(paths(&search("/db/events")), ["/db/events/day=1", "/db/events/day=2"]);
 }
+
+#[test]
+fn a_file_that_is_named_by_its_inode_id_does_not_show_its_name() {
+    let tree = Tree::new();
+    tree.fill("/d", 1);
+    tree.change(Mutation::SetPermission { path: "/d".into(), permission: 0o711 });
+    let id = tree.read("/d/F000", |at| at.view.find(at.caller, at.path)).unwrap().id.to_string();
+    for (path, name) in [("/d/F000", "F000"), (&format!("/.reserved/.inodes/{id}"), &id)] {
+        assert_eq!(tree.read(path, super::entry::details)["entry"]["name"], name);
+        let step = tree.read(path, |at| listing::step(at, &Query::default(), 9));
+        assert_eq!(step.rows[0].entry.name, name);
+    }
+}
