@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use metafs_namespace::{Caller, Settings};
 
+use crate::security::Security;
+
 /// The names of a user's groups. It is the same allocation until the directory is asked again.
 pub type GroupNames = Arc<[String]>;
 
@@ -32,11 +34,31 @@ pub trait GroupSource: Send + Sync {
 }
 
 /// Returns the user with all groups.
-pub async fn caller(source: Option<&dyn GroupSource>, settings: &Settings, user: &str) -> Caller {
+pub async fn caller(
+    source: Option<&dyn GroupSource>,
+    security: &Security,
+    settings: &Settings,
+    user: &str,
+) -> Caller {
     match source {
-        None => settings.caller(user),
+        None => caller_without_directory(security, settings, user),
         Some(_) if !needs_directory(settings, user) => caller_with(settings, user, &[]),
         Some(source) => caller_with(settings, user, &source.look_up(user).await),
+    }
+}
+
+/// Returns the user with the groups of the settings, or else with the group of the same name.
+///
+/// Other people may choose the names of principals. So in a secure cluster, a name alone gives
+/// neither the supergroup, nor a group whose members the settings list.
+pub fn caller_without_directory(security: &Security, settings: &Settings, user: &str) -> Caller {
+    let is_taken = || {
+        user == settings.supergroup || settings.groups.values().flatten().any(|group| group == user)
+    };
+    if security.is_on() && (settings.groups.contains_key(user) || is_taken()) {
+        caller_with(settings, user, &[])
+    } else {
+        settings.caller(user)
     }
 }
 

@@ -6,7 +6,7 @@ use metafs_namespace::{FsError, Settings};
 
 use crate::audit;
 use crate::backend::{Backend, Freshness};
-use crate::groups::{self, GroupSource};
+use crate::groups;
 use crate::host_names::HostNames;
 use crate::identity::{AuthMethod, Identity};
 
@@ -54,8 +54,8 @@ impl Impersonation {
         }
         // Boxed, because each request of WebHDFS copies its future.
         Box::pin(async {
-            let (known, groups) = (backend.settings()?, backend.groups());
-            let Some(mut denial) = self.denial(&known, groups, real, &identity.user, ip).await
+            let known = backend.settings()?;
+            let Some(mut denial) = self.denial(&known, backend, real, &identity.user, ip).await
             else {
                 return Ok(());
             };
@@ -63,7 +63,7 @@ impl Impersonation {
             backend.query(Freshness::Relayed, |_| Ok(())).await?;
             let latest = backend.settings()?;
             if latest != known {
-                match self.denial(&latest, groups, real, &identity.user, ip).await {
+                match self.denial(&latest, backend, real, &identity.user, ip).await {
                     Some(message) => denial = message,
                     None => return Ok(()),
                 }
@@ -81,15 +81,14 @@ impl Impersonation {
     async fn denial(
         &self,
         settings: &Settings,
-        groups: Option<&dyn GroupSource>,
+        backend: &dyn Backend,
         real: &str,
         user: &str,
         ip: IpAddr,
     ) -> Option<String> {
+        let caller = || groups::caller(backend.groups(), backend.security(), settings, user);
         let rules = match settings.proxy_users.get(real) {
-            Some(rules) if rules.may_act_for(&groups::caller(groups, settings, user).await) => {
-                rules
-            }
+            Some(rules) if rules.may_act_for(&caller().await) => rules,
             _ => return Some(format!("User: {real} is not allowed to impersonate {user}")),
         };
         let names = Vec::from_iter(rules.host_names());

@@ -76,9 +76,15 @@ async fn groups_for_user(call: &mut Call<'_>, request: &[u8]) -> CallResult {
             check_name(&user)?;
             let busy =
                 || FsError::new(ErrorKind::Retriable, "Too many clients ask for groups; retry");
-            groups::caller_with(settings, &user, &directory.inquire(&user).await.ok_or_else(busy)?)
+            let found = directory.inquire(&user).await.ok_or_else(busy)?;
+            if *found == [UNKNOWN_GROUPS] {
+                let message =
+                    format!("Cannot get the groups of {user}: the search in LDAP has failed");
+                return Err(FsError::new(ErrorKind::Io, message).into());
+            }
+            groups::caller_with(settings, &user, &found)
         }
-        None => settings.caller(&user),
+        None => groups::caller_without_directory(call.backend().security(), settings, &user),
     };
     let groups = caller.groups.into_iter().filter(|group| group != UNKNOWN_GROUPS).collect();
     encode(&GetGroupsForUserResponseProto { groups })

@@ -99,7 +99,7 @@ impl Call<'_> {
 
     /// Returns the user of the connection, with groups and privileges.
     pub(crate) fn caller(&self) -> Result<Arc<Caller>, FsError> {
-        Ok(self.context.caller(self.settings()?))
+        Ok(self.context.caller(self.backend().security(), self.settings()?))
     }
 
     /// Returns an error unless the caller is a superuser.

@@ -3,8 +3,8 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Weak};
 
-use metafs_frontend::Identity;
 use metafs_frontend::groups::{self, GroupNames, GroupSource};
+use metafs_frontend::{Identity, Security};
 use metafs_namespace::{Caller, Settings};
 use parking_lot::Mutex;
 
@@ -59,13 +59,13 @@ impl ConnectionContext {
     }
 
     /// Returns the user with the groups and privileges that `settings` give.
-    pub(crate) fn caller(&self, settings: &Arc<Settings>) -> Arc<Caller> {
+    pub(crate) fn caller(&self, security: &Security, settings: &Arc<Settings>) -> Arc<Caller> {
         let Cache { found, caller: cached } = &mut *self.cache.lock();
         cached.take_if(|(from, _)| from.as_ptr() != Arc::as_ptr(settings));
         let look_up = || {
             let caller = match found {
                 Some(found) => groups::caller_with(settings, &self.identity.user, found),
-                None => settings.caller(&self.identity.user),
+                None => groups::caller_without_directory(security, settings, &self.identity.user),
             };
             (Arc::downgrade(settings), Arc::new(caller))
         };
@@ -87,9 +87,9 @@ mod tests {
         for superuser in ["ann", "joe", "ann"] {
             let settings =
                 Arc::new(Settings { superuser: superuser.into(), ..Settings::default() });
-            let caller = context.caller(&settings);
+            let caller = context.caller(&Security::default(), &settings);
             assert_eq!(caller.superuser, superuser == "ann");
-            assert!(Arc::ptr_eq(&caller, &context.caller(&settings)));
+            assert!(Arc::ptr_eq(&caller, &context.caller(&Security::default(), &settings)));
         }
     }
 }

@@ -75,7 +75,8 @@ impl Change<'_> {
 
     async fn superuser(&self) -> Result<Caller, FsError> {
         let (settings, user) = (self.host.settings()?, &self.visitor.identity.user);
-        let caller = groups::caller(self.host.groups(), &settings, user).await;
+        let caller =
+            groups::caller(self.host.groups(), self.host.security(), &settings, user).await;
         require_superuser(&caller)
             .inspect_err(|_| audit::log(&audit::Entry { allowed: false, ..self.entry() }))?;
         Ok(caller)

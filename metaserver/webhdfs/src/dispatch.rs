@@ -145,7 +145,13 @@ impl WebHdfsServer {
         *op_name = op.name();
         let (identity, client) = (self.identify(&params, origin, None).await?, origin.client);
         let (path, settings) = (path_of(op, &parts.uri)?, self.backend.settings()?);
-        let caller = groups::caller(self.backend.groups(), &settings, &identity.user).await;
+        let caller = groups::caller(
+            self.backend.groups(),
+            self.backend.security(),
+            &settings,
+            &identity.user,
+        )
+        .await;
         let tokens = match origin.sender.filter(|_| op.has_two_steps()) {
             Some(sender) => Box::pin(sender.redirect_tokens(&*self.backend)).await?,
             None => None,

@@ -56,7 +56,13 @@ impl Reader {
         read: impl FnOnce(Scope<'_, '_>) -> Result<T, Failure> + Send + 'static,
     ) -> Result<Response, FsError> {
         let settings = self.host.settings()?;
-        let caller = groups::caller(self.host.groups(), &settings, &visitor.identity.user).await;
+        let caller = groups::caller(
+            self.host.groups(),
+            self.host.security(),
+            &settings,
+            &visitor.identity.user,
+        )
+        .await;
         let result = self.scan(caller, path.to_owned(), read).await;
         let is_denied = result.as_ref().is_err_and(|e| e.kind == ErrorKind::AccessControl);
         if (result.is_ok() || is_denied) && settings.audit_log && audit::enabled() {

@@ -46,7 +46,8 @@ pub(crate) async fn start(
     let backend = Arc::clone(&server.backend);
     let pool = backend.query(Freshness::Linearizable, |view| Ok(view.block_pool()?)).await?;
     let settings = backend.settings()?;
-    let caller = groups::caller(backend.groups(), &settings, &identity.user).await;
+    let caller =
+        groups::caller(backend.groups(), backend.security(), &settings, &identity.user).await;
     let is_audited = settings.audit_log && audit::enabled();
     if options.mode == Mode::ListCorrupt {
         // The client would take an error in the report for the name of a file.

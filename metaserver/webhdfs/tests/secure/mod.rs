@@ -1,6 +1,7 @@
 //! A cluster that authenticates, without a KDC. `e2e/tests/it/web_port.rs` has SPNEGO and TLS.
 
 mod counts;
+mod names;
 mod operations;
 mod tokens;
 

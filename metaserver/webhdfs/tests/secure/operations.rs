@@ -35,7 +35,7 @@ const TABLE: [(&str, u16, &str); 5] = [
 ];
 
 /// Returns a valid request for a file in ann's directory.
-fn target(op: &str, token: &str) -> String {
+pub(super) fn target(op: &str, token: &str) -> String {
     let rights = if op == "REMOVEACLENTRIES" { "" } else { "rwx" };
     let policy = if op == "DISABLEECPOLICY" { "RS-6-3-1024k" } else { "replication" };
     format!(

@@ -2,6 +2,7 @@
 
 mod authentication;
 mod callers;
+mod names;
 mod wrapping;
 
 use std::io;
