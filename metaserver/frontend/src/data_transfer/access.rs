@@ -27,6 +27,13 @@ fn required_handshake(security: &Security) -> Option<(Scheme, &[Protection])> {
     }
 }
 
+/// Whether a DataNode with this data port expects the handshake (`SaslDataTransferClient.send`).
+///
+/// Only root can open a port below 1024, which Hadoop takes as the proof of a DataNode's identity.
+fn expects_sasl(port: u32, scheme: Scheme) -> bool {
+    port >= 1024 || matches!(scheme, Scheme::EncryptionKey)
+}
+
 /// The block keys at one moment. They rotate, so long work takes them again for each block.
 ///
 /// The default is that of an open cluster, whose tokens are empty.
@@ -131,10 +138,11 @@ impl BlockAccess {
     /// Returns what a client shows and accepts in its handshake; `None`: it needs none.
     pub(super) fn credentials(
         &self,
+        port: u32,
         pool: &str,
         token: &TokenProto,
     ) -> Option<(Credentials, &[Protection])> {
-        let (_, protection) = self.handshake()?;
+        let (_, protection) = self.handshake().filter(|(scheme, _)| expects_sasl(port, *scheme))?;
         let key = self.encryption_key(pool);
         Some((key.as_ref().map_or_else(|| token.into(), Credentials::from), protection))
     }
@@ -171,4 +179,15 @@ fn millis(duration: Duration) -> u64 {
 
 fn wall_ms() -> u64 {
     UNIX_EPOCH.elapsed().map_or(0, millis)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_privileged_port_gets_sasl_only_if_all_transfers_are_encrypted() {
+        assert_eq!([1023, 1024].map(|port| expects_sasl(port, Scheme::BlockToken)), [false, true]);
+        assert!(expects_sasl(1004, Scheme::EncryptionKey));
+    }
 }

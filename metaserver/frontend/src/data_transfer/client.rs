@@ -35,7 +35,8 @@ impl BlockAccess {
         token: &TokenProto,
     ) -> io::Result<Stream> {
         let stream = dial(datanode.ip, datanode.data_port).await?;
-        let Some((credentials, protection)) = self.credentials(pool, token) else {
+        let Some((credentials, protection)) = self.credentials(datanode.data_port, pool, token)
+        else {
             return Ok(Protected::plain(stream));
         };
         Box::pin(handshake::initiate(stream, &credentials, protection)).await.map_err(|error| {
