@@ -3,6 +3,8 @@
 //! Each sends four signed bytes: protections as bits, and the size of its buffer. The client may
 //! append the name of a user.
 
+use std::ops::Range;
+
 use metafs_gssapi::{Accepted, Context};
 
 use crate::error::SaslError;
@@ -83,7 +85,11 @@ impl Session for KerberosSession {
         Ok(self.context.wrap(message, self.private)?)
     }
 
-    fn unwrap(&mut self, wrapped: &[u8]) -> Result<Vec<u8>, SaslError> {
-        Ok(self.context.unwrap(wrapped, self.private)?)
+    fn needs_no_copy(&self, wrapped: &[u8]) -> bool {
+        Context::needs_no_copy(wrapped)
+    }
+
+    fn unwrap_in_place(&mut self, wrapped: &mut [u8]) -> Result<Range<usize>, SaslError> {
+        Ok(self.context.unwrap_in_place(wrapped, self.private)?)
     }
 }

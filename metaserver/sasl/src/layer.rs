@@ -1,6 +1,7 @@
 //! Signs or encrypts the messages of a connection.
 
 use std::fmt;
+use std::ops::Range;
 
 use crate::error::SaslError;
 use crate::protection::Protection;
@@ -14,7 +15,16 @@ const OVERHEAD: usize = 128;
 /// The keys and sequence numbers of a mechanism.
 pub(crate) trait Session: Send + Sync {
     fn wrap(&mut self, message: &[u8]) -> Result<Vec<u8>, SaslError>;
-    fn unwrap(&mut self, wrapped: &[u8]) -> Result<Vec<u8>, SaslError>;
+    fn unwrap_in_place(&mut self, wrapped: &mut [u8]) -> Result<Range<usize>, SaslError>;
+    fn needs_no_copy(&self, wrapped: &[u8]) -> bool;
+
+    fn unwrap(&mut self, wrapped: &[u8]) -> Result<Vec<u8>, SaslError> {
+        let mut copy = wrapped.to_vec();
+        let message = self.unwrap_in_place(&mut copy)?;
+        copy.truncate(message.end);
+        copy.drain(..message.start);
+        Ok(copy)
+    }
 }
 
 /// The security layer for integrity or privacy. After an error, the connection must close.
@@ -52,6 +62,16 @@ impl Layer {
     /// Checks the next message of the peer. The result is shorter than `wrapped`.
     pub fn unwrap(&mut self, wrapped: &[u8]) -> Result<Vec<u8>, SaslError> {
         self.session.unwrap(wrapped)
+    }
+
+    /// Like [`Self::unwrap`], but overwrites `wrapped`, and returns where the message is in it.
+    pub fn unwrap_in_place(&mut self, wrapped: &mut [u8]) -> Result<Range<usize>, SaslError> {
+        self.session.unwrap_in_place(wrapped)
+    }
+
+    /// Whether [`Self::unwrap_in_place`] needs no further memory. Otherwise it makes two copies.
+    pub fn needs_no_copy(&self, wrapped: &[u8]) -> bool {
+        self.session.needs_no_copy(wrapped)
     }
 }
 

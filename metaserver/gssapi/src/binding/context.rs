@@ -1,14 +1,22 @@
 //! The session of a client and a server.
 
+use std::ops::Range;
 use std::path::Path;
 use std::ptr::null_mut;
 
 use super::credentials::Credentials;
-use super::library::{Buffer, Handle, KERBEROS, Name, Output, call, library};
+use super::library::{Buffer, Handle, KERBEROS, Name, Output, Part, call, library};
 use crate::error::{Error, ErrorKind};
 
 /// What a client asks for: detection of replays and of a wrong order, privacy, and integrity.
 const CLIENT_FLAGS: u32 = 4 | 8 | 16 | 32;
+
+/// The start of a wrapped message in the form of RFC 4121, which all types of keys but DES and RC4
+/// have.
+const WRAP_TOKEN: [u8; 2] = [5, 4];
+
+/// Size of a wrapped message from which its copies matter.
+const LARGE_MESSAGE: usize = 32 << 10;
 
 /// An established session.
 #[derive(Debug)]
@@ -79,17 +87,50 @@ impl Context {
 
     /// Checks the next message of the peer, which must be encrypted if `private`.
     pub fn unwrap(&mut self, wrapped: &[u8], private: bool) -> Result<Vec<u8>, Error> {
-        // The library may rearrange the bytes of the input.
         let mut copy = wrapped.to_vec();
-        let (input, mut encrypted, mut output) =
-            (Buffer::writable(&mut copy), 0, Output::default());
-        // SAFETY: The context is established, and the input may be written to.
-        call(|gss, minor| unsafe {
-            (gss.gss_unwrap)(minor, self.0, &input, &mut output, &mut encrypted, None)
-        })?;
+        let message = self.unwrap_in_place(&mut copy, private)?;
+        Ok(copy[message].to_vec())
+    }
+
+    /// Whether [`Self::unwrap_in_place`] needs no further memory. Otherwise it makes two copies.
+    pub fn needs_no_copy(wrapped: &[u8]) -> bool {
+        wrapped.len() >= LARGE_MESSAGE && wrapped.starts_with(&WRAP_TOKEN)
+    }
+
+    /// Like [`Self::unwrap`], but overwrites `wrapped`, and returns where the message is in it.
+    pub fn unwrap_in_place(
+        &mut self,
+        wrapped: &mut [u8],
+        private: bool,
+    ) -> Result<Range<usize>, Error> {
+        let misplaced = || Error::new(ErrorKind::Library, "a message is outside of its buffer");
+        let mut encrypted = 0;
+        let message = if Self::needs_no_copy(wrapped) {
+            let mut parts = [
+                Part { kind: Part::STREAM, length: wrapped.len(), start: wrapped.as_mut_ptr() },
+                Part { kind: Part::DATA, length: 0, start: null_mut() },
+            ];
+            // SAFETY: The context is established, and the stream may be written to. The library
+            // points the second part into the stream, and allocates nothing for it.
+            call(|gss, minor| unsafe {
+                (gss.gss_unwrap_iov)(minor, self.0, &mut encrypted, None, &mut parts, 2)
+            })?;
+            let start = parts[1].start.addr().wrapping_sub(wrapped.as_ptr().addr());
+            let message = start..start.saturating_add(parts[1].length);
+            wrapped.get(message.clone()).ok_or_else(misplaced)?;
+            message
+        } else {
+            let (input, mut output) = (Buffer::writable(wrapped), Output::default());
+            // SAFETY: The context is established, and the input may be written to.
+            call(|gss, minor| unsafe {
+                (gss.gss_unwrap)(minor, self.0, &input, &mut output, &mut encrypted, None)
+            })?;
+            let message = 0..output.bytes().len();
+            wrapped.get_mut(message.clone()).ok_or_else(misplaced)?.copy_from_slice(output.bytes());
+            message
+        };
         require_privacy(private, encrypted != 0)?;
-        output.bytes().clone_into(&mut copy);
-        Ok(copy)
+        Ok(message)
     }
 }
 

@@ -48,6 +48,21 @@ impl<'a, T> Array<'a, u32, T> {
     }
 }
 
+/// `gss_iov_buffer_desc`
+#[repr(C)]
+pub(super) struct Part {
+    pub(super) kind: u32,
+    pub(super) length: usize,
+    pub(super) start: *mut u8,
+}
+
+impl Part {
+    /// The kind of a message.
+    pub(super) const DATA: u32 = 1;
+    /// The kind of a whole wrapped message.
+    pub(super) const STREAM: u32 = 10;
+}
+
 /// 1.2.840.113554.1.2.2
 pub(super) const KERBEROS: Oid = Oid::new(b"\x2a\x86\x48\x86\xf7\x12\x01\x02\x02");
 /// 1.3.6.1.5.5.2
@@ -104,6 +119,7 @@ functions! {
     gss_release_name(&mut u32, &mut Handle) -> u32;
     gss_set_neg_mechs(&mut u32, Handle, &OidSet) -> u32;
     gss_unwrap(&mut u32, Handle, &Buffer, &mut Output, &mut c_int, Unused) -> u32;
+    gss_unwrap_iov(&mut u32, Handle, &mut c_int, Unused, &mut [Part; 2], c_int) -> u32;
     gss_wrap(&mut u32, Handle, c_int, u32, &Buffer, &mut c_int, &mut Output) -> u32;
     krb5_cc_destroy(Handle, Handle) -> i32;
     krb5_cc_resolve(Handle, *const c_char, &mut Handle) -> i32;

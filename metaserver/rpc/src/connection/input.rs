@@ -145,6 +145,21 @@ impl Input {
         }
     }
 
+    /// Returns the memory that the frame at the front will need, if it is within the limit.
+    pub(super) fn announced_size(&self) -> Option<usize> {
+        let length = usize::try_from(self.frame_len()?).ok()?;
+        (length <= self.max_frame).then_some(length + 4)
+    }
+
+    /// Raises [`Input::memory`] to `size`.
+    pub(super) fn grow(&mut self, size: usize) {
+        if size > self.buffer.capacity() {
+            let mut larger = BytesMut::with_capacity(size);
+            larger.extend_from_slice(&self.buffer);
+            self.buffer = larger;
+        }
+    }
+
     /// Reads available bytes from `stream`.
     pub(super) fn poll_fill(
         &mut self,
@@ -154,11 +169,7 @@ impl Input {
         let present = self.buffer.len();
         let needed = self.memory_to_read();
         if needed > BUFFER_SIZE {
-            if needed > self.buffer.capacity() {
-                let mut larger = BytesMut::with_capacity(needed);
-                larger.extend_from_slice(&self.buffer);
-                self.buffer = larger;
-            }
+            self.grow(needed);
         } else if present == 0 && self.buffer.try_reclaim(BUFFER_SIZE) {
             // The next frame goes where the last one was, which is still in the CPU's cache.
         } else if self.buffer.capacity() - present < MIN_READ_SIZE {

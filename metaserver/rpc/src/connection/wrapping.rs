@@ -7,7 +7,7 @@ use std::io;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
-use bytes::{Buf as _, Bytes};
+use bytes::{Buf as _, Bytes, BytesMut};
 use metafs_frontend::{MAX_REQUEST_COPIES, MemoryReservation};
 use metafs_sasl::{Layer, MAX_WRAPPED};
 use prost::Message as _;
@@ -27,6 +27,18 @@ const LARGE_PIECE: usize = 32 << 10;
 
 /// A turn may use so many times the shared memory, which is half of the server's.
 const TURN_FACTOR: usize = 4;
+
+/// A piece that is unwrapped where it arrived still needs room for the call that reads it.
+const COPIES_IN_PLACE: usize = 2;
+
+/// The fields of [`RpcSaslProto`] that a WRAP has. The token shares the memory of its frame.
+#[derive(prost::Message)]
+struct Wrap {
+    #[prost(int32, tag = "2")]
+    state: i32,
+    #[prost(bytes = "bytes", optional, tag = "3")]
+    token: Option<Bytes>,
+}
 
 pub(super) struct Wrapping {
     layer: Layer,
@@ -96,13 +108,14 @@ impl Wrapping {
         while self.unwrapped.is_empty() {
             match self.input.next_frame().map_err(io::Error::other)? {
                 NextFrame::Complete(frame) => {
-                    self.reserve(self.input.memory() + frame.len() * MAX_REQUEST_COPIES)?;
-                    self.unwrapped = self.unwrap(frame)?.into();
-                    self.reserve(self.input.memory() + self.unwrapped.len())?;
+                    let length = frame.len();
+                    self.unwrapped = self.unwrap(frame)?;
+                    self.reserve(self.input.memory() + length)?;
                     self.release()?;
                 }
                 NextFrame::Incomplete => {
                     self.reserve(self.input.memory_to_read())?;
+                    self.make_room_for_report()?;
                     if ready!(self.input.poll_fill(socket, cx))? == 0 {
                         break;
                     }
@@ -119,6 +132,19 @@ impl Wrapping {
         Poll::Ready(self.release())
     }
 
+    /// Allocates a report that needs a turn at once. A buffer that doubles would leave as much
+    /// again with the allocator.
+    fn make_room_for_report(&mut self) -> io::Result<()> {
+        let Some(size) = self.input.announced_size().filter(|_| self.turns.is_some()) else {
+            return Ok(());
+        };
+        if size > self.reservation.total() {
+            self.reserve(size * COPIES_IN_PLACE)?;
+            self.input.grow(size);
+        }
+        Ok(())
+    }
+
     /// Frees a piece that is read, so that its call can have the memory.
     fn release(&mut self) -> io::Result<()> {
         if self.unwrapped.is_empty() {
@@ -129,8 +155,13 @@ impl Wrapping {
     }
 
     fn reserve(&mut self, bytes: usize) -> io::Result<()> {
+        self.reserve_either(bytes, bytes)
+    }
+
+    /// Reserves `shared` bytes of the shared memory, or else `bytes` in a turn.
+    fn reserve_either(&mut self, shared: usize, bytes: usize) -> io::Result<()> {
         if self.turn.is_none() {
-            if self.reservation.try_resize(bytes) {
+            if self.reservation.try_resize(shared) {
                 return Ok(());
             }
             self.turn = self.turns.clone().and_then(|turns| turns.try_acquire_owned().ok());
@@ -145,15 +176,24 @@ impl Wrapping {
         Err(io::ErrorKind::OutOfMemory.into())
     }
 
-    fn unwrap(&mut self, frame: Bytes) -> io::Result<Vec<u8>> {
-        let result = match token_in(frame.clone()) {
+    fn unwrap(&mut self, frame: Bytes) -> io::Result<Bytes> {
+        let token = token_in(frame.clone());
+        let is_in_place = token.as_ref().is_some_and(|token| self.layer.needs_no_copy(token));
+        let copies = if is_in_place { COPIES_IN_PLACE } else { MAX_REQUEST_COPIES };
+        let memory = |copies| self.input.memory() + frame.len() * copies;
+        // A piece stays in the shared memory only if that has room for its call too.
+        self.reserve_either(memory(MAX_REQUEST_COPIES), memory(copies))?;
+        let result = match token {
             Some(token) => {
                 drop(frame);
-                compute(token.len(), || self.layer.unwrap(&token))
+                // This copies only a small piece, which shares the buffer of the input.
+                let mut piece = BytesMut::from(token);
+                compute(piece.len(), || self.layer.unwrap_in_place(&mut piece))
+                    .map(|message| piece.freeze().slice(message))
                     .map_err(|error| error.to_string())
             }
             None if self.allows_unwrapped => {
-                Ok([&(frame.len() as u32).to_be_bytes(), &frame[..]].concat())
+                Ok([&(frame.len() as u32).to_be_bytes(), &frame[..]].concat().into())
             }
             None => {
                 let protection = self.layer.protection().name();
@@ -165,11 +205,11 @@ impl Wrapping {
 }
 
 /// Returns the wrapped piece, if the frame is a WRAP.
-fn token_in(frame: Bytes) -> Option<Vec<u8>> {
+fn token_in(frame: Bytes) -> Option<Bytes> {
     let (_, mut rest) =
         parse_header(frame).ok().filter(|(header, _)| header.call_id == wire::SASL_CALL)?;
-    let message: RpcSaslProto = wire::take_message(&mut rest).ok()?;
-    (message.state() == SaslState::Wrap).then_some(message.token?)
+    let message: Wrap = wire::take_message(&mut rest).ok()?;
+    (message.state == SaslState::Wrap as i32).then_some(message.token?)
 }
 
 /// Runs the work on a piece. For a large one, another thread takes over the other connections.

@@ -86,7 +86,7 @@ async fn receive(size: usize, turns: Option<&Arc<Semaphore>>) -> Result<Stream, 
 #[tokio::test]
 async fn reports_that_exceed_the_shared_memory_are_unwrapped_in_turns() {
     let (turns, refused) = (Arc::new(Semaphore::new(1)), Some(io::ErrorKind::OutOfMemory));
-    let _open = receive(SHARED * 5 / 4, Some(&turns)).await.unwrap();
+    let _open = receive(SHARED * 7 / 4, Some(&turns)).await.unwrap();
     let _next = receive(SHARED / 2, Some(&turns)).await.unwrap();
     assert_eq!(receive(SHARED / 2, None).await.err(), refused);
     assert_eq!(receive(SHARED * 2, Some(&turns)).await.err(), refused);

@@ -4,6 +4,8 @@
 //! are encrypted, and the cipher's state carries over to the next message. The type and the
 //! sequence number follow.
 
+use std::ops::Range;
+
 use cbc::cipher::{BlockDecryptMut as _, BlockEncryptMut as _, KeyInit, KeyIvInit};
 use des::TdesEde2;
 use hmac::{Hmac, Mac as _};
@@ -147,14 +149,17 @@ impl Session for DigestSession {
         Ok(out)
     }
 
-    fn unwrap(&mut self, wrapped: &[u8]) -> Result<Vec<u8>, SaslError> {
+    fn needs_no_copy(&self, _wrapped: &[u8]) -> bool {
+        true
+    }
+
+    fn unwrap_in_place(&mut self, wrapped: &mut [u8]) -> Result<Range<usize>, SaslError> {
         let end = wrapped.len().checked_sub(MAC_LEN + TRAILER_LEN).ok_or(SaslError::Altered)?;
-        let (body, trailer) = wrapped.split_at(end + MAC_LEN);
-        let mut body = body.to_vec();
+        let (body, trailer) = wrapped.split_at_mut(end + MAC_LEN);
         let length = match &mut self.received.encryption {
             Encryption::None => Some(end),
             Encryption::Rc4(rc4) => {
-                rc4.apply_keystream(&mut body);
+                rc4.apply_keystream(body);
                 Some(end)
             }
             Encryption::TripleDes(cbc) => {
@@ -170,8 +175,7 @@ impl Session for DigestSession {
         // Wrong padding costs the same work and gives the same error as a wrong HMAC.
         let (mac, expected) = self.received.sign(&body[..length.unwrap_or(end)])?;
         let is_valid = mac.verify_truncated_left(&body[end..]).is_ok() && trailer == expected;
-        body.truncate(length.filter(|_| is_valid).ok_or(SaslError::Altered)?);
-        Ok(body)
+        Ok(0..length.filter(|_| is_valid).ok_or(SaslError::Altered)?)
     }
 }
 
