@@ -2848,6 +2848,12 @@ spec:
                         maxLength: 1024
                         minLength: 1
                         type: string
+                      groupHierarchyLevels:
+                        description: 'Levels of nested groups that count, like search.group.hierarchy.levels of Hadoop. With 1, a user is also in the groups that contain the user''s groups. Needs format version 5. Default: 0.'
+                        format: int64
+                        maximum: 32
+                        minimum: 0
+                        type: integer
                       groupNameAttribute:
                         description: 'Attribute with the name of a group. Default: cn.'
                         maxLength: 1024
@@ -2869,7 +2875,7 @@ spec:
                         minimum: 1
                         type: integer
                       url:
-                        description: Address of the server, as in ldaps://ldap.example.com.
+                        description: 'Address of the server, as in ldaps://ldap.example.com. Separate several servers with commas, without spaces: the next one is asked when one fails. That needs format version 5.'
                         maxLength: 512
                         pattern: ^ldaps?://\S+$
                         type: string

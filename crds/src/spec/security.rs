@@ -244,7 +244,8 @@ pub struct BlockTokens {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct Ldap {
-    /// Address of the server, as in ldaps://ldap.example.com.
+    /// Address of the server, as in ldaps://ldap.example.com. Separate several servers with
+    /// commas, without spaces: the next one is asked when one fails. That needs format version 5.
     #[schemars(length(max = 512), regex(pattern = r"^ldaps?://\S+$"))]
     pub url: String,
 
@@ -289,6 +290,13 @@ pub struct Ldap {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 1024))]
     pub group_name_attribute: Option<String>,
+
+    /// Levels of nested groups that count, like search.group.hierarchy.levels of Hadoop. With 1, a
+    /// user is also in the groups that contain the user's groups. Needs format version 5.
+    /// Default: 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 32))]
+    pub group_hierarchy_levels: Option<u32>,
 
     /// Time for which the groups of a user are valid. Default: 300.
     #[serde(default, skip_serializing_if = "Option::is_none")]

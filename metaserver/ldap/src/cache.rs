@@ -132,7 +132,7 @@ impl GroupCache {
             return Some(entry.groups);
         }
         let _connection = timeout(self.lifetimes.search, self.inquiries.acquire()).await.ok()?;
-        Some(self.search(user).await.unwrap_or_default().into())
+        Some(self.search(user).await.map_or_else(|_| unknown(), Groups::from))
     }
 
     /// Drops all entries. Searches that have begun leave none.
@@ -143,10 +143,13 @@ impl GroupCache {
     }
 
     /// Searches at once, without the cache.
-    pub async fn search(&self, user: &str) -> anyhow::Result<Vec<String>> {
+    async fn search(&self, user: &str) -> anyhow::Result<Vec<String>> {
         let limit = self.lifetimes.search;
         let searching = (self.search)(user.to_owned());
-        timeout(limit, searching).await.ok().with_context(|| format!("no answer in {limit:?}"))?
+        timeout(limit, searching)
+            .await
+            .ok()
+            .with_context(|| format!("LDAP gives no answer in {limit:?}"))?
     }
 
     /// Starts a search unless one runs for this user. `None`: there are too many.

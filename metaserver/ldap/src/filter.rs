@@ -20,6 +20,16 @@ pub(crate) fn fill(template: &str, values: &[(&str, &str)]) -> String {
     filter + rest
 }
 
+/// Returns a filter that matches what one of `filters` matches.
+pub(crate) fn any(filters: Vec<String>) -> String {
+    if let [only] = &filters[..] {
+        return only.clone();
+    }
+    let enclosed =
+        filters.into_iter().map(|one| if one.starts_with('(') { one } else { format!("({one})") });
+    format!("(|{})", String::from_iter(enclosed))
+}
+
 /// Checks that `template` is a filter with at least one of the `placeholders`, and no other one.
 pub fn check(template: &str, placeholders: &[&str]) -> Result<(), String> {
     // A space is valid only where a value belongs.

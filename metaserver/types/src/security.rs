@@ -32,6 +32,10 @@ pub enum SecurityReason {
     TokenReviewFailed,
     /// The server has no keys for tokens: the format is too old, or its cluster key is another one.
     TokenKeysMissing,
+    /// LDAP answers, but finds no caller, or only a part of a user's groups.
+    LdapIncomplete,
+    /// The members do not authenticate clients alike, or one does not authenticate them at all.
+    AuthenticationDiffers,
     /// A reason of a newer server.
     #[serde(other)]
     Other,
@@ -49,6 +53,8 @@ impl SecurityReason {
             Self::LdapUnavailable => "LdapUnavailable",
             Self::TokenReviewFailed => "TokenReviewFailed",
             Self::TokenKeysMissing => "TokenKeysMissing",
+            Self::LdapIncomplete => "LdapIncomplete",
+            Self::AuthenticationDiffers => "AuthenticationDiffers",
             Self::Other => "Other",
         }
     }

@@ -21,7 +21,7 @@ use slapd::Slapd;
 /// Runs `test` with one server, whose directory `/sales` is only for the group of that name.
 async fn with_ldap(
     start_tls: bool,
-    test: impl AsyncFnOnce(&Cluster, &Slapd) -> anyhow::Result<()>,
+    test: impl AsyncFnOnce(&mut Cluster, &Slapd) -> anyhow::Result<()>,
 ) {
     let security = security::Options { authentication: Authentication::None, ..Default::default() };
     let mut options = Options { servers: 1, security: Some(security), ..Options::default() };
@@ -155,6 +155,10 @@ async fn a_server_that_hangs_or_is_not_trusted_grants_nothing_and_delays_no_othe
             }
         }
         ensure!(!waiting.await?);
+        ensure!(
+            ann.2.mkdirs("/sales/d").await.is_err_and(|error| error.to_string().contains("LDAP"))
+        );
+        ensure!(groups(server, "ann").await.is_err_and(|error| error.to_string().contains("LDAP")));
         for (mode, allowed) in [(707, false), (777, true), (770, false)] {
             let query = format!("op=SETPERMISSION&permission={mode}");
             cluster.client().call("PUT", "/sales", &query, b"").await?;
@@ -178,6 +182,63 @@ async fn a_server_that_hangs_or_is_not_trusted_grants_nothing_and_delays_no_othe
             std::fs::write(&file, right)?;
         }
         wait_for_no_problem(server).await
+    })
+    .await;
+}
+
+async fn restart_with(cluster: &mut Cluster, ldap: Value) -> anyhow::Result<()> {
+    let server = cluster.server_mut(0);
+    server.kill().await?;
+    server.configure(&json!({"security": {"ldap": ldap}}).to_string())?;
+    server.start()?;
+    cluster.wait_until_ready().await
+}
+
+#[tokio::test]
+#[ignore = "needs slapd and ldap-utils"]
+async fn the_next_server_answers_and_outer_groups_count_up_to_the_stated_level() {
+    with_ldap(true, async |cluster, slapd| {
+        // The last two contain each other.
+        for (name, [one, other]) in
+            [("a", ["sales", "posix"]), ("b", ["a", "c"]), ("c", ["b", "c"])]
+        {
+            let [dn, one, other] = [name, one, other].map(|cn| format!("cn={cn},ou=groups,o=test"));
+            let members = format!("member: {one}\nmember: {other}");
+            slapd.change(&format!("dn: {dn}\nobjectClass: groupOfNames\n{members}\n")).await?;
+        }
+        assert_eq!(groups(cluster.server(0), "ann").await?, ["posix", "primary", "sales"]);
+        restart_with(cluster, json!({"groupHierarchyLevels": 1})).await?;
+        assert_eq!(groups(cluster.server(0), "ann").await?, ["a", "posix", "primary", "sales"]);
+
+        let host = cluster.hosts()[0];
+        let silent = std::net::TcpListener::bind((host, 0))?;
+        let url = format!("ldap://{},ldap://{host}:{}", silent.local_addr()?, slapd::PORT);
+        restart_with(cluster, json!({"url": url, "groupHierarchyLevels": 32})).await?;
+        assert_eq!(groups(cluster.server(0), "ann").await?.join(" "), "a b c posix primary sales");
+        Ok(())
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "needs slapd and ldap-utils"]
+async fn groups_come_in_pages_and_a_size_limit_or_a_filter_without_users_is_reported() {
+    with_ldap(true, async |cluster, slapd| {
+        for (account, count) in [("paged", 3), ("limited", 2)] {
+            let (dn, password) = (format!("cn={account},o=test"), slapd::PASSWORD);
+            let entry = format!("dn: {dn}\nobjectClass: person\nsn: a\nuserPassword: {password}\n");
+            slapd.change(&entry).await?;
+            restart_with(cluster, json!({"bindDn": dn})).await?;
+            assert_eq!(groups(cluster.server(0), "ann").await?.len(), count);
+        }
+        wait_for_problem(cluster.server(0), "LdapIncomplete", "size limit").await?;
+        // The group that was cut is the one that this mode denies.
+        cluster.client().call("PUT", "/sales", "op=SETPERMISSION&permission=707", b"").await?;
+        ensure!(!User::new(cluster.server(0), "ann").await?.is_allowed().await?);
+
+        restart_with(cluster, json!({"userFilter": "(sAMAccountName={user})"})).await?;
+        Client::of(cluster.server(0).webhdfs_address(), "ann").status("/").await?;
+        wait_for_problem(cluster.server(0), "LdapIncomplete", "userFilter").await.map(drop)
     })
     .await;
 }

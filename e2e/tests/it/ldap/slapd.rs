@@ -26,6 +26,8 @@ dbnosync
 suffix o=test
 security tls=1
 require authc
+limits dn.exact=cn=paged,o=test size=2 size.prtotal=unlimited
+limits dn.exact=cn=limited,o=test size=2
 rootdn cn=admin,o=test
 ";
 

@@ -23,6 +23,8 @@ use sections::{
 const MAX_TOKEN_KEYS: u32 = 1000;
 /// Each DataNode gets all block keys.
 const MAX_BLOCK_KEYS: u32 = 100;
+/// Each level of nested groups takes a search.
+const MAX_GROUP_LEVELS: u32 = 32;
 
 type Checked = Result<(), FileError>;
 
@@ -199,9 +201,11 @@ impl Section<'_> {
 
     fn ldap(&self, ldap: &mut LdapConfig) -> Checked {
         self.resolve(ldap.ca_file.iter_mut().chain(&mut ldap.bind_password_file));
-        let is_ldaps = is_url(&ldap.url, "ldaps");
-        let form = "must have the form ldaps://HOST or ldap://HOST, with or without a port";
-        self.require(is_ldaps || is_url(&ldap.url, "ldap"), "ldap.url", form)?;
+        let all_are = |scheme| ldap.urls().all(|url| is_url(url, scheme));
+        let is_ldaps = all_are("ldaps");
+        let form = "must have the form ldaps://HOST or ldap://HOST, with or without a port. \
+                    Several servers need the same scheme, and commas between them";
+        self.require(is_ldaps || all_are("ldap"), "ldap.url", form)?;
         let twice = "is only for ldap://, because ldaps:// has TLS already";
         self.require(!(is_ldaps && ldap.start_tls), "ldap.startTls", twice)?;
         let is_used = ldap.ca_file.is_none() || is_ldaps || ldap.start_tls;
@@ -216,6 +220,17 @@ impl Section<'_> {
             .map_err(|reason| self.invalid("ldap.userFilter", reason))?;
         filter::check(&ldap.group_filter, &[USER, DN, GID])
             .map_err(|reason| self.invalid("ldap.groupFilter", reason))?;
+        let (levels, field) = (ldap.group_hierarchy_levels, "ldap.groupHierarchyLevels");
+        self.require(
+            levels <= MAX_GROUP_LEVELS,
+            field,
+            &format!("must be at most {MAX_GROUP_LEVELS}"),
+        )?;
+        self.require(
+            levels == 0 || ldap.group_filter.contains(DN),
+            field,
+            "needs {dn} in groupFilter",
+        )?;
         let is_attribute = is_object_name(&ldap.group_name_attribute.to_ascii_lowercase());
         self.require(
             is_attribute,

@@ -195,7 +195,7 @@ impl Default for BlockTokensConfig {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct LdapConfig {
-    /// `ldap://HOST[:PORT]` or `ldaps://HOST[:PORT]`.
+    /// `ldap://HOST[:PORT]` or `ldaps://HOST[:PORT]`. Commas separate several servers.
     pub url: String,
     pub start_tls: bool,
     /// `None` trusts the certificates of the system.
@@ -212,12 +212,21 @@ pub struct LdapConfig {
     /// Finds the groups of `{user}`, whose entry is `{dn}` and has the `gidNumber` `{gid}`.
     pub group_filter: String,
     pub group_name_attribute: String,
+    /// How many levels of outer groups count (`search.group.hierarchy.levels` of Hadoop).
+    pub group_hierarchy_levels: u32,
     /// For how long a user's groups are valid.
     pub cache_seconds: u32,
     /// The same for a user without groups.
     pub negative_cache_seconds: u32,
     /// For how long a call waits for the groups of its user.
     pub timeout_seconds: u32,
+}
+
+impl LdapConfig {
+    /// The servers of `url`.
+    pub fn urls(&self) -> impl Iterator<Item = &str> {
+        self.url.split(',').map(str::trim)
+    }
 }
 
 impl Default for LdapConfig {
@@ -236,6 +245,7 @@ impl Default for LdapConfig {
                            (&(objectClass=posixGroup)(|(memberUid={user})(gidNumber={gid}))))"
                 .into(),
             group_name_attribute: "cn".into(),
+            group_hierarchy_levels: 0,
             cache_seconds: 300,
             negative_cache_seconds: 30,
             timeout_seconds: 5,

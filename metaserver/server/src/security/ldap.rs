@@ -1,24 +1,27 @@
 //! Gives the frontends the groups from LDAP.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use futures::TryFutureExt as _;
 use futures::future::BoxFuture;
 use metafs_admin_api::SecurityReason;
 use metafs_config::LdapConfig;
 use metafs_frontend::groups::{GroupNames, GroupSource};
-use metafs_ldap::{Bind, Directory, GroupCache, Lifetimes};
+use metafs_ldap::{Bind, Directory, GroupCache, Lifetimes, Symptoms};
+use metafs_namespace::caller::UNKNOWN_GROUPS;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::probe;
-use crate::state::security_problems::{Check, Problems};
+use crate::state::ServerState;
+use crate::state::security_problems::{Check, Finding};
 
 /// The user that the probe searches for. It need not exist.
 const PROBE_USER: &str = "metafs-probe";
 
 pub(super) struct LdapGroups {
-    url: String,
+    directory: Arc<Directory>,
+    symptoms: Arc<Mutex<Symptoms>>,
     cache: Arc<GroupCache>,
     failed: Arc<Notify>,
 }
@@ -30,9 +33,12 @@ impl LdapGroups {
             without_groups: Duration::from_secs(config.negative_cache_seconds.into()),
             search: Duration::from_secs(config.timeout_seconds.into()),
         };
+        let urls = config.urls().map(str::to_owned).collect();
         let bind = config.bind_dn.zip(config.bind_password_file);
         let directory = Arc::new(Directory {
-            url: config.url.clone(),
+            urls,
+            preferred: 0.into(),
+            timeout: lifetimes.search,
             start_tls: config.start_tls,
             ca_file: config.ca_file,
             bind: bind.map(|(dn, password_file)| Bind { dn, password_file }),
@@ -41,22 +47,43 @@ impl LdapGroups {
             user_filter: config.user_filter,
             group_filter: config.group_filter,
             group_name_attribute: config.group_name_attribute,
+            group_hierarchy_levels: config.group_hierarchy_levels,
         });
-        let failed = Arc::new(Notify::new());
-        let notify = failed.clone();
+        let (symptoms, failed) = (Arc::<Mutex<Symptoms>>::default(), Arc::new(Notify::new()));
+        let shared = (directory.clone(), symptoms.clone(), failed.clone());
         let cache = GroupCache::new(lifetimes, move |user| {
-            let notify = notify.clone();
-            directory.clone().groups(user).inspect_err(move |_| notify.notify_one())
+            let (directory, symptoms, failed) = shared.clone();
+            async move {
+                let answer = directory.groups(user.clone()).await;
+                let mut answer = answer.inspect_err(|_| failed.notify_one())?;
+                symptoms.lock().answered(&user, &answer, Instant::now());
+                if answer.is_cut {
+                    tracing::warn!(user, "LDAP has returned only a part of the groups");
+                    answer.groups.push(UNKNOWN_GROUPS.to_owned());
+                    failed.notify_one();
+                }
+                Ok(answer.groups)
+            }
         });
-        Self { url: config.url, cache, failed }
+        Self { directory, symptoms, cache, failed }
     }
 
-    pub(super) async fn watch(self: Arc<Self>, problems: Problems) {
-        let check = || async {
-            let error = self.cache.search(PROBE_USER).await.err()?;
-            Some((SecurityReason::LdapUnavailable, format!("{}: {error:#}", self.url)))
-        };
-        probe::repeat(&problems, Check::Ldap, &self.failed, check).await;
+    pub(super) async fn watch(self: Arc<Self>, server: Arc<ServerState>) {
+        let check = || self.check(&server);
+        probe::repeat(server.security_problems(), Check::Ldap, &self.failed, check).await;
+    }
+
+    async fn check(&self, server: &ServerState) -> Option<Finding> {
+        if let Err(error) = self.directory.clone().groups(PROBE_USER.to_owned()).await {
+            return Some((SecurityReason::LdapUnavailable, format!("{error:#}")));
+        }
+        let is_doubtful = self.symptoms.lock().has_only_strangers();
+        // A directory may refuse to list its users.
+        let has_users = !is_doubtful || self.directory.clone().has_users().await.unwrap_or(true);
+        let settings = server.node()?.settings()?;
+        let is_listed = |user: &str| settings.groups.contains_key(user);
+        let problem = self.symptoms.lock().problem(has_users, is_listed, Instant::now())?;
+        Some((SecurityReason::LdapIncomplete, problem.to_owned()))
     }
 }
 
@@ -66,7 +93,13 @@ impl GroupSource for LdapGroups {
     }
 
     fn look_up<'a>(&'a self, user: &'a str) -> BoxFuture<'a, GroupNames> {
-        Box::pin(self.cache.groups(user))
+        Box::pin(async {
+            let groups = self.cache.groups(user).await;
+            if groups.is_empty() && self.symptoms.lock().called_without_groups(user) {
+                self.failed.notify_one();
+            }
+            groups
+        })
     }
 
     fn inquire<'a>(&'a self, user: &'a str) -> BoxFuture<'a, Option<GroupNames>> {

@@ -56,7 +56,7 @@ pub(crate) async fn start(
     }
     let groups = config.ldap.clone().map(|ldap| Arc::new(LdapGroups::new(ldap)));
     if let Some(groups) = &groups {
-        tasks.spawn("the check of LDAP", groups.clone().watch(problems.clone()));
+        tasks.spawn("the check of LDAP", groups.clone().watch(server.clone()));
     }
     let security = Arc::new(Security {
         kerberos,
