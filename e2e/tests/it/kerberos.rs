@@ -7,7 +7,7 @@ use std::time::Duration;
 use std::{env, fs, thread};
 
 use metafs_e2e::kdc::{Kdc, REALM};
-use metafs_gssapi::{Acceptor, AcceptorConfig, Context, ErrorKind};
+use metafs_gssapi::{Acceptor, AcceptorConfig, Context, ErrorKind, Lockout};
 use metafs_sasl::Protection::{Authentication, Integrity, Privacy};
 use metafs_sasl::{SaslError, gssapi};
 use rand::rngs::StdRng;
@@ -55,7 +55,7 @@ async fn kadmin(query: &str) {
 #[ignore = "needs MIT's KDC"]
 async fn errors_name_the_keytab_or_the_principal_and_a_new_keytab_applies_at_once() {
     with_kdc(async {
-        use ErrorKind::{Keytab, Library, Principal, WrongKey};
+        use ErrorKind::{Keytab, Library, LockedOut, Principal, WrongKey};
         for (config, kind, text) in [
             (AcceptorConfig { keytab: "none".into(), ..config() }, Keytab, "none: No such file"),
             (AcceptorConfig { keytab: "krb5.conf".into(), ..config() }, Keytab, "format"),
@@ -76,7 +76,10 @@ async fn errors_name_the_keytab_or_the_principal_and_a_new_keytab_applies_at_onc
             assert_eq!(error.kind, WrongKey, "{error}");
         }
         let error = acceptor.accept(ticket(RPC).1).await.unwrap_err();
-        assert_eq!((error.kind, acceptor.last_problem()), (WrongKey, Some(error)));
+        assert_eq!(
+            (error.kind, acceptor.last_problem()),
+            (LockedOut, Some(metafs_gssapi::Error { kind: WrongKey, ..error }))
+        );
 
         fs::rename("new.keytab", "server.keytab").unwrap();
         assert_eq!(acceptor.accept(ticket(RPC).1).await.unwrap().principal, ALICE);
@@ -151,18 +154,70 @@ async fn a_client_gets_only_an_offered_protection_and_must_keep_to_it() {
         assert_eq!(agree(&all, b"\x04\x01\0\0hdfs").await.unwrap_err(), SaslError::OtherUser);
         assert!(matches!(agree(&all, &[4]).await, Err(SaslError::Malformed(_))));
 
-        for fault in ["repeated", "skipped", "altered", "not encrypted"] {
+        // A large message is unwrapped in another way.
+        let large = Vec::from_iter((0..100_003_u32).map(|number| (number % 251) as u8));
+        let (mut client, agreement) = agree(&all, &[2, 1, 0, 0]).await.unwrap();
+        assert_eq!(
+            agreement.layer.unwrap().unwrap(&client.wrap(&large, false).unwrap()).unwrap(),
+            large
+        );
+        let faults = ["repeated", "skipped", "altered", "not encrypted"].into_iter();
+        for (fault, text) in faults.flat_map(|fault| [(fault, &b"text"[..]), (fault, &large)]) {
             let (mut client, agreement) = agree(&all, &[4, 1, 0, 0]).await.unwrap();
             let mut server = agreement.layer.unwrap();
-            assert_eq!(client.unwrap(&server.wrap(b"text").unwrap(), true).unwrap(), b"text");
-            let mut wrapped = client.wrap(b"text", fault != "not encrypted").unwrap();
+            assert_eq!(client.unwrap(&server.wrap(text).unwrap(), true).unwrap(), text);
+            let mut wrapped = client.wrap(text, fault != "not encrypted").unwrap();
             match fault {
-                "repeated" => assert_eq!(server.unwrap(&wrapped).unwrap(), b"text"),
-                "skipped" => wrapped = client.wrap(b"text", true).unwrap(),
+                "repeated" => assert_eq!(server.unwrap(&wrapped).unwrap(), text),
+                "skipped" => wrapped = client.wrap(text, true).unwrap(),
                 "altered" => wrapped[20] ^= 1,
                 _ => {}
             }
             assert!(server.unwrap(&wrapped).is_err(), "{fault}");
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "needs MIT's KDC"]
+async fn an_outdated_key_for_http_is_found_and_an_entry_that_the_kdc_lacks_is_ignored() {
+    with_kdc(async {
+        kadmin(&format!("ktadd -k elsewhere.keytab {HTTP}")).await;
+        for http_principal in [None, Some(HTTP.to_owned())] {
+            let acceptor = Acceptor::new(AcceptorConfig { http_principal, ..config() }).unwrap();
+            let error = acceptor.check_with_kdc().unwrap_err();
+            assert!(error.kind == ErrorKind::WrongKey && error.message.contains(HTTP), "{error}");
+            assert_eq!(acceptor.lockout(), Lockout::Http);
+            let error = acceptor.accept_http(ticket(HTTP).1).await.unwrap_err();
+            assert_eq!(error.kind, ErrorKind::LockedOut);
+            acceptor.accept(ticket(RPC).1).await.unwrap();
+            assert!(acceptor.last_problem().is_some());
+        }
+        kadmin(&format!("delprinc -force {HTTP}")).await;
+        Acceptor::new(config()).unwrap().check_with_kdc().unwrap();
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "needs MIT's KDC"]
+async fn working_keys_outlast_a_wrong_keytab_but_not_a_newer_one() {
+    with_kdc(async {
+        let acceptor = Acceptor::new(config()).unwrap();
+        acceptor.check_with_kdc().unwrap();
+        let (_, with_former_key) = ticket(RPC);
+        fs::rename("server.keytab", "older.keytab").unwrap();
+        kadmin(&format!("ktadd -k server.keytab {RPC} {HTTP}")).await;
+        acceptor.check_with_kdc().unwrap();
+        acceptor.accept(with_former_key).await.unwrap_err();
+
+        for wrong in ["older.keytab", "bob.keytab", "krb5.conf"] {
+            fs::copy(wrong, "server.keytab").unwrap();
+            acceptor.accept(ticket(RPC).1).await.expect(wrong);
+            assert!(acceptor.check_with_kdc().unwrap_err().concerns_server(), "{wrong}");
+            assert_eq!(acceptor.lockout(), Lockout::Nobody);
+            acceptor.accept_http(ticket(HTTP).1).await.expect(wrong);
         }
     })
     .await;

@@ -12,6 +12,40 @@ pub struct Credentials {
     pub resealing: bool,
     /// `None` if the server has no certificate.
     pub tls: Option<TlsStatus>,
+    /// `None`: the server is of version 0.2.0, which does not report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub authentication: Option<Authentication>,
+}
+
+/// How a server authenticates its clients.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Authentication {
+    /// Whether it accepts Kerberos tickets.
+    pub kerberos: bool,
+    /// Whether it accepts the tokens of ServiceAccounts.
+    pub service_accounts: bool,
+    /// The KDC has proven that new tickets for RPC fail at this server.
+    pub rpc_tickets_fail: bool,
+    /// The KDC has proven that new tickets for SPNEGO fail at this server.
+    pub http_tickets_fail: bool,
+}
+
+impl Authentication {
+    /// Whether the server believes the user name that a client states.
+    pub fn is_open(self) -> bool {
+        !self.kerberos && !self.service_accounts
+    }
+
+    /// The methods, with their names in the configuration.
+    pub fn methods(self) -> &'static str {
+        match (self.kerberos, self.service_accounts) {
+            (true, true) => "kerberos+serviceAccounts",
+            (true, false) => "kerberos",
+            (false, true) => "serviceAccounts",
+            (false, false) => "none",
+        }
+    }
 }
 
 /// The TLS of a server.

@@ -57,7 +57,7 @@ mod server;
 mod signature;
 
 pub use client::{Client, ClientError, sign_request};
-pub use credentials::{Credentials, TlsStatus};
+pub use credentials::{Authentication, Credentials, TlsStatus};
 pub use give_up::{GiveUpRequest, GivenUp};
 pub use metafs_cluster_key::ClusterKey;
 pub use metafs_types::*;

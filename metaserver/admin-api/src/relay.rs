@@ -9,6 +9,9 @@ pub struct RelayRequest {
     /// A client's command as the log has it, in Base64. Without one, the leader only confirms that
     /// it leads.
     pub command: Option<String>,
+    /// The member has not authenticated its client. A leader that authenticates refuses that.
+    #[serde(default)]
+    pub unauthenticated: bool,
 }
 
 /// The response to a [`RelayRequest`].

@@ -12,6 +12,7 @@ use tokio::sync::Semaphore;
 
 use crate::binding::{Accepted, Context, Credentials, Mechanisms};
 use crate::error::{Error, ErrorKind};
+use crate::keytab_copy::KeytabCopy;
 
 /// Maximum number of threads that check tickets. Unknown clients can keep these busy.
 const THREADS: usize = 2;
@@ -33,7 +34,20 @@ pub struct AcceptorConfig {
     pub replay_cache: Option<PathBuf>,
 }
 
+/// The clients whose new tickets a server cannot accept, as the KDC has proven.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Lockout {
+    #[default]
+    Nobody,
+    /// Those of a principal for SPNEGO.
+    Http,
+    /// Those of the principal for RPC. The keys for SPNEGO cannot be tested then.
+    Rpc,
+}
+
 /// The server's side of Kerberos. It reads the keytab for each ticket, so new keys apply at once.
+///
+/// If a worse keytab replaces one that the KDC has confirmed, the former keys stay valid too.
 #[derive(Clone, Debug)]
 pub struct Acceptor(Arc<Shared>);
 
@@ -41,14 +55,23 @@ pub struct Acceptor(Arc<Shared>);
 struct Shared {
     config: AcceptorConfig,
     threads: Arc<Semaphore>,
-    last_problem: Mutex<Option<Error>>,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// For RPC and for SPNEGO, so that the tickets of one do not hide a problem of the other.
+    last_problems: [Option<Error>; 2],
+    /// The best keys of the last check with the KDC, and whom they lock out.
+    kept: Option<Arc<KeytabCopy>>,
+    lockout: Lockout,
 }
 
 impl Acceptor {
     /// Creates an acceptor that has passed [`Acceptor::check`]. This blocks.
     pub fn new(config: AcceptorConfig) -> Result<Self, Error> {
         let threads = Arc::new(Semaphore::new(THREADS));
-        let acceptor = Self(Arc::new(Shared { config, threads, last_problem: Mutex::default() }));
+        let acceptor = Self(Arc::new(Shared { config, threads, state: Mutex::default() }));
         acceptor.check()?;
         Ok(acceptor)
     }
@@ -68,37 +91,85 @@ impl Acceptor {
                 let message = format!("the principal {principal:?} is not SERVICE/HOST@REALM");
                 return Err(Error::new(ErrorKind::Principal, message));
             }
-            self.credentials(Some(principal), Mechanisms::Kerberos)?;
+            self.credentials(keytab, Some(principal), Mechanisms::Kerberos)?;
         }
         Ok(())
     }
 
-    /// Gets a ticket for this server from the KDC, and accepts it. This blocks, for about half a
-    /// minute if the KDC does not answer.
+    /// Gets a ticket for each principal of this server from the KDC, accepts it, and updates
+    /// [`Self::lockout`]. This blocks, for about half a minute if the KDC does not answer.
     ///
     /// # Errors
-    /// WrongKey, Clock and Principal mean that clients fail too. Refused means that the test was
-    /// not possible: a server works without access to the KDC.
+    /// One that [concerns the server](Error::concerns_server) says what is wrong with the keytab or
+    /// the clock. Others mean that the test was not possible: a server works without the KDC.
     pub fn check_with_kdc(&self) -> Result<(), Error> {
-        let AcceptorConfig { keytab, principal, .. } = &self.0.config;
-        Context::initiate(keytab, principal, principal)
-            .and_then(|(_, token)| self.accept_now(&token, Mechanisms::Kerberos).map(drop))
-            .map_err(|Error { kind, message }| {
-                let keytab = keytab.display();
-                let cause = match kind {
-                    ErrorKind::WrongKey => {
-                        format!("the keytab {keytab} does not have the KDC's key of {principal}")
-                    }
-                    ErrorKind::Clock => "the clock differs from that of the KDC".to_owned(),
-                    _ => format!("cannot log in as {principal} with the keytab {keytab}"),
-                };
-                Error::new(kind, format!("{cause}: {message}"))
-            })
+        let present = self.check().and_then(|()| KeytabCopy::of(&self.0.config.keytab));
+        let (mut lockout, result) = match &present {
+            Ok(keys) => self.judge(keys),
+            Err(error) => verdict(Lockout::Rpc, Err(error.clone())),
+        };
+        let mut kept = present.ok().map(Arc::new);
+        let former = self.0.state.lock().kept.clone();
+        if let Some(former) = former.filter(|_| lockout > Lockout::Nobody) {
+            let (of_former, _) = self.judge(&former);
+            if of_former < lockout {
+                (kept, lockout) = (Some(former), of_former);
+            }
+        }
+        let mut state = self.0.state.lock();
+        // Each login with wrong keys counts towards a lock of the account.
+        (state.kept, state.lockout) = (kept.filter(|_| lockout < Lockout::Rpc), lockout);
+        result
     }
 
-    /// Returns the last WrongKey or Clock since a ticket was accepted. Any client can cause one.
+    /// The result of the last [`Self::check_with_kdc`].
+    pub fn lockout(&self) -> Lockout {
+        self.0.state.lock().lockout
+    }
+
+    fn judge(&self, keys: &KeytabCopy) -> (Lockout, Result<(), Error>) {
+        let AcceptorConfig { principal, http_principal, .. } = &self.0.config;
+        if let Err(error) = self.try_ticket(keys, principal) {
+            return verdict(Lockout::Rpc, Err(error));
+        }
+        let result = match http_principal {
+            Some(service) => self.try_ticket(keys, service),
+            None => {
+                let all = keys.http_principals.iter().map(|name| self.try_ticket(keys, name));
+                // No client gets a ticket for an entry that the KDC does not know.
+                let mut errors = all.filter_map(Result::err);
+                errors.find(|error| error.kind == ErrorKind::WrongKey).map_or(Ok(()), Err)
+            }
+        };
+        verdict(Lockout::Http, result)
+    }
+
+    /// Logs in as the principal for RPC, gets a ticket for `service`, and accepts it.
+    fn try_ticket(&self, keys: &KeytabCopy, service: &str) -> Result<(), Error> {
+        let AcceptorConfig { keytab, principal, .. } = &self.0.config;
+        let accepted = Context::initiate(&keys.path, principal, service).and_then(|(_, token)| {
+            let credentials = self.credentials(&keys.path, Some(service), Mechanisms::Kerberos)?;
+            Context::accept(&credentials, &token).map(drop)
+        });
+        accepted.map_err(|Error { kind, message }| {
+            let keytab = keytab.display();
+            let cause = match kind {
+                ErrorKind::WrongKey => {
+                    format!("the keytab {keytab} does not have the KDC's key of {service}")
+                }
+                ErrorKind::Clock => "the clock differs from that of the KDC".to_owned(),
+                _ if service != principal => format!("cannot get a ticket for {service}"),
+                _ => format!("cannot log in as {principal} with the keytab {keytab}"),
+            };
+            Error::new(kind, format!("{cause}: {message}"))
+        })
+    }
+
+    /// Returns the last error of keys or clock since a ticket was accepted.
+    ///
+    /// Any client can cause one.
     pub fn last_problem(&self) -> Option<Error> {
-        self.0.last_problem.lock().clone()
+        self.0.state.lock().last_problems.iter().flatten().next().cloned()
     }
 
     /// Checks the first token of SASL's mechanism GSSAPI.
@@ -136,17 +207,29 @@ impl Acceptor {
     }
 
     fn accept_now(&self, token: &[u8], mechanisms: Mechanisms) -> Result<Accepted, Error> {
-        let principal = match mechanisms {
-            Mechanisms::Kerberos => Some(self.0.config.principal.as_str()),
-            Mechanisms::KerberosOrSpnego => self.0.config.http_principal.as_deref(),
+        let config = &self.0.config;
+        let (principal, clients) = match mechanisms {
+            Mechanisms::Kerberos => (Some(config.principal.as_str()), Lockout::Rpc),
+            Mechanisms::KerberosOrSpnego => (config.http_principal.as_deref(), Lockout::Http),
         };
-        let credentials = self.credentials(principal, mechanisms)?;
-        let accepted = Context::accept(&credentials, token).inspect_err(|error| {
-            if matches!(error.kind, ErrorKind::WrongKey | ErrorKind::Clock) {
-                *self.0.last_problem.lock() = Some(error.clone());
+        let accept = |keytab: &Path| {
+            Context::accept(&self.credentials(keytab, principal, mechanisms)?, token)
+        };
+        let result = accept(&config.keytab).or_else(|error| {
+            let kept = self.0.state.lock().kept.clone().filter(|_| error.concerns_server());
+            kept.and_then(|kept| accept(&kept.path).ok()).ok_or(error)
+        });
+        let mut state = self.0.state.lock();
+        let last_problem = &mut state.last_problems[mechanisms as usize];
+        let accepted = match result {
+            Err(error) if error.concerns_server() => {
+                *last_problem = Some(error.clone());
+                let kind = if state.lockout >= clients { ErrorKind::LockedOut } else { error.kind };
+                return Err(Error { kind, ..error });
             }
-        })?;
-        *self.0.last_problem.lock() = None;
+            other => other?,
+        };
+        *last_problem = None;
         if principal.is_none() && !accepted.service.starts_with("HTTP/") {
             let message = format!("the ticket is for {}, not for HTTP", accepted.service);
             return Err(Error::new(ErrorKind::Refused, message));
@@ -157,13 +240,15 @@ impl Acceptor {
         Ok(accepted)
     }
 
+    /// `keys` is the keytab, or a copy of it.
     fn credentials(
         &self,
+        keys: &Path,
         principal: Option<&str>,
         mechanisms: Mechanisms,
     ) -> Result<Credentials, Error> {
         let AcceptorConfig { keytab, replay_cache, .. } = &self.0.config;
-        let result = Credentials::of_server(keytab, replay_cache.as_deref(), principal, mechanisms);
+        let result = Credentials::of_server(keys, replay_cache.as_deref(), principal, mechanisms);
         result.map_err(|error| {
             if error.kind == ErrorKind::Library {
                 return error;
@@ -173,6 +258,12 @@ impl Acceptor {
             Error::new(ErrorKind::Principal, message)
         })
     }
+}
+
+/// Adds to the result of a test whether it proves that `clients` are locked out.
+fn verdict(clients: Lockout, result: Result<(), Error>) -> (Lockout, Result<(), Error>) {
+    let is_proven = result.as_ref().is_err_and(Error::concerns_server);
+    (if is_proven { clients } else { Lockout::Nobody }, result)
 }
 
 fn service_and_host(principal: &str) -> Option<(&str, &str)> {

@@ -13,6 +13,8 @@ pub enum ErrorKind {
     Principal,
     /// The KDC has used a key that the keytab does not have.
     WrongKey,
+    /// A ticket has failed, and the KDC has proven this server wrong. Another one may accept it.
+    LockedOut,
     /// The clock differs too much from that of a client or of the KDC.
     Clock,
     /// The server cannot check a ticket now. The client may try again.
@@ -45,6 +47,12 @@ const CAUSES: [(&str, ErrorKind); 9] = [
 ];
 
 impl Error {
+    /// Whether the server's keys or its clock can be the cause.
+    pub fn concerns_server(&self) -> bool {
+        use ErrorKind::{Clock, Keytab, Principal, WrongKey};
+        matches!(self.kind, Keytab | Principal | WrongKey | Clock)
+    }
+
     pub(crate) fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
         Self { kind, message: message.into() }
     }

@@ -5,13 +5,16 @@
 //!
 //! - [`Acceptor`]: checks the tickets of clients against a keytab, for RPC and for SPNEGO.
 //! - [`Context`]: the session with one peer, which signs and encrypts messages.
+//! - [`keytab`]: lists the principals of a keytab.
 //! - `binding`: the calls of the library. It has all unsafe code of metafs.
 
 mod acceptor;
 #[allow(unsafe_code)]
 mod binding;
 mod error;
+pub mod keytab;
+mod keytab_copy;
 
-pub use acceptor::{Acceptor, AcceptorConfig};
+pub use acceptor::{Acceptor, AcceptorConfig, Lockout};
 pub use binding::{Accepted, Context, use_config};
 pub use error::{Error, ErrorKind};

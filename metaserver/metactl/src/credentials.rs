@@ -9,7 +9,8 @@ use crate::cluster_client::ClusterClient;
 use crate::output::Output;
 use crate::render;
 
-const HEAD: [&str; 6] = ["NAME", "KEYS", "TLS", "CERTIFICATE", "EXPIRES", "AUTHORITIES"];
+const HEAD: [&str; 7] =
+    ["NAME", "KEYS", "TLS", "CERTIFICATE", "EXPIRES", "AUTHORITIES", "AUTHENTICATION"];
 
 pub async fn show(cluster: &ClusterClient, output: Output) -> anyhow::Result<String> {
     let servers = cluster.all_servers().await?;
@@ -21,7 +22,12 @@ pub async fn show(cluster: &ClusterClient, output: Output) -> anyhow::Result<Str
     for (name, answer) in servers.iter().map(|server| &server.name).zip(answers.await) {
         match answer {
             Ok(loaded) => {
-                values.push(json!({ "name": name, "keys": loaded.keys, "tls": loaded.tls }));
+                values.push(json!({
+                    "name": name,
+                    "keys": loaded.keys,
+                    "tls": loaded.tls,
+                    "authentication": loaded.authentication,
+                }));
                 rows.push(row(name, loaded)?);
             }
             Err(error) => {
@@ -33,7 +39,10 @@ pub async fn show(cluster: &ClusterClient, output: Output) -> anyhow::Result<Str
     output.show(&values, render::table(&HEAD, &rows) + &errors)
 }
 
-fn row(name: &str, Credentials { keys, tls, .. }: Credentials) -> anyhow::Result<Vec<String>> {
+fn row(
+    name: &str,
+    Credentials { keys, tls, authentication, .. }: Credentials,
+) -> anyhow::Result<Vec<String>> {
     let short =
         |all: &[String]| Vec::from_iter(all.iter().map(|one| format!("{one:.8}"))).join(",");
     let mut row = vec![name.to_owned(), short(&keys)];
@@ -44,5 +53,6 @@ fn row(name: &str, Credentials { keys, tls, .. }: Credentials) -> anyhow::Result
         }
         None => ["off", "-", "-", "-"].map(String::from),
     });
+    row.push(authentication.map_or("unknown", |known| known.methods()).to_owned());
     Ok(row)
 }

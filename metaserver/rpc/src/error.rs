@@ -170,6 +170,10 @@ impl From<SaslError> for RpcError {
             SaslError::Kerberos(cause) if cause.kind == metafs_gssapi::ErrorKind::Busy => {
                 ErrorKind::Retriable
             }
+            // After a SaslException, Hadoop's client tries no other server.
+            SaslError::Kerberos(cause) if cause.kind == metafs_gssapi::ErrorKind::LockedOut => {
+                ErrorKind::Standby
+            }
             SaslError::Kerberos(cause) => {
                 return Self::sasl(format!("GSS initiate failed: {cause}"));
             }

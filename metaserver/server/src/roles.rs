@@ -4,11 +4,12 @@
 //! declared observer campaigns only if no other member can lead. If it becomes the leader, it
 //! transfers the leadership as soon as a standby has caught up. A damaged member does the same,
 //! and also accepts an observer as its successor. Neither hands over to a damaged member.
+//! A member that cannot authenticate clients as well as another voter behaves like a damaged one.
 //! Among standbys, one that has the block reports is preferred.
 //!
 //! [`ha_state`] and [`decide`] are pure. [`run`] carries the decisions out.
 
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -63,7 +64,7 @@ struct Observed {
     since_leader_contact: Duration,
     /// Maximum election timeout.
     election_max: Duration,
-    /// See [`is_unfit`].
+    /// See [`is_unfit`]. It is also set if another voter authenticates clients better.
     is_unfit: bool,
     /// See [`lacks_reports`].
     lacks_reports: bool,
@@ -167,14 +168,19 @@ fn lacks_reports(server: &ServerState) -> bool {
 }
 
 /// Transfers the leadership to the first of `candidates` that is not damaged, and can take it.
-async fn hand_over(node: &Replica, peers: &Peers, status: &Status, candidates: &[u64]) {
-    let is_damaged = node.damage().is_some();
+async fn hand_over(server: &ServerState, node: &Replica, status: &Status, candidates: &[u64]) {
+    let (peers, is_damaged) = (server.peers(), node.damage().is_some());
     for (id, member) in candidates.iter().filter_map(|id| status.members.get_key_value(id)) {
+        let cause = match server.member_authentication().read(|known| known.fitness_of(*id)) {
+            _ if is_damaged => "damaged",
+            Ordering::Greater => "unable to authenticate clients",
+            Ordering::Equal if declared(node) == Some(DeclaredRole::Observer) => "an observer",
+            _ => continue,
+        };
         // Two damaged members that cannot ask each other must not take turns for ever.
         if ask_damage(member, peers).await.unwrap_or(is_damaged) {
             continue;
         }
-        let cause = if is_damaged { "damaged" } else { "an observer" };
         tracing::info!("this leader is {cause}: transferring the leadership");
         match notice::transfer(node, peers, Some(*id)).await {
             Ok(_) => return,
@@ -234,7 +240,8 @@ pub async fn run(
             is_leader,
             since_leader_contact: node.since_leader_contact(),
             election_max,
-            is_unfit: is_unfit(&node, &status),
+            is_unfit: is_unfit(&node, &status)
+                || server.member_authentication().read(|known| known.has_fitter_voter()),
             lacks_reports: status.members.len() > 1 && lacks_reports(&server),
         };
         let Decision { may_campaign, hands_over } = decide(observed);
@@ -250,7 +257,7 @@ pub async fn run(
             // A member that is further behind may need a snapshot, which damage forbids.
             let needs = observed.is_unfit.then(|| committed_before.unwrap_or(status.committed));
             let candidates = transfer_candidates(&status, &settings, election_max, needs);
-            hand_over(&node, server.peers(), &status, &candidates).await;
+            hand_over(&server, &node, &status, &candidates).await;
             last_transfer = (!candidates.is_empty()).then(Instant::now);
         }
         committed_before = Some(status.committed);

@@ -44,9 +44,10 @@ fn new_problem(view: &View) -> Option<(&String, &Problem)> {
     let (old, new): (Vec<_>, Vec<_>) = view.security.problems.iter().partition(|(name, _)| {
         view.member(name).and_then(|member| member.pod.as_ref()).is_some_and(|pod| pod.outdated)
     });
-    // The keys come only when a restarted server leads.
+    // Only the rest of the rollout ends these: the keys come when a restarted server leads.
+    let expected = [SecurityReason::TokenKeysMissing, SecurityReason::AuthenticationDiffers];
     new.into_iter()
-        .filter(|(_, new)| new.reason != SecurityReason::TokenKeysMissing.name())
+        .filter(|(_, new)| expected.iter().all(|reason| new.reason != reason.name()))
         .find(|(_, new)| old.iter().all(|(_, old)| old.reason != new.reason))
 }
 

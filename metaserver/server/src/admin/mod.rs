@@ -220,7 +220,13 @@ async fn credentials(
         admin.server.node().map(|node| node.view(|view| Keyring::needs_resealing(&key, view)));
     let resealing =
         admin.server.config().security.authenticates() && !matches!(needed, Some(Ok(Ok(false))));
-    Ok(axum::Json(Credentials { keys: key.fingerprints(), resealing, tls }))
+    let own = admin.server.member_authentication().own(&admin.server.config().security);
+    Ok(axum::Json(Credentials {
+        keys: key.fingerprints(),
+        resealing,
+        tls,
+        authentication: Some(own),
+    }))
 }
 
 async fn verify(State(admin): State<AdminState>) -> Result<axum::Json<Done>, AdminError> {

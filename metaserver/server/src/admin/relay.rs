@@ -9,13 +9,18 @@ use metafs_namespace::Reply;
 
 use super::{AdminError, AdminState, parse};
 use crate::replica::Applied;
+use crate::state::member_authentication::NOT_AUTHENTICATING;
 
 /// `POST /v1/relay`.
 pub async fn post(
     State(admin): State<AdminState>,
     body: Bytes,
 ) -> Result<Json<Relayed>, AdminError> {
-    let Some(command) = parse::<RelayRequest>(&body)?.command else {
+    let RelayRequest { command, unauthenticated } = parse(&body)?;
+    if unauthenticated && admin.server.config().security.authenticates() {
+        return Err(AdminError::new(ErrorCode::Conflict, NOT_AUTHENTICATING));
+    }
+    let Some(command) = command else {
         return Ok(Json(Relayed { index: admin.node()?.read().await?, reply: Ok(Reply::Done) }));
     };
     let invalid = || AdminError::new(ErrorCode::BadRequest, "this is no command of a client");

@@ -270,10 +270,14 @@ async fn serve(
         }
         Err(error) => return Err(RunError::Fatal(error.to_string())),
     }
-    succession::ask_at_start(&server, &node).await;
+    tokio::join!(
+        succession::ask_at_start(&server, &node),
+        security::members::ask_at_start(&server, &node)
+    );
     server.set_node(node.clone());
 
     tasks.spawn("the verifier", server.verifier().clone().run(node.clone()));
+    tasks.spawn("the check of the members", security::members::watch(server.clone(), node.clone()));
     tasks.spawn("healing", healing::run(server.clone(), node.clone()));
     let role = roles::run(server.clone(), node.clone(), observer_metrics.clone(), election_max);
     tasks.spawn("the task for the server's role", role);

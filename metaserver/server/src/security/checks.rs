@@ -30,12 +30,13 @@ impl Checks {
         Self { keytab: kerberos.map(|kerberos| Keytab::new(kerberos, &config.data_dir)), server }
     }
 
-    /// Keeps the server stopped while it has any problem.
+    /// Keeps the server stopped while it has a blocking problem.
     pub(super) async fn wait_until_valid(&mut self) -> Option<Kerberos> {
         let before = self.server.stopped_reason();
         loop {
             let kerberos = self.check_files(true).await;
-            match (kerberos, self.server.security_problems().all().into_iter().next()) {
+            let problems = self.server.security_problems().all();
+            match (kerberos, problems.into_iter().find(|problem| problem.blocking)) {
                 (Ok(kerberos), None) => {
                     self.server.set_stopped(before);
                     return kerberos;
@@ -82,7 +83,8 @@ impl Checks {
         }
         let Some(keytab) = &mut self.keytab else { return Ok(None) };
         let kerberos = keytab.check().await;
-        problems.set(Check::Kerberos, kerberos.as_ref().err().cloned(), blocking);
+        let finding = kerberos.as_ref().err().cloned().or_else(|| keytab.finding());
+        problems.set(Check::Kerberos, finding, blocking && kerberos.is_err());
         kerberos.map(Some)
     }
 

@@ -1,12 +1,13 @@
 //! Turns the section `security` of the configuration into what the frontends use.
 //!
 //! A server with wrong credentials waits with its start, so a rollout stops at it. Once it runs,
-//! it only reports problems: a wrong Secret reaches all servers at the same time.
+//! it stays ready despite problems: a wrong Secret reaches all servers at the same time.
 
 mod accounts;
 mod checks;
 mod kerberos;
 mod ldap;
+pub(crate) mod members;
 mod probe;
 
 use std::sync::Arc;
@@ -50,6 +51,9 @@ pub(crate) async fn start(
     problems.set(Check::TokenReview, accounts.as_ref().err().cloned(), true);
     let mut checks = Checks::new(server.clone());
     let kerberos = checks.wait_until_valid().await;
+    if let Some(kerberos) = &kerberos {
+        server.member_authentication().acceptor.get_or_init(|| kerberos.acceptor.clone());
+    }
     let Ok(accounts) = accounts else { return std::future::pending().await };
     if let Some(accounts) = &accounts {
         tasks.spawn("the check of the API server", accounts.clone().watch(problems.clone()));

@@ -115,7 +115,13 @@ impl RaftBackend {
         read.map(drop).map_err(|error| unavailable(error, Category::Read, self.ha_state()))
     }
 
+    fn check_authentication(&self) -> Result<(), FsError> {
+        let closed = self.server.member_authentication().closed_reason();
+        closed.map_or(Ok(()), |reason| Err(FsError::new(ErrorKind::Standby, reason)))
+    }
+
     fn check_serving(&self) -> Result<(), FsError> {
+        self.check_authentication()?;
         // Clients then try another server.
         self.server
             .stopped_reason()
@@ -124,6 +130,7 @@ impl RaftBackend {
     }
 
     fn check_writable(&self) -> Result<(), FsError> {
+        self.check_authentication()?;
         let message = "Cannot change the namespace. Name node is in safe mode. Its volume is \
                        damaged, and recent changes may be missing. See the runbook \
                        MetafsStoreDamaged.";

@@ -27,9 +27,9 @@ pub(crate) async fn propose(server: &ServerState, op: &Op) -> Result<Applied, Pr
     let Ok(bytes) = command::encode(&Command { time_ms: 0, op: op.clone() }) else {
         return Err(error);
     };
-    let request = RelayRequest { command: Some(STANDARD.encode(bytes)) };
+    let command = Some(STANDARD.encode(bytes));
     // Boxed, because it is rare, and each call copies its future.
-    let Relayed { index, reply } = Box::pin(send(server, error, &request)).await?;
+    let Relayed { index, reply } = Box::pin(send(server, error, command)).await?;
     Ok(Applied { index, reply })
 }
 
@@ -37,7 +37,7 @@ pub(crate) async fn propose(server: &ServerState, op: &Op) -> Result<Applied, Pr
 pub(crate) async fn read(server: &ServerState, node: &Replica) -> Result<u64, ProposeError> {
     let index = match node.read().await {
         Ok(index) => return Ok(index),
-        Err(error) => match Box::pin(send(server, error, &RelayRequest::default())).await {
+        Err(error) => match Box::pin(send(server, error, None)).await {
             Ok(relayed) => relayed.index,
             Err(error) => Box::pin(index_in_status(server, &error)).await.ok_or(error)?,
         },
@@ -65,11 +65,13 @@ pub(crate) fn decode(text: &str) -> Option<Op> {
 async fn send(
     server: &ServerState,
     error: ProposeError,
-    request: &RelayRequest,
+    command: Option<String>,
 ) -> Result<Relayed, ProposeError> {
     let ProposeError::NotLeader { leader: Some((_, leader)) } = &error else { return Err(error) };
     let Ok(client) = server.peers().client(&leader.admin) else { return Err(error) };
-    client.relay(request).await.map_err(|failure| {
+    let unauthenticated = !server.config().security.authenticates();
+    let request = RelayRequest { command, unauthenticated };
+    client.relay(&request).await.map_err(|failure| {
         let reason = format!("Cannot relay the request to the leader: {failure}");
         let is_unsent =
             matches!(&failure, ClientError::Transport { source, .. } if source.is_connect());
@@ -77,6 +79,7 @@ async fn send(
             // A leader of version 0.1.0 does not know the request.
             Some(ErrorCode::BadRequest) => error,
             Some(ErrorCode::NotLeader) => ProposeError::Retriable(reason),
+            Some(ErrorCode::Conflict) => ProposeError::Stopped(reason),
             _ if is_unsent || request.command.is_none() => ProposeError::Retriable(reason),
             _ => ProposeError::OutcomeUnknown(reason),
         }

@@ -3,6 +3,7 @@
 pub(crate) mod block_ids;
 pub(crate) mod certificates;
 pub(crate) mod live_backup;
+pub(crate) mod member_authentication;
 pub(crate) mod notice;
 pub(crate) mod peers;
 pub(crate) mod security_problems;
@@ -22,6 +23,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::certificates::Certificates;
 use self::live_backup::LiveStatus;
+use self::member_authentication::MemberAuthentication;
 use self::notice::Notice;
 use self::peers::Peers;
 use self::security_problems::Problems;
@@ -52,6 +54,7 @@ pub struct ServerState {
     restart: CancellationToken,
     certificates: Option<Certificates>,
     security_problems: Problems,
+    member_authentication: MemberAuthentication,
 }
 
 impl ServerState {
@@ -81,6 +84,7 @@ impl ServerState {
             restart: CancellationToken::new(),
             certificates,
             security_problems: Problems::default(),
+            member_authentication: MemberAuthentication::default(),
         }
     }
 
@@ -131,6 +135,10 @@ impl ServerState {
 
     pub(crate) fn security_problems(&self) -> &Problems {
         &self.security_problems
+    }
+
+    pub(crate) fn member_authentication(&self) -> &MemberAuthentication {
+        &self.member_authentication
     }
 
     pub(crate) fn notice(&self) -> &Notice {

@@ -19,6 +19,7 @@ pub(crate) type Finding = (SecurityReason, String);
 /// What a server checks. Each has at most one problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Check {
+    Members,
     Certificate,
     Kerberos,
     Clock,

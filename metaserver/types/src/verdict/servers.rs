@@ -85,7 +85,7 @@ fn check_vitals(name: &str, vitals: &Vitals, found: &mut Found) {
     for problem in &vitals.security_problems {
         let reason = match problem.reason {
             SecurityReason::ClockSkew if error > MAX_CLOCK_ERROR_SECONDS => continue,
-            other if other.name() == "AuthenticationDiffers" => Reason::AuthenticationDiffers,
+            SecurityReason::AuthenticationDiffers => Reason::AuthenticationDiffers,
             _ => Reason::SecurityProblem,
         };
         found.add(reason, format!("{name} reports: {}", problem.message));

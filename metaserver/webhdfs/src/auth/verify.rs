@@ -84,6 +84,9 @@ impl<'a> Sender<'a> {
                 let accepted = kerberos.acceptor.accept_http(token).await;
                 let accepted = accepted.map_err(|error| match error.kind {
                     metafs_gssapi::ErrorKind::Busy => WebHdfsError::busy(error.message),
+                    metafs_gssapi::ErrorKind::LockedOut => {
+                        FsError::new(ErrorKind::Standby, error.message).into()
+                    }
                     _ => denied(error.message),
                 })?;
                 reply = accepted.reply;

@@ -3,8 +3,8 @@
 use kube::ResourceExt;
 use metafs_admin_api::SecurityReason;
 use metafs_crds::{Kerberos, Ldap, SecretValue};
+use metafs_gssapi::keytab;
 
-use super::keytab;
 use super::secrets::{Files, Inputs, Secrets};
 use super::server_config::ldap_password_file;
 use crate::build::pod_counts::PodCounts;

@@ -12,7 +12,6 @@ mod cluster_key;
 mod copies;
 pub(super) mod hadoop;
 pub(super) mod java_store;
-mod keytab;
 pub mod pods;
 mod secrets;
 pub(super) mod server_config;
@@ -115,17 +114,26 @@ fn rejects_security(pod: &Pod) -> bool {
     logs.any(|log| ["https", "security"].iter().any(|key| log.contains(&format!("field `{key}`"))))
 }
 
-/// At format version 3, a rollback to 0.1.0 must work, and would open the cluster.
+/// At format version 3, a rollback to 0.1.0 must work, and would open the cluster. At 4, servers
+/// of 0.2.0 must be able to read their configuration.
 fn check_format(Inputs { cluster, fetched, .. }: Inputs<'_>, spec: &Security) -> Option<Problem> {
     let is_formed = fetched.record().cluster_id.is_some() || fetched.ready_pods().count() > 0;
+    let (part, needed) = match &spec.ldap {
+        Some(ldap) if ldap.url.contains(',') => ("a list in ldap.url", Format::V5),
+        Some(ldap) if ldap.group_hierarchy_levels.is_some() => {
+            ("ldap.groupHierarchyLevels", Format::V5)
+        }
+        _ => ("it", Format::V4),
+    };
     let is_low =
-        if is_formed { fetched.lock < Format::V4 } else { cluster.pin == Some(Format::V3) };
+        if is_formed { fetched.lock < needed } else { cluster.pin.is_some_and(|pin| pin < needed) };
     let is_accepted = cluster.upgrade_record.security.as_ref() == Some(spec);
     (is_low && !is_accepted && *spec != Security::default()).then(|| Problem {
         reason: Problem::FORMAT_TOO_LOW,
-        message: "spec.security is not in force, because it needs format version 4. Upgrade the \
-                  servers, and set spec.formatVersion to {pin: 0, raiseAfterSeconds: 0}"
-            .into(),
+        message: format!(
+            "spec.security is not in force, because {part} needs format version {needed}. Upgrade \
+             the servers, and set spec.formatVersion to {{pin: 0, raiseAfterSeconds: 0}}"
+        ),
     })
 }
 

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use k8s_openapi::ByteString;
+use metafs_gssapi::keytab;
 use metafs_tls::{Pem, Usage, describe, issue, issue_authority};
 use proptest::prelude::*;
 use serde_json::json;
@@ -338,6 +339,23 @@ fn the_policies_stay_until_no_pod_is_without_a_kdc() {
     assert_eq!((policies(&mut world), world.cluster.security.problem.clone()), (2, None));
     world.start_pods();
     assert_eq!(policies(&mut world), 0);
+}
+
+#[test]
+fn several_ldap_servers_and_nested_groups_wait_until_no_server_can_reject_them() {
+    for (ldap, line) in [
+        (json!({ "url": "ldap://a,ldap://b", "baseDn": "dc=a" }), "ldap://a,ldap://b"),
+        (json!({ "url": "ldap://a", "baseDn": "dc=a", "groupHierarchyLevels": 2 }), "Levels"),
+    ] {
+        let mut world = World::running(json!({}));
+        world.declare(json!({ "security": { "ldap": ldap } }));
+        for (format, reason) in [(Format::V4, Some(Problem::FORMAT_TOO_LOW)), (Format::V5, None)] {
+            world.fetched.lock = format;
+            world.reconcile();
+            assert_eq!(world.cluster.security.problem.as_ref().map(|one| one.reason), reason);
+            assert_eq!(world.server_yaml().contains(line), reason.is_none());
+        }
+    }
 }
 
 #[test]

@@ -32,6 +32,14 @@ fn a_rollout_does_not_wait_for_an_open_leader_to_make_the_keys_of_tokens() {
 }
 
 #[test]
+fn the_rollout_that_turns_authentication_on_continues_while_members_differ() {
+    let mut view = formed(3).view();
+    view.members[..2].iter_mut().for_each(|member| member.pod.as_mut().unwrap().outdated = true);
+    view.security.problems.insert("demo-2".into(), problem("AuthenticationDiffers"));
+    assert!(matches!(decide(&view).step, Some(Step::Restart { .. })));
+}
+
+#[test]
 fn a_wrong_spec_stops_the_rollout_unless_it_waits_for_an_upgrade() {
     for (reason, rolls) in [(Problem::SECRET_MISSING, false), (Problem::FORMAT_TOO_LOW, true)] {
         let mut view = formed(3).view();

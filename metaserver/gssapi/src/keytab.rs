@@ -1,4 +1,4 @@
-//! Lists the principals of a keytab, so that a wrong one never replaces the keytab of running pods.
+//! Lists the principals of a keytab, without the library.
 
 use std::collections::BTreeSet;
 

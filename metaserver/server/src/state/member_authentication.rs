@@ -1,0 +1,185 @@
+//! Compares how the members authenticate clients. One open member would open the whole cluster.
+//!
+//! [`Comparison`] is pure. `security/members.rs` asks the members.
+
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+
+use metafs_admin_api::Authentication;
+use metafs_config::SecurityConfig;
+use metafs_gssapi::{Acceptor, Lockout};
+use parking_lot::Mutex;
+
+/// What this server knows about the authentication of all members.
+#[derive(Default)]
+pub(crate) struct MemberAuthentication {
+    pub(crate) acceptor: OnceLock<Acceptor>,
+    comparison: Mutex<Comparison>,
+    /// Every request checks it, and so needs no lock.
+    refuses_clients: AtomicBool,
+}
+
+impl MemberAuthentication {
+    /// What this server tells the others.
+    pub(crate) fn own(&self, config: &SecurityConfig) -> Authentication {
+        let lockout = self.acceptor.get().map(Acceptor::lockout);
+        Authentication {
+            kerberos: config.kerberos.is_some(),
+            service_accounts: config.service_accounts.is_some(),
+            rpc_tickets_fail: lockout == Some(Lockout::Rpc),
+            http_tickets_fail: lockout == Some(Lockout::Http),
+        }
+    }
+
+    pub(crate) fn read<T>(&self, read: impl FnOnce(&Comparison) -> T) -> T {
+        read(&self.comparison.lock())
+    }
+
+    pub(crate) fn update(&self, change: impl FnOnce(&mut Comparison)) {
+        let mut comparison = self.comparison.lock();
+        change(&mut comparison);
+        self.refuses_clients.store(comparison.refuses_clients(), Relaxed);
+    }
+
+    /// Why this server answers no client; `None` if it does.
+    pub(crate) fn closed_reason(&self) -> Option<&'static str> {
+        self.refuses_clients.load(Relaxed).then_some(NOT_AUTHENTICATING)
+    }
+}
+
+pub(crate) const NOT_AUTHENTICATING: &str = "This server answers no client, because the cluster \
+    requires authentication, and this server has neither security.kerberos nor \
+    security.serviceAccounts";
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Member {
+    pub(crate) name: String,
+    pub(crate) is_voter: bool,
+    /// From its last answer; `None`: there was none, or its version does not report this.
+    pub(crate) authentication: Option<Authentication>,
+    pub(crate) is_silent: bool,
+}
+
+/// All members by node id, with this server.
+#[derive(Debug, Default)]
+pub(crate) struct Comparison {
+    pub(crate) own: Authentication,
+    pub(crate) leader: Option<u64>,
+    pub(crate) members: BTreeMap<u64, Member>,
+}
+
+impl Member {
+    fn authenticates(&self) -> bool {
+        self.authentication.is_some_and(|known| !known.is_open())
+    }
+}
+
+impl Comparison {
+    /// A minority does not count, so the first step of a rollout leaves an open cluster usable.
+    fn most_voters_authenticate(&self) -> bool {
+        let voters = || self.members.values().filter(|member| member.is_voter);
+        voters().filter(|voter| voter.authenticates()).count() * 2 > voters().count()
+    }
+
+    fn refuses_clients(&self) -> bool {
+        let leader = self.leader.and_then(|id| self.members.get(&id));
+        self.own.is_open()
+            && (leader.is_some_and(Member::authenticates) || self.most_voters_authenticate())
+    }
+
+    /// Greater: the member would be a better leader for clients than this server.
+    pub(crate) fn fitness_of(&self, id: u64) -> Ordering {
+        let is_secure = !self.own.is_open() || self.most_voters_authenticate();
+        let faults = |of: Authentication| {
+            let lacks_kerberos = self.own.kerberos && !of.kerberos;
+            (is_secure && of.is_open(), lacks_kerberos || of.rpc_tickets_fail, of.http_tickets_fail)
+        };
+        let other = self.members.get(&id).and_then(|member| member.authentication);
+        other.map_or(Ordering::Equal, |other| faults(self.own).cmp(&faults(other)))
+    }
+
+    /// Whether this server should leave the leadership to another voter.
+    pub(crate) fn has_fitter_voter(&self) -> bool {
+        let mut voters = self.members.iter().filter(|(_, one)| one.is_voter && !one.is_silent);
+        voters.any(|(id, _)| self.fitness_of(*id).is_gt())
+    }
+
+    /// Names the running members with each method, unless all have the same.
+    pub(crate) fn problem(&self) -> Option<String> {
+        let mut names = BTreeMap::<_, Vec<_>>::new();
+        for member in self.members.values().filter(|one| !one.is_silent || self.refuses_clients()) {
+            let Some(known) = member.authentication else { continue };
+            // Open members come first, as a long message is cut.
+            names.entry((!known.is_open(), known.methods())).or_default().push(&*member.name);
+        }
+        let parts = Vec::from_iter(names.into_iter().map(|((_, methods), mut names)| {
+            names.sort_unstable();
+            format!("{methods} on {}", names.join(", "))
+        }));
+        (parts.len() > 1).then(|| {
+            format!(
+                "the authentication of the members differs ({}): restart them with the same \
+                 security.kerberos and security.serviceAccounts",
+                parts.join("; ")
+            )
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A letter for each voter, this server first: open, Kerberos, with a wrong key for RPC or for
+    /// HTTP, or unknown. The leader has a capital.
+    fn of(letters: &str) -> Comparison {
+        let member = |(id, letter): (u64, char)| {
+            let letter = letter.to_ascii_lowercase();
+            let authentication = (letter != 'u').then_some(Authentication {
+                kerberos: letter != 'o',
+                service_accounts: false,
+                rpc_tickets_fail: letter == 'r',
+                http_tickets_fail: letter == 'h',
+            });
+            (
+                id,
+                Member { name: format!("m{id}"), is_voter: true, authentication, is_silent: false },
+            )
+        };
+        let members = BTreeMap::from_iter((0..).zip(letters.chars()).map(member));
+        let leader = letters.find(char::is_uppercase).map(|id| id as u64);
+        Comparison { own: members[&0].authentication.unwrap(), leader, members }
+    }
+
+    #[test]
+    fn an_open_member_refuses_clients_if_the_leader_or_most_voters_authenticate() {
+        for letters in ["oKk", "Okk", "oKo", "oK", "okk"] {
+            assert!(of(letters).refuses_clients(), "{letters}");
+        }
+        for letters in ["O", "Ook", "oOk", "Ok", "oUu", "kOo", "Kko"] {
+            assert!(!of(letters).refuses_clients(), "{letters}");
+        }
+    }
+
+    #[test]
+    fn the_leadership_moves_only_to_a_member_that_serves_clients_better() {
+        for letters in ["Okk", "Rrk", "Rhh", "Hhk"] {
+            assert!(of(letters).has_fitter_voter(), "{letters}");
+        }
+        for letters in ["Ook", "Koo", "Rrr", "Roo", "Hhr", "Ruu", "Kkk"] {
+            assert!(!of(letters).has_fitter_voter(), "{letters}");
+        }
+    }
+
+    #[test]
+    fn the_problem_names_the_members_while_they_run() {
+        assert_eq!(["Ooo", "Kru"].map(|letters| of(letters).problem()), [None, None]);
+        let mut mixed = of("Kok");
+        assert!(mixed.problem().unwrap().contains("(none on m1; kerberos on m0, m2)"));
+        mixed.members.get_mut(&1).unwrap().is_silent = true;
+        assert_eq!(mixed.problem(), None);
+    }
+}
