@@ -137,7 +137,7 @@ spec:
                 description: Who can reach the servers over the network. The operator creates a NetworkPolicy, which works if the network plugin of the Kubernetes cluster enforces it. Only the servers reach Raft (port 8030), and only the servers and the operator reach the admin API (port 8031). A change restarts nothing.
                 properties:
                   clients:
-                    description: 'Peers that can connect to the ports for clients, 8020 (hdfs://) and 9870 (webhdfs://), as in a rule of a NetworkPolicy. Default: everyone, inside and outside of Kubernetes. An empty list: only the servers. The servers do not verify the user names of clients, so list only peers that you trust. They also reach the DataNodes. List DataNodes that run elsewhere too.'
+                    description: 'Peers that can connect to the ports for clients, 8020 (hdfs://), 9870 (webhdfs://) and 9871 (swebhdfs://), as in a rule of a NetworkPolicy. Default: everyone, inside and outside of Kubernetes. An empty list: only the servers. Without authentication in spec.security, a client can act as any user, so list only peers that you trust. They also reach the DataNodes. List DataNodes that run elsewhere too.'
                     items:
                       description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                       properties:
@@ -358,7 +358,7 @@ spec:
                     type: boolean
                 type: object
               accessTimePrecisionMilliseconds:
-                description: 'A read at the leader sets the access time of a file if that is older than this (dfs.namenode.accesstime.precision). It needs format version 4. Default: 0, with which reads set none. A change restarts nothing.'
+                description: 'A read at the leader sets the access time of a file if that is older than this (dfs.namenode.accesstime.precision). Default: 0, with which reads set none. A change restarts nothing.'
                 format: int64
                 maximum: 31536000000
                 minimum: 0
@@ -374,7 +374,7 @@ spec:
                 description: 'Backup of the namespace to S3, GCS, Azure or Tablestore, or restore from it. Default: none. A change restarts nothing, except for one of podIdentity.'
                 properties:
                   azure:
-                    description: A container of Azure Blob Storage. It needs format version 4.
+                    description: A container of Azure Blob Storage.
                     properties:
                       account:
                         description: Name of the storage account.
@@ -452,7 +452,7 @@ spec:
                     - Restore
                     type: string
                   gcs:
-                    description: A bucket of Google Cloud Storage. It needs format version 4.
+                    description: A bucket of Google Cloud Storage.
                     properties:
                       bucket:
                         description: Name of the bucket. It must exist.
@@ -524,13 +524,13 @@ spec:
                     minimum: 0
                     type: integer
                   retentionHours:
-                    description: 'Hours that a restore can go back in time. The contents of deleted files stay on DataNodes only for spec.undelete.retentionHours. It needs format version 4. Default: 0, which keeps no history.'
+                    description: 'Hours that a restore can go back in time. The contents of deleted files stay on DataNodes only for spec.undelete.retentionHours. Default: 0, which keeps no history.'
                     format: double
                     maximum: 876000
                     minimum: 0
                     type: number
                   s3:
-                    description: A bucket of Amazon S3, or of a compatible store such as MinIO. It needs format version 4.
+                    description: A bucket of Amazon S3, or of a compatible store such as MinIO.
                     properties:
                       bucket:
                         description: Name of the bucket. It must exist.
@@ -581,12 +581,12 @@ spec:
                     description: Take the backup over from the cluster that owns it, even if that cluster is alive. It then stops uploading. While false, this cluster waits until the owner is gone. A takeover does not permit to replace a backup; replaceBackupOf does. Set it back to false afterwards.
                     type: boolean
                   targetTime:
-                    description: 'Time that a new cluster with the mode Recovery goes back to, such as "2026-03-01 14:29:59 +01:00" or "2h ago". The cluster is read-only until the mode changes. The time applies once, so the field can stay. It needs format version 4. Default: the latest state.'
+                    description: 'Time that a new cluster with the mode Recovery goes back to, such as "2026-03-01 14:29:59 +01:00" or "2h ago". The cluster is read-only until the mode changes. The time applies once, so the field can stay. Default: the latest state.'
                     maxLength: 100
                     minLength: 1
                     type: string
                   verifyIntervalHours:
-                    description: 'Hours between two verifications of the whole backup; 0 switches them off. It needs format version 4. Default: 24.'
+                    description: 'Hours between two verifications of the whole backup; 0 switches them off. Default: 24.'
                     format: double
                     maximum: 876000
                     minimum: 0
@@ -1514,7 +1514,7 @@ spec:
                     type: integer
                 type: object
               emptyTrash:
-                description: 'Whether the leader makes checkpoints of the trash, and deletes those that are older than trashIntervalMinutes. It needs format version 4. Default: true in a new cluster, and false in one that was upgraded, imported or restored. False stays in force if the field is removed. A change restarts nothing.'
+                description: 'Whether the leader makes checkpoints of the trash, and deletes those that are older than trashIntervalMinutes. Default: true in a new cluster, and false in one that was upgraded, imported or restored. False stays in force if the field is removed. A change restarts nothing.'
                 type: boolean
               formatVersion:
                 description: When the operator raises the format version after an upgrade. Until the raise, the upgrade can be rolled back, and features of the new format are not available.
@@ -1625,7 +1625,7 @@ spec:
                     minimum: 0
                     type: integer
                   minBlockSizeBytes:
-                    description: 'Smallest block size of a new file in bytes (dfs.namenode.fs-limits.min-block-size), at most defaults.blockSizeBytes. It needs format version 4. Default: no limit. The limit stays in force if the field is removed: set it to 0 to lift it.'
+                    description: 'Smallest block size of a new file in bytes (dfs.namenode.fs-limits.min-block-size), at most defaults.blockSizeBytes. Default: no limit. The limit stays in force if the field is removed: set it to 0 to lift it.'
                     format: int64
                     maximum: 1099511627776
                     minimum: 0
@@ -1698,7 +1698,7 @@ spec:
                     description: Whether permissions are checked (dfs.permissions.enabled).
                     type: boolean
                   proxyUsers:
-                    description: Services that may act for other users, such as Hue or HiveServer2 (hadoop.proxyuser). It needs format version 4.
+                    description: Services that may act for other users, such as Hue or HiveServer2 (hadoop.proxyuser).
                     items:
                       description: A user that may act for others. An empty list matches nothing.
                       properties:
@@ -2647,7 +2647,7 @@ spec:
                     type: array
                 type: object
               security:
-                description: TLS, authentication, and groups from LDAP. It needs format version 4. A change restarts the pods one by one, unless a field says otherwise. The last value stays in force if the whole field is removed.
+                description: TLS, authentication, and groups from LDAP. A change restarts the pods one by one, unless a field says otherwise. The last value stays in force if the whole field is removed.
                 properties:
                   allowSignedAdminCalls:
                     description: 'Whether the admin API accepts calls that are signed with the cluster key, from clients without a certificate. False turns TLS on. Default: true.'
@@ -2675,7 +2675,7 @@ spec:
                     minimum: 0
                     type: integer
                   dataTransferProtection:
-                    description: 'The same for the contents of files, with Kerberos (dfs.data.transfer.protection). Default: the value of protection. A change interrupts clients.'
+                    description: 'Protections that clients with Kerberos can choose from for the contents of files (dfs.data.transfer.protection). Default: the value of protection. A change interrupts clients.'
                     items:
                       description: What SASL does for a connection. Each value includes the ones before it.
                       enum:
@@ -2835,7 +2835,7 @@ spec:
                         minLength: 1
                         type: string
                       negativeCacheSeconds:
-                        description: 'The same for a user without groups. Default: 30.'
+                        description: 'Seconds for which an empty LDAP result is cached. Default: 30.'
                         format: int64
                         maximum: 31536000
                         minimum: 1
@@ -3047,7 +3047,7 @@ spec:
                     minimum: 0
                     type: integer
                   retentionHours:
-                    description: 'Hours that a restore can go back in time. The contents of deleted files stay on DataNodes only for spec.undelete.retentionHours. It needs format version 4. Default: 0, which keeps no history.'
+                    description: 'Hours that a restore can go back in time. The contents of deleted files stay on DataNodes only for spec.undelete.retentionHours. Default: 0, which keeps no history.'
                     format: double
                     maximum: 876000
                     minimum: 0
@@ -3063,12 +3063,12 @@ spec:
                     description: Take the backup over from the cluster that owns it, even if that cluster is alive. It then stops uploading. While false, this cluster waits until the owner is gone. A takeover does not permit to replace a backup; replaceBackupOf does. Set it back to false afterwards.
                     type: boolean
                   targetTime:
-                    description: 'Time that a new cluster with the mode Recovery goes back to, such as "2026-03-01 14:29:59 +01:00" or "2h ago". The cluster is read-only until the mode changes. The time applies once, so the field can stay. It needs format version 4. Default: the latest state.'
+                    description: 'Time that a new cluster with the mode Recovery goes back to, such as "2026-03-01 14:29:59 +01:00" or "2h ago". The cluster is read-only until the mode changes. The time applies once, so the field can stay. Default: the latest state.'
                     maxLength: 100
                     minLength: 1
                     type: string
                   verifyIntervalHours:
-                    description: 'Hours between two verifications of the whole backup; 0 switches them off. It needs format version 4. Default: 24.'
+                    description: 'Hours between two verifications of the whole backup; 0 switches them off. Default: 24.'
                     format: double
                     maximum: 876000
                     minimum: 0
@@ -3097,7 +3097,7 @@ spec:
                   message: 'spec.tablestore.onRecovered must be StayReadOnly with a targetTime: check the restored files, and then set the mode to AsyncUpload'
                   rule: '!has(self.targetTime) || self.mode != ''Recovery'' || self.onRecovered == ''StayReadOnly'''
               trashCheckpointIntervalMinutes:
-                description: 'Minutes between two checkpoints of the trash (fs.trash.checkpoint.interval). It needs format version 4. Default, and upper limit: trashIntervalMinutes. A change restarts nothing.'
+                description: 'Minutes between two checkpoints of the trash (fs.trash.checkpoint.interval). Default, and upper limit: trashIntervalMinutes. A change restarts nothing.'
                 format: int64
                 maximum: 5256000
                 minimum: 0
@@ -3110,7 +3110,7 @@ spec:
                 minimum: 0
                 type: integer
               undelete:
-                description: 'Keeps deleted and overwritten files, so that metactl undelete can bring them back. It needs format version 4. Default: off. The last value stays in force if the field is removed. A change restarts nothing.'
+                description: 'Keeps deleted and overwritten files, so that metactl undelete can bring them back. Default: off. The last value stays in force if the field is removed. A change restarts nothing.'
                 properties:
                   retentionHours:
                     description: Hours for which they are kept, with their blocks. Their space is free only afterwards. 0 switches this off for later deletions.
@@ -3690,7 +3690,7 @@ spec:
                     format: int64
                     type: integer
                   message:
-                    description: The same in words, and what to do.
+                    description: Why the restore does not continue, or failed, and what to do.
                     maxLength: 4096
                     type: string
                   notUploadedEntries:
@@ -4028,7 +4028,7 @@ spec:
                     format: int64
                     type: integer
                   spaceBytes:
-                    description: The same with all replicas.
+                    description: Space that the kept files take with all their replicas, in bytes.
                     format: int64
                     type: integer
                 required:

@@ -61,15 +61,15 @@ pub struct Backup {
     #[serde(default)]
     pub mode: TablestoreMode,
 
-    /// A bucket of Amazon S3, or of a compatible store such as MinIO. It needs format version 4.
+    /// A bucket of Amazon S3, or of a compatible store such as MinIO.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub s3: Option<S3Bucket>,
 
-    /// A bucket of Google Cloud Storage. It needs format version 4.
+    /// A bucket of Google Cloud Storage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gcs: Option<GcsBucket>,
 
-    /// A container of Azure Blob Storage. It needs format version 4.
+    /// A container of Azure Blob Storage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub azure: Option<AzureContainer>,
 
@@ -143,21 +143,19 @@ pub struct Backup {
 #[serde(rename_all = "camelCase")]
 pub struct BackupTimes {
     /// Hours that a restore can go back in time. The contents of deleted files stay on DataNodes
-    /// only for spec.undelete.retentionHours. It needs format version 4. Default: 0, which keeps no
-    /// history.
+    /// only for spec.undelete.retentionHours. Default: 0, which keeps no history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 876000))]
     pub retention_hours: Option<f64>,
 
-    /// Hours between two verifications of the whole backup; 0 switches them off. It needs format
-    /// version 4. Default: 24.
+    /// Hours between two verifications of the whole backup; 0 switches them off. Default: 24.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 876000))]
     pub verify_interval_hours: Option<f64>,
 
     /// Time that a new cluster with the mode Recovery goes back to, such as "2026-03-01 14:29:59
     /// +01:00" or "2h ago". The cluster is read-only until the mode changes. The time applies once,
-    /// so the field can stay. It needs format version 4. Default: the latest state.
+    /// so the field can stay. Default: the latest state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100))]
     pub target_time: Option<String>,

@@ -32,8 +32,7 @@ pub struct Permissions {
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub users: Vec<User>,
 
-    /// Services that may act for other users, such as Hue or HiveServer2 (hadoop.proxyuser). It
-    /// needs format version 4.
+    /// Services that may act for other users, such as Hue or HiveServer2 (hadoop.proxyuser).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
@@ -108,8 +107,8 @@ pub struct Limits {
     pub max_xattr_size_bytes: u32,
 
     /// Smallest block size of a new file in bytes (dfs.namenode.fs-limits.min-block-size), at most
-    /// defaults.blockSizeBytes. It needs format version 4. Default: no limit. The limit stays in
-    /// force if the field is removed: set it to 0 to lift it.
+    /// defaults.blockSizeBytes. Default: no limit. The limit stays in force if the field is
+    /// removed: set it to 0 to lift it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1099511627776_i64))]
     pub min_block_size_bytes: Option<u64>,

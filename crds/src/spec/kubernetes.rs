@@ -105,10 +105,11 @@ pub struct Access {
     #[serde(default = "default_true")]
     pub network_policy: bool,
 
-    /// Peers that can connect to the ports for clients, 8020 (hdfs://) and 9870 (webhdfs://), as in
-    /// a rule of a NetworkPolicy. Default: everyone, inside and outside of Kubernetes. An empty
-    /// list: only the servers. The servers do not verify the user names of clients, so list only
-    /// peers that you trust. They also reach the DataNodes. List DataNodes that run elsewhere too.
+    /// Peers that can connect to the ports for clients, 8020 (hdfs://), 9870 (webhdfs://) and 9871
+    /// (swebhdfs://), as in a rule of a NetworkPolicy. Default: everyone, inside and outside of
+    /// Kubernetes. An empty list: only the servers. Without authentication in spec.security, a
+    /// client can act as any user, so list only peers that you trust. They also reach the
+    /// DataNodes. List DataNodes that run elsewhere too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     #[x_kube(validation = peer_rule("clients"))]

@@ -389,9 +389,8 @@ pub struct MetadataClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allow_key_in_clear: Option<bool>,
 
-    /// TLS, authentication, and groups from LDAP. It needs format version 4. A change restarts the
-    /// pods one by one, unless a field says otherwise. The last value stays in force if the whole
-    /// field is removed.
+    /// TLS, authentication, and groups from LDAP. A change restarts the pods one by one, unless a
+    /// field says otherwise. The last value stays in force if the whole field is removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub security: Option<Security>,
 
@@ -427,9 +426,8 @@ pub struct MetadataClusterSpec {
     #[serde(skip)]
     pub tablestore_times: BackupTimes,
 
-    /// Keeps deleted and overwritten files, so that metactl undelete can bring them back. It needs
-    /// format version 4. Default: off. The last value stays in force if the field is removed. A
-    /// change restarts nothing.
+    /// Keeps deleted and overwritten files, so that metactl undelete can bring them back. Default:
+    /// off. The last value stays in force if the field is removed. A change restarts nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undelete: Option<Undelete>,
 
@@ -440,21 +438,21 @@ pub struct MetadataClusterSpec {
     pub trash_interval_minutes: u32,
 
     /// Whether the leader makes checkpoints of the trash, and deletes those that are older than
-    /// trashIntervalMinutes. It needs format version 4. Default: true in a new cluster, and false
-    /// in one that was upgraded, imported or restored. False stays in force if the field is
-    /// removed. A change restarts nothing.
+    /// trashIntervalMinutes. Default: true in a new cluster, and false in one that was upgraded,
+    /// imported or restored. False stays in force if the field is removed. A change restarts
+    /// nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub empty_trash: Option<bool>,
 
-    /// Minutes between two checkpoints of the trash (fs.trash.checkpoint.interval). It needs format
-    /// version 4. Default, and upper limit: trashIntervalMinutes. A change restarts nothing.
+    /// Minutes between two checkpoints of the trash (fs.trash.checkpoint.interval). Default, and
+    /// upper limit: trashIntervalMinutes. A change restarts nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 5256000))]
     pub trash_checkpoint_interval_minutes: Option<u32>,
 
     /// A read at the leader sets the access time of a file if that is older than this
-    /// (dfs.namenode.accesstime.precision). It needs format version 4. Default: 0, with which reads
-    /// set none. A change restarts nothing.
+    /// (dfs.namenode.accesstime.precision). Default: 0, with which reads set none. A change
+    /// restarts nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 31536000000_i64))]
     pub access_time_precision_milliseconds: Option<u64>,

@@ -57,8 +57,9 @@ pub struct Security {
     #[schemars(length(max = 3))]
     pub protection: Vec<Protection>,
 
-    /// The same for the contents of files, with Kerberos (dfs.data.transfer.protection). Default:
-    /// the value of protection. A change interrupts clients.
+    /// Protections that clients with Kerberos can choose from for the contents of files
+    /// (dfs.data.transfer.protection). Default: the value of protection. A change interrupts
+    /// clients.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 3))]
     pub data_transfer_protection: Vec<Protection>,
@@ -303,7 +304,7 @@ pub struct Ldap {
     #[schemars(range(min = 1, max = 31536000))]
     pub cache_seconds: Option<u32>,
 
-    /// The same for a user without groups. Default: 30.
+    /// Seconds for which an empty LDAP result is cached. Default: 30.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 31536000))]
     pub negative_cache_seconds: Option<u32>,

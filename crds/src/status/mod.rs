@@ -33,8 +33,8 @@ pub mod condition {
     pub const AVAILABLE: &str = "Available";
     /// The operator is changing something, or waits for a change to take effect.
     pub const PROGRESSING: &str = "Progressing";
-    /// The same, or a restore runs. Tools that use kstatus wait while it is True. Otherwise it is
-    /// absent.
+    /// The operator is changing something, or a restore runs. Tools that use kstatus wait while it
+    /// is True. Otherwise it is absent.
     pub const RECONCILING: &str = "Reconciling";
     /// The operator cannot continue without a manual action, which the message describes. Tools
     /// that use kstatus count the resource as failed.

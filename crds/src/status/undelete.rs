@@ -16,6 +16,6 @@ pub struct UndeleteStatus {
     /// Total size of these files in bytes.
     pub bytes: i64,
 
-    /// The same with all replicas.
+    /// Space that the kept files take with all their replicas, in bytes.
     pub space_bytes: i64,
 }
