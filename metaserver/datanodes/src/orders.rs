@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use metafs_namespace::block_ids::Jump;
 use metafs_namespace::blocks::Block;
-use metafs_types::RestoredBlocks;
+use metafs_types::{Redundancy, RestoredBlocks};
 
 use crate::block_set::BlockSet;
 use crate::replicas::StorageNumber;
@@ -47,6 +47,8 @@ pub(crate) struct Leadership {
     pub missing: Vec<u64>,
     /// DataNodes have blocks that are newer than the namespace.
     pub is_behind: bool,
+    /// Valid only with a status.
+    pub redundancy: Redundancy,
 }
 
 /// The orders for one DataNode.

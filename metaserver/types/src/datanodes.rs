@@ -3,6 +3,8 @@
 use metafs_namespace::settings::DatanodeSettings;
 use serde::{Deserialize, Serialize};
 
+use crate::Redundancy;
+
 /// The answer to `GET /v1/datanodes`. Each server answers from the reports that it has received.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -17,6 +19,9 @@ pub struct DatanodesStatus {
     /// Whether the leader knows of lost replicas that `blocks` does not show yet.
     #[serde(default)]
     pub checking: bool,
+    /// Which replicas the blocks need. A leader of 0.3.0 or later reports it with `blocks`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub redundancy: Option<Redundancy>,
 }
 
 /// A DataNode.

@@ -14,6 +14,7 @@ mod datanodes;
 mod integrity;
 pub mod moment;
 mod node_id;
+mod redundancy;
 mod restored_blocks;
 mod security;
 mod status;
@@ -36,6 +37,7 @@ pub use datanodes::{
 pub use integrity::{Integrity, Verification};
 pub use metafs_format::{Feature, Format, FormatRange};
 pub use node_id::NodeId;
+pub use redundancy::Redundancy;
 pub use restored_blocks::RestoredBlocks;
 pub use security::{SecurityProblem, SecurityReason};
 pub use status::{

@@ -28,6 +28,7 @@ impl Manager {
         let origin = rules::origin(&round.pool, &round.jumps, id, &holders);
         self.findings.forget(id);
         self.first_reports.observe(id, stored, &holders, round.now);
+        self.reserves.record(state, round, id, stored, &holders);
         self.copies.settle(state, id, stored, &holders);
         if let Some(forecast) = &mut self.forecast {
             forecast.record(id, rules::fate(stored.map(|own| &own.block), origin, &holders));

@@ -15,6 +15,7 @@ mod first_reports;
 mod forecast;
 mod recoveries;
 mod removals;
+mod reserves;
 mod round;
 mod topology;
 mod write_offs;
@@ -39,6 +40,7 @@ use first_reports::FirstReports;
 use forecast::Forecast;
 use recoveries::Recoveries;
 use removals::Removals;
+use reserves::Reserves;
 pub use round::Progress;
 use round::Round;
 use topology::Topology;
@@ -105,6 +107,7 @@ pub struct Manager {
     first_reports: FirstReports,
     recoveries: Recoveries,
     removals: Removals,
+    reserves: Reserves,
     /// What the last step was allowed to do.
     permissions: (bool, bool),
     last_tick: Instant,
@@ -154,6 +157,7 @@ impl Manager {
             first_reports: FirstReports::default(),
             recoveries: Recoveries::default(),
             removals: Removals::default(),
+            reserves: Reserves::default(),
             permissions: (false, false),
             last_tick: now,
             last_recheck: now,
@@ -225,7 +229,7 @@ impl Manager {
             forecast.observe(&self.datanodes.state.read(), &round, !has_more);
             has_more |= forecast.advance(view)?;
         }
-        self.publish(&round, is_behind);
+        self.publish(&round, is_behind, is_checked && self.census.is_done());
         let proposals = self.recoveries.take_proposals();
         Ok(Outcome { has_more: has_more || !proposals.is_empty(), proposals })
     }
@@ -311,10 +315,14 @@ impl Manager {
             datanodes.state.read_slice(|state| {
                 others.extend(blocks.iter().filter(|stored| {
                     let id = stored.block.block.id;
-                    self.findings.has(id)
+                    let needs_check = self.findings.has(id)
                         || self.write_offs.blocks.contains(id)
                         || self.forecast.as_ref().is_some_and(|forecast| forecast.has(id))
-                        || !sieve.is_sound(state, round, stored)
+                        || !sieve.is_sound(state, round, stored);
+                    if !needs_check {
+                        self.reserves.record_sound(state, stored);
+                    }
+                    needs_check
                 }));
             });
         }
@@ -366,9 +374,11 @@ impl Manager {
         Ok(())
     }
 
-    fn publish(&self, round: &Round, is_behind: bool) {
+    /// `is_settled`: the checks cover all changes of the DataNodes.
+    fn publish(&self, round: &Round, is_behind: bool, is_settled: bool) {
         let Findings { under_replicated, missing, corrupt, orphaned, future, .. } = &self.findings;
         let orphans = orphaned.from(0).take(MAX_LISTED).collect();
+        let redundancy = self.reserves.summary(missing, round.has_racks && is_settled);
         let mut state = self.datanodes.state.write();
         self.topology.publish(&mut state, round.now);
         let ordered: usize = state.datanodes.values().map(|d| d.orders.deletions.len()).sum();
@@ -399,6 +409,7 @@ impl Manager {
             leadership.counted_dead = self.lost.blocks.is_empty().then(|| self.topology.dead());
             leadership.restored = self.forecast.as_ref().and_then(Forecast::result);
             leadership.orphans = orphans;
+            leadership.redundancy = redundancy;
             leadership.missing = missing.from(0).take(MAX_MISSING_LISTED).collect();
             if is_behind && !leadership.is_behind {
                 tracing::error!(

@@ -126,6 +126,13 @@ impl Datanodes {
         self.block_load().reported + self.block_risks().map_or(0, |risks| risks.unreported)
     }
 
+    /// Returns which replicas the blocks need; `None` like [`Self::blocks_status`].
+    pub fn redundancy(&self) -> Option<metafs_types::Redundancy> {
+        let state = self.state.read();
+        let leadership = state.leadership.as_ref()?;
+        leadership.status.map(|_| leadership.redundancy.clone())
+    }
+
     pub fn block_load(&self) -> BlockLoad {
         let state = self.state.read();
         let (unchecked, checks) =

@@ -9,6 +9,7 @@ mod datanode;
 mod deleted;
 mod faults;
 mod open_files;
+mod redundancy;
 mod resets;
 mod restores;
 mod scenarios;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use metafs_admin_api::{AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus};
+use metafs_admin_api::{AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus, Redundancy};
 use metafs_namespace::settings::{DatanodeSettings, Service};
 
 #[derive(Default)]
@@ -16,6 +16,8 @@ pub struct DataNodes {
     /// Decommissioning does not finish.
     pub hold_copies: bool,
     pub blocks: BlocksStatus,
+    /// `None`, as with servers of 0.2.0, unless a test sets it.
+    pub redundancy: Option<Redundancy>,
 }
 
 impl DataNodes {
@@ -62,6 +64,7 @@ impl DataNodes {
             datanodes: datanodes.collect(),
             blocks: Some(self.blocks),
             checking: false,
+            redundancy: self.redundancy.clone(),
         }
     }
 }

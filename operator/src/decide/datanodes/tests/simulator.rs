@@ -205,6 +205,7 @@ impl Simulator {
             datanodes: datanodes.collect(),
             blocks: (server == 0).then_some(blocks),
             checking: false,
+            redundancy: None,
         }
     }
 }
