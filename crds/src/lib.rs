@@ -47,6 +47,10 @@ pub const RESTORE_ROLES_ANNOTATION: &str = "metafs.dev/restore-roles";
 /// lost with it. Its value does not matter.
 pub const REPLACE_ANNOTATION: &str = "metafs.dev/replace";
 
+/// Annotation of a DataNode's pod that lets a drain evict it and a rollout restart it, even if
+/// blocks need its replicas. Its value must be `true`. The next pod of that name does not have it.
+pub const ALLOW_DISRUPTION_ANNOTATION: &str = "metafs.dev/allow-disruption";
+
 /// Former name of [`RESTORE_ROLES_ANNOTATION`].
 pub const RESTORE_ROLES: &str = RESTORE_ROLES_ANNOTATION;
 

@@ -73,6 +73,8 @@ pub mod condition {
     pub const BACKUP_VERIFIED: &str = "BackupVerified";
     /// All declared DataNodes have reported their blocks to all servers, and no other one is dead.
     pub const DATANODES_READY: &str = "DataNodesReady";
+    /// A node drain may evict any one DataNode, because no block depends on it.
+    pub const DATANODES_EVICTABLE: &str = "DataNodesEvictable";
     /// No live DataNode reports a failed disk.
     pub const DISKS_HEALTHY: &str = "DisksHealthy";
     /// No block is missing, damaged or under-replicated.

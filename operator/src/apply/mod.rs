@@ -101,7 +101,6 @@ pub async fn apply(
         active,
         observers,
         network_policy,
-        disruption_budget,
         stateful_set,
         read_replicas,
         datanodes,
@@ -123,7 +122,6 @@ pub async fn apply(
     for service in [members, client_service, active, observers] {
         applied.record(applier.ensure(service).await)?;
     }
-    applied.record(applier.ensure(disruption_budget).await)?;
     applied.resize_error = resize::resize_claims(client, cluster, fetched).await?;
     apply_credentials(applier, cluster, fetched, &mut applied).await?;
     if has_foreign || is_exposed {
@@ -173,12 +171,10 @@ async fn apply_datanodes(
     objects: &DataNodeObjects,
     applied: &mut AppliedObjects,
 ) -> Result<(), Error> {
-    let DataNodeObjects { config, service, network_policy, disruption_budget, stateful_set } =
-        objects;
+    let DataNodeObjects { config, service, network_policy, stateful_set } = objects;
     applier.ensure(config).await?;
     applier.ensure(service).await?;
     apply_policy(applier, cluster, &stateful_set.name_any(), network_policy.as_ref()).await?;
-    applied.record(applier.ensure(disruption_budget).await)?;
     let existing = &fetched.datanodes;
     if let Some(declared) = &cluster.datanodes {
         let (size, bytes) = (&declared.spec.storage.size, declared.storage_bytes);

@@ -32,7 +32,7 @@ use crate::validate::ValidatedCluster;
 pub use self::pod_counts::PodCounts;
 
 /// The objects that each reconcile applies. The cluster's Secret is not among them, because it is
-/// created only once ([`secret`]).
+/// created only once ([`secret`]). Nor are the budgets that depend on the observed state ([`pdb`]).
 #[derive(Clone, Debug)]
 pub struct Objects {
     /// Account of the pods, without rights and without a token.
@@ -55,8 +55,6 @@ pub struct Objects {
     pub observers: Service,
     /// `None` if `spec.access.networkPolicy` is false.
     pub network_policy: Option<NetworkPolicy>,
-    /// Lets a node drain evict one voter at a time.
-    pub disruption_budget: PodDisruptionBudget,
     /// Pods and volumes of the voters.
     pub stateful_set: StatefulSet,
     /// `None` if there are no read replicas.
@@ -91,10 +89,9 @@ pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Result<Objects, E
         active: services::active(cluster),
         observers: services::observers(cluster),
         network_policy: network_policy::build(cluster),
-        disruption_budget: pdb::build(cluster, Group::Voters),
         stateful_set: build_set(Group::Voters, pods.voters),
         read_replicas: (pods.read_replicas > 0).then(|| ReadReplicaObjects {
-            disruption_budget: pdb::build(cluster, Group::ReadReplicas),
+            disruption_budget: pdb::servers(cluster, Group::ReadReplicas, 1),
             stateful_set: build_set(Group::ReadReplicas, pods.read_replicas),
         }),
         datanodes: datanodes::objects(cluster, pods),

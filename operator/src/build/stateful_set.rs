@@ -139,7 +139,7 @@ mod tests {
         let (read_replicas, read_replica_selector) = of(Group::ReadReplicas);
         assert_eq!((voters.as_str(), read_replicas.as_str()), ("demo", "demo-read"));
         assert_ne!(voter_selector, read_replica_selector);
-        let budget = super::super::pdb::build(&cluster, Group::Voters).spec.unwrap();
+        let budget = super::super::pdb::servers(&cluster, Group::Voters, 1).spec.unwrap();
         assert_eq!(budget.selector.unwrap().match_labels, Some(voter_selector));
         assert_eq!(read_replica_pods(0, Some(2)), 2);
         assert_eq!(read_replica_pods(3, None), 3);

@@ -19,7 +19,7 @@ use crate::apply::{self, AppliedObjects, resize};
 use crate::build::PodCounts;
 use crate::decide::{Decision, Housekeeping, Reason, decide, format};
 use crate::error::{Error, ErrorContext};
-use crate::execute::{StepContext, execute, execute_housekeeping};
+use crate::execute::{StepContext, apply_budgets, execute, execute_housekeeping, retain_deleted};
 use crate::fetch::{self, FetchedObjects, fetch};
 use crate::finalize::{self, Progress};
 use crate::installation::{self, Manager};
@@ -146,6 +146,7 @@ async fn reconcile_cluster(
         return Ok(Action::requeue(context.settings.poll));
     }
     fetched.datanodes = fetch::datanodes::fetch(client, &cluster).await?;
+    retain_deleted(client, &cluster, &mut fetched.datanodes).await;
     add_existing_state(&mut cluster, &fetched);
     let (generation, now) = (cluster.generation, Timestamp::now());
     let stalled = match reconcile_secrets(context, &mut cluster, &mut fetched).await {
@@ -210,8 +211,9 @@ async fn execute_decision(
     applied: &AppliedObjects,
     decision: &Decision,
 ) -> Blockers {
+    let budget_error = apply_budgets(&context.applier, step_context).await;
     let mut blockers = Blockers {
-        object_error: applied.object_error.clone(),
+        object_error: applied.object_error.clone().or(budget_error),
         resize_error: applied.resize_error.clone(),
         datanode_resize_error: applied.datanode_resize_error.clone(),
         step_error: None,

@@ -36,6 +36,8 @@ pub enum Reason {
     NodeLost,
     /// A DataNode has lost its node or disks, and may have the last replica of a block.
     DataNodeLost,
+    /// A restart would take a needed volume from a DataNode, because its claim is deleted.
+    ClaimDeleted,
     /// The cluster continues from one survivor.
     Continuing,
     /// A new image is asked for its version.
@@ -68,6 +70,7 @@ impl Reason {
             Reason::VolumesLost => "VolumesLost",
             Reason::NodeLost => "NodeLost",
             Reason::DataNodeLost => "DataNodeLost",
+            Reason::ClaimDeleted => "ClaimDeleted",
             Reason::Continuing => "Continuing",
             Reason::CheckingImage => "CheckingImage",
             Reason::ImageRefused => "ImageRefused",
@@ -87,6 +90,7 @@ impl Reason {
                 | Reason::VolumesLost
                 | Reason::NodeLost
                 | Reason::DataNodeLost
+                | Reason::ClaimDeleted
                 | Reason::ImageRefused
                 | Reason::OperatorTooOld
                 | Reason::SecurityInvalid
@@ -114,6 +118,7 @@ impl Reason {
             | Reason::VolumesLost
             | Reason::NodeLost
             | Reason::DataNodeLost
+            | Reason::ClaimDeleted
             | Reason::ImageRefused
             | Reason::SecurityInvalid
             | Reason::FormatTooLow

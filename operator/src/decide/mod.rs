@@ -11,6 +11,7 @@ pub mod formation;
 pub mod housekeeping;
 pub mod image;
 pub mod membership;
+pub mod quorum_budget;
 pub mod rolling;
 mod security;
 mod step;

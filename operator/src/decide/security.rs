@@ -6,6 +6,7 @@
 
 use metafs_admin_api::SecurityReason;
 
+use super::datanodes::needs::check_deleted_claims;
 use super::decision::{Decision, Reason};
 use super::step::{DataNodeStep, Step};
 use crate::convert::sentence;
@@ -58,6 +59,7 @@ fn restart_datanode(view: &View) -> Option<Decision> {
     let datanodes = view.datanodes.as_ref().filter(|datanodes| datanodes.template_observed)?;
     datanodes.nodes_in_set().filter(|node| others.contains(&node.name)).find_map(|node| {
         let pod = node.pod.as_ref().filter(|pod| pod.outdated && !pod.terminating)?;
+        check_deleted_claims(datanodes, node).ok()?;
         let step = DataNodeStep::Restart { pod: node.name.clone(), uid: pod.uid.clone() };
         let message = format!("Restarting {}: the authentication has changed.", node.name);
         Some(Decision::take(Step::DataNodes(step), Reason::Rolling, message))

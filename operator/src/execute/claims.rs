@@ -1,4 +1,4 @@
-//! Keeps the volumes of claims that the operator deletes.
+//! Keeps the volumes of claims that are deleted.
 
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim};
 use kube::api::{Api, Patch, PatchParams};
@@ -7,8 +7,10 @@ use serde_json::json;
 
 use super::context::StepContext;
 use crate::error::{Error, ErrorContext};
+use crate::fetch::datanodes::FetchedDataNodes;
 use crate::fetch::volume_of;
 use crate::names;
+use crate::validate::ValidatedCluster;
 
 /// Makes the volume of a claim outlast the claim. Returns its name, if it exists.
 pub async fn retain(
@@ -29,6 +31,25 @@ pub async fn retain(
         )?;
     }
     Ok(Some(name))
+}
+
+/// Retains the volumes of the DataNodes' deleted claims, and records the failures. Such a volume
+/// would be deleted as soon as its pod ends, so this waits for no answer of a server.
+pub async fn retain_deleted(
+    client: &Client,
+    cluster: &ValidatedCluster,
+    fetched: &mut FetchedDataNodes,
+) {
+    let (set, pods) = (names::datanodes::stateful_set(&cluster.name), fetched.pod_count(cluster));
+    for claim in fetched.claims.iter().filter(|claim| claim.metadata.deletion_timestamp.is_some()) {
+        let name = claim.name_any();
+        // The other claims belong to DataNodes that were removed because no block needs them.
+        if names::datanodes::claim_ordinal(&set, &name).is_some_and(|ordinal| ordinal < pods)
+            && let Err(error) = retain(client, claim).await
+        {
+            fetched.retain_errors.insert(name, error.user_message());
+        }
+    }
 }
 
 /// The end of an event's message that names retained volumes.

@@ -3,6 +3,7 @@
 //! Each step can be repeated. If the operator dies in the middle, the next reconcile decides again
 //! from what it observes.
 
+mod budgets;
 mod claims;
 mod context;
 mod continuation;
@@ -28,6 +29,8 @@ use crate::ownership::delete;
 use crate::validate::ValidatedCluster;
 use crate::{build, cluster_secret, names};
 
+pub use self::budgets::apply_budgets;
+pub use self::claims::retain_deleted;
 pub use self::context::StepContext;
 pub use self::housekeeping::execute_housekeeping;
 

@@ -1,5 +1,7 @@
 //! Fetches the existing objects of the DataNodes from Kubernetes.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::api::{Api, ListParams};
@@ -19,6 +21,8 @@ pub struct FetchedDataNodes {
     pub set: Option<StatefulSet>,
     pub pods: Vec<Pod>,
     pub claims: Vec<PersistentVolumeClaim>,
+    /// Why the volumes of deleted claims are not retained, by the names of the claims.
+    pub retain_errors: BTreeMap<String, String>,
 }
 
 /// Fetches the objects, if the cluster declares DataNodes.
@@ -41,6 +45,7 @@ pub async fn fetch(client: &Client, cluster: &ValidatedCluster) -> Result<Fetche
         set: set.filter(|set| is_managed(&set.metadata, &cluster.name)),
         pods: pods.context(|| format!("listing the pods of {name}"))?.items,
         claims: claims.context(|| format!("listing the PersistentVolumeClaims of {name}"))?.items,
+        retain_errors: BTreeMap::new(),
     })
 }
 

@@ -11,6 +11,9 @@ pub const CLUSTER: &str = "metafs.dev/datanodes";
 /// Pod annotation with the number of servers. A change makes the kubelet update the mounted
 /// configuration at once.
 pub const SERVERS: &str = "metafs.dev/servers";
+/// Label of the pods of which a node drain may evict one. It is not in the pod template, so a new
+/// pod cannot be evicted until the operator has seen that the blocks have their replicas.
+pub const EVICTABLE: &str = "metafs.dev/evictable";
 /// Name of the container in each pod.
 pub const CONTAINER: &str = "datanode";
 /// First part of the names of the volume claim templates.
@@ -30,6 +33,11 @@ pub const PORTS: [(&str, u16); 3] = [("data", DATA_PORT), ("web", WEB_PORT), ("r
 /// Name of the StatefulSet, and of all other objects of the DataNodes.
 pub fn stateful_set(cluster: &str) -> String {
     format!("{cluster}-datanode")
+}
+
+/// PodDisruptionBudget of the pods without the label [`EVICTABLE`].
+pub fn held_budget(cluster: &str) -> String {
+    format!("{cluster}-datanode-held")
 }
 
 /// Secret with the keytab and the certificate that the pods mount.

@@ -9,19 +9,21 @@ use k8s_openapi::jiff::Timestamp;
 use kube::api::{Api, ListParams};
 use kube::{Client, ResourceExt};
 use metafs_admin_api::DatanodesStatus;
-use metafs_crds::REPLACE_ANNOTATION;
+use metafs_crds::{ALLOW_DISRUPTION_ANNOTATION, REPLACE_ANNOTATION};
 use tracing::debug;
 
 use super::admin::{AdminClients, STATUS_TIMEOUT};
-use super::outage;
 use super::pods::{StatefulSetView, pod_view};
+use super::{drains, outage};
 use crate::error::{Error, ErrorContext};
 use crate::fetch::datanodes::FetchedDataNodes;
 use crate::names::datanodes::{self as names, HostNames};
 use crate::validate::ValidatedCluster;
 use crate::validate::datanodes::MAX_REPLICAS;
 use crate::view::View;
-use crate::view::datanodes::{DataNodeView, DataNodesView, Outage, REPORT_TIMEOUT_SECONDS, Rack};
+use crate::view::datanodes::{
+    DataNodeView, DataNodesView, DeletedClaim, Outage, REPORT_TIMEOUT_SECONDS, Rack,
+};
 
 /// Observes the DataNodes. `None`: none is declared, and none runs elsewhere.
 ///
@@ -77,7 +79,7 @@ pub async fn observe(
             node.outage = outage::observe(client, pod, &claims, state.unready_for).await?;
         }
     }
-    Ok(Some(DataNodesView {
+    let mut datanodes = DataNodesView {
         wanted: declared.map_or(0, |declared| declared.replicas),
         pods,
         dead_after_seconds: declared.map(|declared| declared.spec.dead_after_seconds),
@@ -96,7 +98,9 @@ pub async fn observe(
             let backup = leader.status.backup.as_ref();
             leader.is_followed() && backup.is_none_or(|backup| !backup.closed && !backup.read_only)
         }),
-    }))
+    };
+    drains::observe(client, fetched, &mut datanodes).await?;
+    Ok(Some(datanodes))
 }
 
 async fn request_datanodes(admin: &AdminClients, pod: &str) -> Option<DatanodesStatus> {
@@ -120,6 +124,15 @@ pub(crate) fn rack(keys: &[String], labels: &BTreeMap<String, String>) -> Rack {
     }
     let value = |key| labels.get(key).map(String::as_str).filter(|value| !value.is_empty());
     Rack::Path(keys.iter().flat_map(|key| ["/", value(key).unwrap_or("default-rack")]).collect())
+}
+
+fn deleted_claims(fetched: &FetchedDataNodes, pod: &str) -> Vec<DeletedClaim> {
+    let view = |claim: &PersistentVolumeClaim| {
+        claim.metadata.deletion_timestamp.as_ref()?;
+        let (name, volume) = (claim.name_any(), claim.spec.as_ref()?.volume_name.clone()?);
+        Some(DeletedClaim { retain_error: fetched.retain_errors.get(&name).cloned(), name, volume })
+    };
+    fetched.claims_of(pod).into_iter().filter_map(view).collect()
 }
 
 fn node_views(
@@ -157,8 +170,11 @@ fn node_views(
             .filter(|claim| claim.annotations().contains_key(REPLACE_ANNOTATION))
             .filter_map(|claim| claim.uid())
             .collect();
+        let phase = pod.and_then(|pod| pod.status.as_ref()?.phase.as_deref());
+        let wish = pod.and_then(|pod| pod.annotations().get(ALLOW_DISRUPTION_ANNOTATION));
         DataNodeView {
             ordinal,
+            deleted_claims: deleted_claims(fetched, &name),
             host: hosts.host(&name),
             name,
             pod: pod.map(|pod| pod_view(pod, revision, now)),
@@ -169,6 +185,12 @@ fn node_views(
             claims: claims.iter().filter_map(|claim| claim.uid()).collect(),
             outage: Outage::default(),
             given_up,
+            evictable: pod.is_some_and(|pod| pod.labels().contains_key(names::EVICTABLE)),
+            disruption_allowed: wish.is_some_and(|value| value == "true"),
+            obeys_budget: pod.is_some_and(|pod| pod.metadata.deletion_timestamp.is_none())
+                && !matches!(phase, Some("Pending" | "Succeeded" | "Failed")),
+            cordoned: false,
+            local_to: None,
         }
     };
     ordinals.into_iter().map(view).collect()

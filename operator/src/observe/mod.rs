@@ -3,6 +3,7 @@
 
 mod admin;
 pub mod datanodes;
+mod drains;
 mod local_volumes;
 mod outage;
 mod pods;

@@ -82,6 +82,7 @@ pub fn status(
     values.extend(summary.reconciling(&reported).map(|value| (condition_type::RECONCILING, value)));
     values.extend(backup.iter().flat_map(|(_, conditions)| conditions.clone()));
     values.extend(view.datanodes.iter().flat_map(datanodes::conditions));
+    values.extend(view.datanodes.as_ref().and_then(datanodes::evictable));
 
     let recovery = backup.as_ref().and_then(|(backup, conditions)| {
         let (_, recovered) =
@@ -252,6 +253,7 @@ pub fn stalled(
         (condition_type::REMOTE_FENCED, None, true),
         (condition_type::BACKUP_VERIFIED, None, true),
         (condition_type::DATANODES_READY, None, true),
+        (condition_type::DATANODES_EVICTABLE, None, true),
         (condition_type::DISKS_HEALTHY, None, true),
         (condition_type::BLOCKS_HEALTHY, None, true),
         (condition_type::DELETING_AHEAD_OF_BACKUP, None, true),

@@ -1,4 +1,4 @@
-//! What the user sees of the sizes of the volumes.
+//! What the user sees of the volumes: their sizes, and deleted claims.
 
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use metafs_crds::quantity;
@@ -6,12 +6,17 @@ use metafs_crds::quantity;
 use super::condition::ConditionValue;
 use super::summary::Blockers;
 use crate::convert::sentence;
+use crate::decide::Reason;
 use crate::names;
 use crate::validate::ValidatedCluster;
+use crate::view::datanodes::DeletedClaim;
 use crate::view::{MemberView, View};
 
 /// Reason of the condition StorageReady while Kubernetes rejects larger volumes.
 pub const REFUSED: &str = "ResizeRefused";
+
+/// Limit of deleted claims that a message describes.
+const MAX_DESCRIBED: usize = 4;
 
 /// The size that every volume has. The declared size can be set back to it. 0: there is no volume.
 pub fn common_size(view: &View) -> Quantity {
@@ -19,8 +24,27 @@ pub fn common_size(view: &View) -> Quantity {
     quantity::from_bytes(volumes.filter_map(|volume| volume.provided).min().unwrap_or(0))
 }
 
+/// Describes the deleted claims that DataNodes still use. Those in danger come first.
+fn deleted_claims(view: &View) -> Option<String> {
+    let nodes = view.datanodes.as_ref()?.nodes_in_set();
+    let running = nodes.filter(|node| node.pod.as_ref().is_some_and(|pod| !pod.terminating));
+    let mut claims: Vec<&DeletedClaim> = running.flat_map(|node| &node.deleted_claims).collect();
+    claims.sort_by_key(|claim| claim.retain_error.is_none());
+    let described = if claims.first()?.retain_error.is_some() { 1 } else { MAX_DESCRIBED };
+    let first: Vec<String> = claims.iter().take(described).map(|claim| claim.describe()).collect();
+    Some(format!(
+        "Deleted claims of DataNodes: {}. Their pods get empty disks when they are deleted. Follow \
+         docs/runbooks/claim-deleted.md. {}",
+        claims.len(),
+        first.join(" ")
+    ))
+}
+
 /// Returns the condition StorageReady.
 pub fn condition(cluster: &ValidatedCluster, view: &View, blockers: &Blockers) -> ConditionValue {
+    if let Some(message) = deleted_claims(view) {
+        return ConditionValue::new(false, Reason::ClaimDeleted.as_str(), message);
+    }
     let size = &cluster.storage.size.0;
     let claims = |matches: &dyn Fn(Option<u64>) -> bool| -> Vec<String> {
         let capacity = |member: &MemberView| member.volume.as_ref()?.capacity;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use metafs_admin_api::{BlocksStatus, DatanodeStatus, DatanodesStatus};
 
 use super::pod::PodView;
+use crate::convert::sentence;
 use crate::names::datanodes::{DATA_PORT, HostNames};
 
 /// A DataNode without a heartbeat for this long is stale, as in HDFS.
@@ -63,6 +64,46 @@ pub struct DataNodeView {
     pub outage: Outage,
     /// Uids of the claims with [`metafs_crds::REPLACE_ANNOTATION`].
     pub given_up: Vec<String>,
+    /// The claims that disappear when the pod ends.
+    pub deleted_claims: Vec<DeletedClaim>,
+    /// The pod has the label [`crate::names::datanodes::EVICTABLE`].
+    pub evictable: bool,
+    /// The pod has [`metafs_crds::ALLOW_DISRUPTION_ANNOTATION`].
+    pub disruption_allowed: bool,
+    /// Kubernetes asks a budget before it evicts the pod. It does not for one that is pending, has
+    /// ended or is being deleted.
+    pub obeys_budget: bool,
+    /// The pod's node is cordoned. Observed only while some DataNode is not ready.
+    pub cordoned: bool,
+    /// The only node that can use the volumes. Observed only if the DataNode is not ready, is
+    /// cordoned, or has the last replica of a block.
+    pub local_to: Option<String>,
+}
+
+/// A volume claim of a DataNode that is being deleted.
+#[derive(Clone, Debug)]
+pub struct DeletedClaim {
+    pub name: String,
+    /// Name of its PersistentVolume.
+    pub volume: String,
+    /// Why the volume will be deleted with the claim. `None`: it is retained.
+    pub retain_error: Option<String>,
+}
+
+impl DeletedClaim {
+    /// Whole sentences, for users.
+    pub fn describe(&self) -> String {
+        let Self { name, volume, retain_error } = self;
+        match retain_error {
+            None => format!("The claim {name} is deleted, and its volume {volume} is retained."),
+            Some(error) => format!(
+                "The claim {name} is deleted, and the operator cannot retain its volume. {} Set \
+                 the reclaim policy of PersistentVolume {volume} to Retain, or install the chart \
+                 with patchPersistentVolumes=true.",
+                sentence(error)
+            ),
+        }
+    }
 }
 
 /// What Kubernetes knows about the node and the disks of a pod that is not ready.
@@ -109,6 +150,12 @@ impl DataNodeView {
     pub fn is_present(&self, status: &DatanodeStatus) -> bool {
         let ip = status.address.strip_suffix(&format!(":{DATA_PORT}")).unwrap_or_default();
         self.addresses.iter().any(|address| address == ip.trim_matches(['[', ']']))
+    }
+
+    /// Returns the id of a block whose last replica is on the present disks of this DataNode.
+    pub fn last_replica(&self, leader: &DatanodesStatus) -> Option<u64> {
+        let latest = self.registrations(leader).min_by_key(|known| known.registered_ms)?;
+        leader.redundancy.as_ref()?.last_replicas.get(&latest.uuid).copied()
     }
 
     /// Whether the present pod has reported its blocks to a server.

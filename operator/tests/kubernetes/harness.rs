@@ -174,6 +174,13 @@ impl Harness {
             .build()
     }
 
+    /// Returns an administrator's client that does not repeat a request after status 429.
+    pub fn client_without_retries(&self) -> Client {
+        let mut config = self.config.clone();
+        config.default_retry = false;
+        Client::try_from(config).unwrap()
+    }
+
     /// Returns the requests that the API server has forbidden since the last call.
     pub fn take_forbidden(&self) -> Vec<String> {
         std::mem::take(&mut self.forbidden.lock().unwrap())

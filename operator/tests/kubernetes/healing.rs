@@ -8,12 +8,12 @@ use serde_json::json;
 
 use crate::harness::{Harness, condition, message, spec, until};
 
-async fn until_reason(harness: &Harness, type_: &str, reason: &str) -> MetadataCluster {
+pub async fn until_reason(harness: &Harness, type_: &str, reason: &str) -> MetadataCluster {
     harness.until_status("demo", reason, |cluster| condition(cluster, type_).1 == reason).await
 }
 
 /// Gives the volume of a claim the reclaim policy Delete, and returns its name.
-async fn disposable_volume(harness: &Harness, claim: &str) -> String {
+pub async fn disposable_volume(harness: &Harness, claim: &str) -> String {
     let claim = harness.api::<PersistentVolumeClaim>().get(claim).await.unwrap();
     let name = claim.spec.unwrap().volume_name.unwrap();
     let patch = Patch::Merge(json!({ "spec": { "persistentVolumeReclaimPolicy": "Delete" } }));
@@ -23,7 +23,7 @@ async fn disposable_volume(harness: &Harness, claim: &str) -> String {
 }
 
 /// Waits until a volume has lost its claim, and asserts that it is retained.
-async fn assert_retained(harness: &Harness, name: &str) {
+pub async fn assert_retained(harness: &Harness, name: &str) {
     let volumes: Api<PersistentVolume> = Api::all(harness.admin.clone());
     let spec = until("the deletion of the claim", || async {
         let PersistentVolume { spec, status, .. } = volumes.get(name).await.unwrap();

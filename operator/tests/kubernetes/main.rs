@@ -9,6 +9,7 @@
 
 mod datanodes;
 mod deletion;
+mod evictions;
 mod formation;
 mod harness;
 mod healing;

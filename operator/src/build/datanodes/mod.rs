@@ -8,14 +8,13 @@ mod tests;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Service};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
-use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use metafs_crds::{DataNodeStorage, DataNodes};
 
 use super::metadata::datanode_metadata;
 use super::network_policy::{allow, ingress_policy, numbers, pods_with};
 use super::pod_counts::PodCounts;
+use super::services;
 use super::stateful_set::{claim_template, set_spec};
-use super::{pdb, services};
 use crate::names::datanodes as names;
 use crate::validate::ValidatedCluster;
 
@@ -26,8 +25,6 @@ pub struct DataNodeObjects {
     pub service: Service,
     /// `None` if the cluster neither wants nor needs one.
     pub network_policy: Option<NetworkPolicy>,
-    /// Lets a node drain evict one DataNode at a time.
-    pub disruption_budget: PodDisruptionBudget,
     pub stateful_set: StatefulSet,
 }
 
@@ -44,7 +41,6 @@ pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Option<DataNodeOb
             &cluster.security.datanode_ports(),
         ),
         network_policy: has_policy.then(|| network_policy(cluster)),
-        disruption_budget: pdb::one_at_a_time(datanode_metadata(cluster), selector()),
         stateful_set: stateful_set(cluster, spec, pods.datanodes),
     })
 }

@@ -5,12 +5,17 @@
 //!
 //! 1. The servers come first. No step changes DataNodes until all servers are as declared.
 //! 2. The settings declare the rack of each pod, and decommission the surplus pods.
-//! 3. A pod that serves no block and has an older template is restarted at once.
+//! 3. A pod that serves no block and has an older template is restarted at once, also while a
+//!    server is not ready.
 //! 4. The StatefulSet shrinks when no block needs its last pods. Then their volumes are deleted.
 //! 5. Any other pod is restarted only while all the rest have reported to each server that uses it.
 //! 6. A rollout of the servers waits until they have the reports of the DataNodes again.
 //! 7. A lost DataNode is moved or replaced, also while a server is not ready (`replacement`).
+//! 8. A restart waits until the blocks have their replicas, unless the DataNode is down and keeps
+//!    its disks (`needs`).
 
+pub mod evictions;
+pub mod needs;
 mod replacement;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -20,6 +25,7 @@ use std::collections::BTreeSet;
 use metafs_admin_api::{AdminState, DatanodesStatus};
 use metafs_namespace::settings::{DatanodeSettings, HostSettings, Service};
 
+use self::needs::{Cause, Hold, check_deleted_claims, check_restart};
 use super::decision::{Decision, Reason};
 use super::step::{DataNodeStep, Housekeeping, Step};
 use crate::view::datanodes::{
@@ -43,7 +49,7 @@ pub fn combine(view: &View, datanodes: &DataNodesView, mut servers: Decision) ->
             Decision::wait(servers.reason, message)
         })
     } else if servers.step.is_none() {
-        replacement::next(datanodes)
+        replacement::next(datanodes).or_else(|| restart_broken(datanodes))
     } else {
         None
     };
@@ -125,6 +131,7 @@ pub fn next(view: &DataNodesView) -> Decision {
         .or_else(|| shrink(view))
         .or_else(|| delete_volumes(view))
         .or_else(|| replacement::waiting(view))
+        .or_else(|| held_while_down(view))
         .or_else(|| stuck(view))
         .or_else(|| roll(view))
         .or_else(|| leaving(view))
@@ -149,7 +156,9 @@ fn restart_broken(view: &DataNodesView) -> Option<Decision> {
     let (node, pod) = outdated(view).find(|(node, pod)| {
         let is_silent = pod.unready_for >= STARTING
             && view.leader().is_some_and(|leader| !node.reports_to(leader));
-        !pod.ready && (!pod.running || pod.start_error.is_some() || is_silent)
+        !pod.ready
+            && (!pod.running || pod.start_error.is_some() || is_silent)
+            && check_deleted_claims(view, node).is_ok()
     })?;
     Some(restart(node, pod, "it does not work, and has an older template"))
 }
@@ -162,15 +171,37 @@ fn roll(view: &DataNodesView) -> Option<Decision> {
         .filter(|node| !fails_only_its_probe(view, node))
         .filter_map(|node| Some((node, view.why_unready(node)?)))
         .unzip();
-    let next = outdated(view).find(|(node, _)| {
+    let in_turn = outdated(view).filter(|(node, _)| {
         unready.iter().all(|other| other.ordinal == node.ordinal || shares_gaps(view, node, other))
     });
-    Some(match next {
-        Some((node, pod)) => restart(node, pod, &progress),
-        None => {
-            Decision::wait(Reason::Rolling, format!("{progress}. Waiting: {}", reasons.join("; ")))
+    let mut first_held = None;
+    for (node, pod) in in_turn {
+        match check_restart(view, node) {
+            Ok(()) => return Some(restart(node, pod, &progress)),
+            Err(hold) => first_held = first_held.or_else(|| Some(held(node, &hold))),
         }
-    })
+    }
+    let waiting = || Decision::wait(Reason::Rolling, format!("Waiting: {}", reasons.join("; ")));
+    let decision = first_held.unwrap_or_else(waiting);
+    Some(Decision { message: format!("{progress}. {}", decision.message), ..decision })
+}
+
+/// Reports a restart that must wait for the sake of the blocks.
+fn held(node: &DataNodeView, hold: &Hold) -> Decision {
+    let name = &node.name;
+    let reason =
+        if hold.cause == Cause::NeededReplicas { Reason::ClaimDeleted } else { Reason::Rolling };
+    let loss = if node.deleted_claims.is_empty() { "" } else { ", whose claim is deleted," };
+    Decision::wait(
+        reason,
+        format!("The restart of {name}{loss} waits. {}", hold.with_override(name)),
+    )
+}
+
+/// Reports a DataNode that is down, and would get its new template if it could keep its disks.
+fn held_while_down(view: &DataNodesView) -> Option<Decision> {
+    let mut down = outdated(view).filter(|(node, _)| !needs::is_up(view, node));
+    down.find_map(|(node, _)| Some(held(node, &check_deleted_claims(view, node).err()?)))
 }
 
 /// Whether `other` runs, and lacks reports only at servers that do not use `node` either.

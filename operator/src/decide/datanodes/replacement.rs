@@ -7,6 +7,7 @@ use metafs_admin_api::DatanodesStatus;
 use metafs_crds::REPLACE_ANNOTATION;
 use metafs_namespace::settings::Service;
 
+use super::needs::check_deleted_claims;
 use crate::decide::decision::{Decision, Reason};
 use crate::decide::step::{DataNodeStep, Step};
 use crate::names::datanodes::disk;
@@ -66,6 +67,7 @@ fn replace(view: &DataNodesView, node: &DataNodeView) -> Option<Decision> {
 
 fn move_pod(view: &DataNodesView, node: &DataNodeView) -> Option<Decision> {
     let (pod, outage) = (node.pod.as_ref()?, &node.outage);
+    check_deleted_claims(view, node).ok()?;
     let can_move = outage.volume_node_gone_for.is_none() && !outage.volume_lost;
     (outage.node_gone_for? >= view.node_loss_grace && can_move && is_dead(view, node)).then(|| {
         let step = DataNodeStep::Move { pod: node.name.clone(), uid: pod.uid.clone() };

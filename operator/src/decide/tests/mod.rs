@@ -5,6 +5,7 @@ mod healing;
 mod housekeeping;
 mod membership;
 mod properties;
+mod quorum_budget;
 mod rolling;
 mod security;
 pub(crate) mod upgrade;

@@ -3,6 +3,7 @@
 use metafs_admin_api::AdminState;
 use metafs_crds::{DataNodeStatus, MetadataClusterStatus, condition};
 
+use crate::decide::Reason;
 use crate::events::ClusterEvent;
 use crate::status::datanodes::{CORRUPT, DISK_FAILED, MISSING, is_dead};
 
@@ -56,8 +57,10 @@ fn warnings(status: &MetadataClusterStatus) -> impl Iterator<Item = ClusterEvent
     ];
     status.conditions.iter().filter_map(move |found| {
         let by_type = types.into_iter().find(|name| found.type_ == *name && found.status == "True");
-        let by_reason =
-            [MISSING, CORRUPT, DISK_FAILED].into_iter().find(|reason| found.reason == *reason);
+        let by_reason = [MISSING, CORRUPT, DISK_FAILED]
+            .into_iter()
+            .chain((found.type_ == condition::STORAGE_READY).then(|| Reason::ClaimDeleted.as_str()))
+            .find(|reason| found.reason == *reason);
         Some(ClusterEvent::warning(by_type.or(by_reason)?, "Observe", &found.message))
     })
 }

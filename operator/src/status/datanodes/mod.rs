@@ -11,6 +11,7 @@ use metafs_crds::{DataNodeStatus, DataNodesStatus, condition};
 use crate::convert::{count, int};
 use crate::decide::Reason;
 use crate::decide::datanodes as decide;
+use crate::decide::datanodes::evictions::Evictions;
 use crate::status::condition::ConditionValue;
 use crate::view::datanodes::DataNodesView;
 
@@ -101,6 +102,19 @@ pub fn conditions(view: &DataNodesView) -> [(&'static str, ConditionValue); 6] {
         (condition::ORPHANED_BLOCKS, of_blocks(orphaned)),
         (condition::BLOCKS_FROM_FUTURE, of_blocks(from_future)),
     ]
+}
+
+/// Returns the condition DataNodesEvictable, if the operator runs any DataNode.
+pub fn evictable(view: &DataNodesView) -> Option<(&'static str, ConditionValue)> {
+    view.nodes_in_set().next()?;
+    let Evictions { hold, mut notes, .. } = Evictions::new(view);
+    let (reason, message) = match &hold {
+        Some(hold) => (hold.cause.as_str(), hold.with_override("POD")),
+        None => ("Replicated", "A node drain may evict one DataNode.".to_owned()),
+    };
+    notes.push(message);
+    let value = ConditionValue::new(hold.is_none(), reason, notes.join(" "));
+    Some((condition::DATANODES_EVICTABLE, value))
 }
 
 fn ready(view: &DataNodesView) -> Option<ConditionValue> {

@@ -1,3 +1,6 @@
+mod disks;
+mod drains;
+mod eviction_api;
 mod properties;
 pub(crate) mod simulator;
 mod steps;

@@ -175,6 +175,12 @@ impl Simulator {
                 ..Outage::default()
             },
             given_up: Vec::new(),
+            deleted_claims: Vec::new(),
+            evictable: false,
+            disruption_allowed: false,
+            obeys_budget: node.pod.is_some(),
+            cordoned: false,
+            local_to: None,
         }
     }
 

@@ -1,0 +1,26 @@
+//! Decides how many voters node drains may take away at a time.
+
+use crate::view::View;
+
+/// Returns the number of pods of the voters' StatefulSet that may be unavailable.
+///
+/// Kubernetes counts ready pods, and a new member is ready before it votes. So the number follows
+/// the smaller of the present and the declared quorum, less the voters whose pods have no intact
+/// volume. A single server can be evicted too; its volume moves with it.
+pub fn max_unavailable(view: &View) -> usize {
+    let members = view.latest_status().into_iter().flat_map(|status| &status.members);
+    let voters = members.filter(|(_, progress)| progress.voter);
+    let count = voters.clone().count();
+    if count <= 1 {
+        return 1;
+    }
+    let lost = voters.filter(|(node, progress)| {
+        view.member(&progress.member.name).is_some_and(|member| {
+            member.node_id().is_some_and(|present| present != **node)
+                || member.damage().is_some()
+                || view.is_restored_snapshot(member)
+        })
+    });
+    let tolerated = count.min(view.voters_wanted as usize).saturating_sub(1) / 2;
+    tolerated.saturating_sub(lost.count())
+}
