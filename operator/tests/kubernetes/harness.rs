@@ -14,10 +14,12 @@ use axum::http::{Request, Response};
 use clap::Parser;
 use k8s_openapi::api::authentication::v1::TokenRequest;
 use k8s_openapi::api::core::v1::{
-    Namespace, Node, PersistentVolume, PersistentVolumeClaim, ServiceAccount,
+    Namespace, Node, PersistentVolume, PersistentVolumeClaim, Pod, ServiceAccount,
 };
 use k8s_openapi::api::events::v1::Event;
-use kube::api::{Api, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams};
+use kube::api::{
+    Api, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams, Preconditions,
+};
 use kube::client::{Body, ClientBuilder};
 use kube::config::{AuthInfo, KubeConfigOptions, Kubeconfig};
 use kube::core::{ApiResource, GroupVersionKind, ObjectMeta};
@@ -27,6 +29,7 @@ use metafs_operator::config::Options;
 use metafs_operator::metrics::Metrics;
 use metafs_operator::run::{ExitReason, run};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use tokio::runtime::Runtime;
 use tokio::sync::{OnceCell, Semaphore, SemaphorePermit, oneshot};
 use tokio::task::JoinHandle;
@@ -268,6 +271,22 @@ impl Harness {
         claims.into_iter().map(|claim| (claim.name_any(), claim.uid().unwrap())).collect()
     }
 
+    /// Deletes the volume claim of a server, and the pod that uses it.
+    pub async fn delete_volume(&self, pod: &str) {
+        let (claims, pods) = (self.api::<PersistentVolumeClaim>(), self.api::<Pod>());
+        let user = pods.get(pod).await.unwrap();
+        claims.delete(&format!("data-{pod}"), &DeleteParams::default()).await.unwrap();
+        ensure_deleted(&pods, &user, DeleteParams::default()).await;
+    }
+
+    /// Deletes a Node object and a pod on it. Kubernetes would delete the pod a minute later.
+    pub async fn delete_node(&self, node: &str, pod: &str) {
+        let (pods, now) = (self.api::<Pod>(), DeleteParams::default().grace_period(0));
+        let pod = pods.get(pod).await.unwrap();
+        Api::<Node>::all(self.admin.clone()).delete(node, &now).await.unwrap();
+        ensure_deleted(&pods, &pod, now).await;
+    }
+
     /// Waits until the cluster is Ready with its current spec.
     pub async fn ready(&self, name: &str) -> MetadataCluster {
         self.until_status(name, "Ready", |cluster| {
@@ -322,7 +341,8 @@ impl Harness {
     pub async fn finish(self, operators: Vec<Operator>) {
         let clusters = self.api::<MetadataCluster>();
         for cluster in clusters.list(&ListParams::default()).await.unwrap() {
-            clusters.delete(&cluster.name_any(), &DeleteParams::default()).await.unwrap();
+            // A cluster that the test has deleted is listed until the operator removes its finalizer.
+            ensure_deleted(&clusters, &cluster, DeleteParams::default()).await;
         }
         until("no clusters are left", || async {
             let left = clusters.list(&ListParams::default()).await.unwrap().items;
@@ -345,6 +365,18 @@ impl Harness {
             let _ =
                 Api::<Node>::all(self.admin.clone()).delete(node, &DeleteParams::default()).await;
         }
+    }
+}
+
+/// Deletes an object that a controller may delete first. A successor of the same name stays.
+pub async fn ensure_deleted<K>(api: &Api<K>, object: &K, params: DeleteParams)
+where
+    K: kube::Resource + Clone + Debug + DeserializeOwned,
+{
+    let params = params.preconditions(Preconditions { uid: object.uid(), resource_version: None });
+    match api.delete(&object.name_any(), &params).await {
+        Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => {}
+        result => drop(result.unwrap()),
     }
 }
 

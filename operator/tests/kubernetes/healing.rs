@@ -1,8 +1,8 @@
 //! Tests damaged servers, a lost majority and lost DataNodes.
 
-use k8s_openapi::api::core::v1::{Event, Node, PersistentVolume, PersistentVolumeClaim, Pod};
+use k8s_openapi::api::core::v1::{Event, PersistentVolume, PersistentVolumeClaim, Pod};
 use k8s_openapi::jiff::Timestamp;
-use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
+use kube::api::{Api, Patch, PatchParams, PostParams};
 use metafs_crds::MetadataCluster;
 use serde_json::json;
 
@@ -120,9 +120,7 @@ async fn lost_datanodes_are_replaced_on_request_or_when_no_block_is_missing() {
         harness.servers().datanodes(|datanodes| datanodes.kill(&pod));
     }
     // One node is deleted with its pod, and the other one is only silent.
-    let now = DeleteParams::default().grace_period(0);
-    Api::<Node>::all(harness.admin.clone()).delete(&harness.nodes[1], &now).await.unwrap();
-    harness.api::<Pod>().delete("demo-datanode-1", &now).await.unwrap();
+    harness.delete_node(&harness.nodes[1], "demo-datanode-1").await;
     until_reason(&harness, "Stalled", "DataNodeLost").await;
 
     let patch =

@@ -20,6 +20,7 @@ use metafs_tls::{Mode, Tls};
 use serde_json::json;
 use tokio::task::JoinHandle;
 
+use crate::harness::ensure_deleted;
 use crate::servers::{OLD_IMAGE, Servers, build_of};
 
 /// An image that no pod can pull.
@@ -226,7 +227,7 @@ impl Loop {
             return Ok(());
         }
         let binding = json!({
-            "apiVersion": "v1", "kind": "Binding", "metadata": { "name": name },
+            "apiVersion": "v1", "kind": "Binding", "metadata": { "name": name, "uid": pod.uid() },
             "target": { "apiVersion": "v1", "kind": "Node", "name": node },
         });
         let _: serde_json::Value =
@@ -295,7 +296,10 @@ impl Loop {
         }
         // Provisioners set this annotation on every claim and never update it.
         let patch = Patch::Merge(json!({
-            "metadata": { "annotations": { "volume.kubernetes.io/selected-node": node } },
+            "metadata": {
+                "uid": claim.uid(),
+                "annotations": { "volume.kubernetes.io/selected-node": node },
+            },
             "spec": { "volumeName": name },
         }));
         claims.patch(&claim.name_any(), &PatchParams::default(), &patch).await?;
@@ -308,11 +312,7 @@ impl Loop {
         if pod.metadata.deletion_timestamp.is_some() {
             self.servers.stop(&name);
             self.running.remove(&name);
-            pods.delete(
-                &name,
-                &DeleteParams { grace_period_seconds: Some(0), ..DeleteParams::default() },
-            )
-            .await?;
+            ensure_deleted(pods, pod, DeleteParams::default().grace_period(0)).await;
             return Ok(());
         }
         let image = pod
@@ -335,12 +335,7 @@ impl Loop {
             let exit = json!({ "exitCode": 1, "message": "listen: unknown field `https`" });
             status["containerStatuses"][0]["state"] = json!({ "terminated": exit });
         }
-        pods.patch_status(
-            &name,
-            &PatchParams::default(),
-            &Patch::Strategic(json!({ "status": status })),
-        )
-        .await?;
+        report(pods, pod, status).await?;
         running.ready = Some(ready);
         Ok(())
     }
@@ -406,7 +401,12 @@ async fn answer_check(pods: &Api<Pod>, pod: &Pod) -> Result<(), kube::Error> {
         status["containerStatuses"][0]["state"] =
             json!({ "terminated": { "exitCode": 0, "message": message } });
     }
-    let patch = Patch::Strategic(json!({ "status": status }));
+    report(pods, pod, status).await
+}
+
+/// Patches the status of a pod. With the uid, this fails for a successor of the same name.
+async fn report(pods: &Api<Pod>, pod: &Pod, status: serde_json::Value) -> Result<(), kube::Error> {
+    let patch = Patch::Strategic(json!({ "metadata": { "uid": pod.uid() }, "status": status }));
     pods.patch_status(&pod.name_any(), &PatchParams::default(), &patch).await.map(drop)
 }
 
@@ -429,12 +429,11 @@ async fn report_unschedulable(pods: &Api<Pod>, pod: &Pod) -> Result<(), kube::Er
     if conditions.any(|condition| condition.type_ == "PodScheduled") {
         return Ok(());
     }
-    let status = json!({ "status": { "conditions": [{
+    let status = json!({ "conditions": [{
         "type": "PodScheduled", "status": "False", "reason": "Unschedulable",
         "message": "no node fits",
-    }]}});
-    pods.patch_status(&pod.name_any(), &PatchParams::default(), &Patch::Strategic(status)).await?;
-    Ok(())
+    }]});
+    report(pods, pod, status).await
 }
 
 /// Returns the status of a pod that a kubelet reports.

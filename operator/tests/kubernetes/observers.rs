@@ -268,12 +268,7 @@ async fn adding_and_removing_read_replicas_does_not_affect_the_voters() {
 
     // A new volume joins as a new learner, and the old learner is removed.
     let old = harness.servers().node("demo-read-1").unwrap();
-    harness
-        .api::<PersistentVolumeClaim>()
-        .delete("data-demo-read-1", &DeleteParams::default())
-        .await
-        .unwrap();
-    harness.api::<Pod>().delete("demo-read-1", &DeleteParams::default()).await.unwrap();
+    harness.delete_volume("demo-read-1").await;
     until("a new learner", || async {
         let learners = harness.servers().cluster("demo").learners;
         let new = harness.servers().node("demo-read-1");

@@ -1,8 +1,7 @@
 //! Tests lost volumes, lost nodes, and volumes that are resized.
 
-use k8s_openapi::api::core::v1::{Node, PersistentVolumeClaim, Pod, Secret};
+use k8s_openapi::api::core::v1::{Pod, Secret};
 use k8s_openapi::jiff::Timestamp;
-use kube::api::{Api, DeleteParams};
 use metafs_admin_api::NodeId;
 use metafs_crds::MetadataCluster;
 use serde_json::json;
@@ -19,12 +18,7 @@ async fn deleted_volume_is_replaced_by_a_new_member() {
     harness.ready("demo").await;
     let old = harness.servers().node("demo-1").unwrap();
     harness.servers().take_smallest_margin();
-    harness
-        .api::<PersistentVolumeClaim>()
-        .delete("data-demo-1", &DeleteParams::default())
-        .await
-        .unwrap();
-    harness.api::<Pod>().delete("demo-1", &DeleteParams::default()).await.unwrap();
+    harness.delete_volume("demo-1").await;
     until_replaced(&harness, "demo-1", old).await;
     harness.ready("demo").await;
     let cluster = harness.servers().cluster("demo");
@@ -72,12 +66,6 @@ async fn until_replaced(harness: &Harness, member: &str, old: NodeId) {
     .await;
 }
 
-/// Deletes a pod, as Kubernetes does about a minute after its Node object is deleted.
-async fn collect_pod(harness: &Harness, pod: &str) {
-    let now = DeleteParams { grace_period_seconds: Some(0), ..DeleteParams::default() };
-    harness.api::<Pod>().delete(pod, &now).await.unwrap();
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs an API server"]
 async fn local_volume_of_a_deleted_node_is_replaced() {
@@ -89,9 +77,7 @@ async fn local_volume_of_a_deleted_node_is_replaced() {
     harness.ready("demo").await;
     let old = harness.servers().node("demo-2").unwrap();
     harness.kubelet.disconnect_node(&harness.nodes[2]);
-    let nodes: Api<Node> = Api::all(harness.admin.clone());
-    nodes.delete(&harness.nodes[2], &DeleteParams::default()).await.unwrap();
-    collect_pod(&harness, "demo-2").await;
+    harness.delete_node(&harness.nodes[2], "demo-2").await;
     until_replaced(&harness, "demo-2", old).await;
     harness.ready("demo").await;
     harness.event("demo", "VolumeReplaced").await;
@@ -136,9 +122,7 @@ async fn unschedulable_pod_keeps_its_volume() {
     let claims = harness.claims("demo").await;
     // The node that first used the volume is replaced, as in an upgrade of the nodes.
     harness.kubelet.disconnect_node(&harness.nodes[2]);
-    let nodes: Api<Node> = Api::all(harness.admin.clone());
-    nodes.delete(&harness.nodes[2], &DeleteParams::default()).await.unwrap();
-    collect_pod(&harness, "demo-2").await;
+    harness.delete_node(&harness.nodes[2], "demo-2").await;
     harness.ready("demo").await;
     let memory = |memory: &str| json!({ "resources": { "requests": { "memory": memory } } });
     harness.change("demo", memory(TOO_MUCH_MEMORY)).await;
@@ -229,11 +213,7 @@ async fn volume_restored_from_a_snapshot_is_rejected() {
         if secret.contains_key("claims") { Ok(()) } else { Err(secret) }
     })
     .await;
-    let claims: Api<PersistentVolumeClaim> = harness.api();
-    let replace_volume = async || {
-        claims.delete("data-demo-1", &DeleteParams::default()).await.unwrap();
-        harness.api::<Pod>().delete("demo-1", &DeleteParams::default()).await.unwrap();
-    };
+    let replace_volume = || harness.delete_volume("demo-1");
     let old = harness.servers().node("demo-1").unwrap();
     harness.servers().take_snapshot("demo-1");
     replace_volume().await;
