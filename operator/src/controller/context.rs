@@ -6,11 +6,12 @@ use std::time::Instant;
 
 use k8s_openapi::NamespaceResourceScope;
 use kube::api::Api;
-use kube::runtime::events::{Recorder, Reporter};
+use kube::runtime::events::Reporter;
 use kube::{Client, Resource};
 
 use crate::apply::server_side::Applier;
 use crate::config::Settings;
+use crate::events::Recorder;
 use crate::metrics::{ClusterLabels, Metrics};
 use crate::names;
 use crate::triggers::Triggers;
@@ -28,7 +29,7 @@ pub struct Context {
 }
 
 /// What is remembered of earlier reconciles of a resource. It only determines when something
-/// happens again, and never what happens.
+/// happens again or an error is reported, and never which step is decided.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct History {
     /// Number of failed reconciles since the last success.
