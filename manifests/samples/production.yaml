@@ -1,5 +1,10 @@
-# Five servers, each on a node of its own. The cluster survives the loss of two servers. Adapt the
-# storage class, the sizes and the node labels.
+# Five voters and two read replicas on five nodes, with DataNodes, authentication and a backup. The
+# cluster survives the loss of two servers. Adapt the storage classes, the sizes, the node labels,
+# the users and the bucket. The network plugin must enforce NetworkPolicies.
+#
+# First create the bucket, and the Secret with its key:
+#   kubectl create secret generic backup-keys \
+#     --from-literal=accessKeyId=... --from-literal=accessKeySecret=...
 apiVersion: metafs.dev/v1alpha1
 kind: MetadataCluster
 metadata:
@@ -12,7 +17,7 @@ spec:
   observerReads:
     # Clients see what others wrote after one second at the latest.
     autoMsyncPeriodMilliseconds: 1000
-  # The name in the URIs of clients, as in webhdfs://warehouse/. It cannot change.
+  # The name in the URIs of clients, as in hdfs://warehouse/. It cannot change.
   nameservice: warehouse
   storage:
     size: 100Gi
@@ -33,7 +38,8 @@ spec:
         operator: Equal
         value: metadata
         effect: NoSchedule
-    # Never run two servers on one node.
+    # Never run two voters on one node, nor two read replicas. Both kinds of pods get this rule, and
+    # matchLabelKeys limits it to pods of the same kind.
     affinity:
       podAntiAffinity:
         requiredDuringSchedulingIgnoredDuringExecution:
@@ -41,10 +47,57 @@ spec:
             labelSelector:
               matchLabels:
                 metafs.dev/cluster: warehouse
-    priorityClassName: system-cluster-critical
+            matchLabelKeys: [app.kubernetes.io/component]
+    # To keep other pods from displacing the servers, create a PriorityClass and name it here:
+    # priorityClassName: storage
+  dataNodes:
+    # With more DataNodes than replicas of a block, the blocks of a lost one are copied again.
+    replicas: 5
+    image: apache/hadoop:3.5.0
+    storage:
+      disks: 2
+      size: 1Ti
+      storageClassName: large-disks
+    resources:
+      requests:
+        cpu: "1"
+        memory: 4Gi
+      limits:
+        memory: 4Gi
+    scheduling:
+      # Two DataNodes on one node could lose two replicas of a block together.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  metafs.dev/datanodes: warehouse
+  # Pods authenticate with their ServiceAccounts. For Kerberos, see docs/operate/security.md.
+  security:
+    serviceAccounts:
+      # NAMESPACE/ACCOUNT: USER
+      users:
+        default/warehouse-admin: hdfs
+        pipelines/etl: etl
+    protection: [privacy]
+    allowSignedAdminCalls: false
+  # The backup contains the namespace, but not the blocks on the DataNodes.
+  backup:
+    mode: AsyncUpload
+    s3:
+      bucket: example-backups
+      region: eu-central-1
+    credentialsSecret:
+      name: backup-keys
+    prefix: metafs/warehouse
+    # If this manifest is applied again after a disaster, the new cluster restores the backup.
+    existingBackup: Restore
+    # A point-in-time restore can go back this far. Keep deleted files for as long.
+    retentionHours: 24
   trashIntervalMinutes: 1440
   # metactl undelete brings back what was deleted or overwritten in the last day, also past the
-  # trash. Its space is free only afterwards. s3-backup.yaml shows how to add a backup.
+  # trash. Its space is free only afterwards.
   undelete:
     retentionHours: 24
   limits:

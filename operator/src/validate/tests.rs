@@ -176,3 +176,11 @@ fn proxy_users_are_checked_and_wait_for_format_4() {
         assert!(error.starts_with(&format!("spec.permissions.proxyUsers: {reason}")), "{error}");
     }
 }
+
+#[test]
+fn the_production_sample_is_valid_with_datanodes_a_backup_and_authentication() {
+    let sample = include_str!("../../../manifests/samples/production.yaml");
+    let cluster = valid(serde_yaml::from_str::<MetadataCluster>(sample).unwrap().spec);
+    assert!(cluster.datanodes.is_some() && cluster.backup.is_some());
+    assert!(cluster.declared_security.authenticates());
+}
