@@ -7,7 +7,7 @@
 use kube::CustomResourceExt;
 use serde_json::{Map, Value, json};
 
-use crate::{BackupTimes, MetadataCluster};
+use crate::{BackupTimes, MetadataCluster, quantity};
 
 /// Limits for values without a limit of their own (types of Kubernetes, texts in the status).
 const MAX_STRING: u64 = 4096;
@@ -133,6 +133,7 @@ fn unwrap_description(object: &mut Map<String, Value>) {
 }
 
 /// Adds a length limit to quantities and ports of Kubernetes types, and shortens their description.
+/// Quantities also get a pattern.
 fn limit_int_or_string(object: &mut Map<String, Value>) {
     if object.get("x-kubernetes-int-or-string") != Some(&Value::Bool(true)) {
         return;
@@ -145,6 +146,8 @@ fn limit_int_or_string(object: &mut Map<String, Value>) {
         .is_some_and(|text| text.starts_with("Quantity is"));
     if is_kubernetes_quantity {
         object.insert("description".into(), json!("A quantity, such as 500m, 2 or 4Gi."));
+        // The API server does not apply a pattern to a stored value that an update leaves as it is.
+        object.insert("pattern".into(), json!(quantity::PATTERN_IN_PODS));
     }
 }
 

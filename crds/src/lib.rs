@@ -39,6 +39,10 @@ pub const GROUP: &str = "metafs.dev";
 /// The StatefulSets have the annotation too.
 pub const OPERATOR_ANNOTATION: &str = "metafs.dev/operator";
 
+/// Annotation of a MetadataCluster whose pods the operator restarts without a dry run of their
+/// replacements. Its value does not matter.
+pub const SKIP_DRY_RUN_ANNOTATION: &str = "metafs.dev/skip-dry-run";
+
 /// Annotation that resets forced roles: the operator gives all members the roles that the resource
 /// declares, and removes the annotation. Its value does not matter.
 pub const RESTORE_ROLES_ANNOTATION: &str = "metafs.dev/restore-roles";

@@ -6,6 +6,10 @@ use schemars::{Schema, SchemaGenerator, json_schema};
 /// The pattern that apimachinery accepts (resource/quantity.go).
 const PATTERN: &str = r"^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$";
 
+/// What the API server reads as a quantity in a pod. This includes spaces around it.
+pub(crate) const PATTERN_IN_PODS: &str =
+    r"^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$";
+
 /// Returns the schema of a quantity: an integer, or a string that matches the pattern.
 pub fn quantity_schema(_: &mut SchemaGenerator) -> Schema {
     json_schema!({
@@ -26,6 +30,14 @@ pub struct InvalidQuantity(pub String);
 /// # Errors
 /// [`InvalidQuantity`] if it is malformed, negative, or greater than 2^63-1.
 pub fn value(quantity: &Quantity) -> Result<u64, InvalidQuantity> {
+    amount(quantity).map(|amount| amount.ceil() as u64)
+}
+
+/// Returns the value of `quantity` with its fraction, such as 0.5 for `500m`.
+///
+/// # Errors
+/// As [`value`].
+pub fn amount(quantity: &Quantity) -> Result<f64, InvalidQuantity> {
     let invalid = || InvalidQuantity(quantity.0.clone());
     let text = quantity.0.trim_start_matches('+');
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
@@ -54,12 +66,8 @@ pub fn value(quantity: &Quantity) -> Result<u64, InvalidQuantity> {
             10f64.powi(exponent)
         }
     };
-    let product = (number * factor).ceil();
-    if product.is_finite() && product < i64::MAX as f64 {
-        Ok(product as u64)
-    } else {
-        Err(invalid())
-    }
+    let product = number * factor;
+    if product.is_finite() && product < i64::MAX as f64 { Ok(product) } else { Err(invalid()) }
 }
 
 /// Returns a number of bytes as a quantity, in the largest binary unit without a fraction.

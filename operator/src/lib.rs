@@ -3,7 +3,8 @@
 //! A reconcile ([`controller`]) takes these steps:
 //!
 //! 1. [`validate`]: checks the spec and fills in defaults. The result is a
-//!    [`validate::ValidatedCluster`].
+//!    [`validate::ValidatedCluster`]. If the spec is invalid or its pods fail a dry run
+//!    ([`admission`]), the other steps work with the last accepted spec.
 //! 2. [`fetch`]: reads the existing objects from Kubernetes.
 //! 3. [`build`]: builds the wanted objects. Pure.
 //! 4. [`apply`]: sends them with server-side apply.
@@ -18,6 +19,7 @@
 //! No decision depends on memory of earlier reconciles. If the operator dies at any point, another
 //! one continues from what it observes.
 
+pub mod admission;
 pub mod apply;
 pub mod backup_form;
 pub mod build;

@@ -31,14 +31,14 @@
   verbs: [get, watch, create, patch, delete]
 # The operator deletes pods for rolling restarts and to replace lost volumes. It labels them with
 # their role, and annotates them so that the kubelet mounts new credentials. It creates one to ask a
-# new image for its version.
+# new image for its version, and tries the pods of a new template with a dry run.
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [get, list, watch, patch, delete]
-# Only events show that the disk of a DataNode cannot be mounted.
+# Only events show that the disk of a DataNode cannot be mounted, or that a pod is refused.
 - apiGroups: [""]
   resources: [events]
   verbs: [list]

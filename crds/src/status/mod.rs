@@ -43,6 +43,10 @@ pub mod condition {
     pub const OBSERVERS_READY: &str = "ObserversReady";
     /// Every volume exists and has the declared size.
     pub const STORAGE_READY: &str = "StorageReady";
+    /// A value of the spec is in force, but probably a mistake. Otherwise the condition is absent.
+    pub const SPEC_WARNING: &str = "SpecWarning";
+    /// No Kubernetes node runs a majority of the voters. Absent with a single server.
+    pub const SPREAD: &str = "Spread";
     /// No server has found damage on its volume.
     pub const INTACT: &str = "Intact";
     /// The cluster has continued from the server that spec.continueFrom names.

@@ -6,6 +6,7 @@
 mod backup;
 mod change;
 mod creation;
+mod stored;
 
 use kube::api::{Api, DynamicObject, Patch, PatchParams, PostParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};

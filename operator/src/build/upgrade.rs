@@ -28,7 +28,8 @@ pub fn record(cluster: &ValidatedCluster, image: &str) -> ConfigMap {
     let mut metadata = metadata(cluster, names::upgrade_record(&cluster.name));
     // Kubernetes deletes an object with its last owner, so the record stays with kept volumes.
     metadata.owner_references.get_or_insert_default().extend(cluster.secret_owner.clone());
-    ConfigMap { metadata, data: Some(record.to_data()), ..ConfigMap::default() }
+    let (data, binary_data) = (Some(record.to_data()), record.to_binary_data());
+    ConfigMap { metadata, data, binary_data, ..ConfigMap::default() }
 }
 
 /// The image for the pod template: the present one, until the declared one is accepted. A cluster

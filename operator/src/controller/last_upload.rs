@@ -16,7 +16,7 @@ use crate::fetch::{self, fetch};
 use crate::finalize::has_finalizer;
 use crate::metrics::ClusterLabels;
 use crate::observe::AdminClients;
-use crate::validate::validate;
+use crate::validate::{fallback, validate};
 
 /// A store that does not answer delays the deletion by this time.
 const MAX_WAIT: Duration = Duration::from_secs(30);
@@ -35,7 +35,10 @@ pub async fn is_pending(
     let Some(deleted) = deleted.map(|time| time.0) else { return Ok(false) };
     let client = &context.client;
     let record = fetch::upgrade::record(client, namespace, name).await?;
-    let cluster = validate(resource, &context.settings, record).ok();
+    let cluster = validate(resource, &context.settings, record.clone())
+        .ok()
+        .or_else(|| fallback::last_accepted(resource, &context.settings, &record))
+        .or_else(|| fallback::valid_part(resource, &context.settings, &record));
     let Some(cluster) = cluster.filter(|cluster| cluster.backup.is_some()) else {
         return Ok(false);
     };

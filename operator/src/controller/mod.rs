@@ -1,5 +1,6 @@
 //! The controller: watches the MetadataClusters, and reconciles them.
 
+mod acceptance;
 mod context;
 mod last_upload;
 mod reconcile;

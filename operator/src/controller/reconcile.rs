@@ -8,16 +8,17 @@ use std::time::{Duration, Instant};
 use k8s_openapi::jiff::Timestamp;
 use kube::runtime::controller::Action;
 use kube::{Resource, ResourceExt};
-use metafs_crds::{MetadataCluster, MetadataClusterStatus};
+use metafs_crds::{MetadataCluster, OPERATOR_ANNOTATION, condition};
 use tracing::{debug, info, warn};
 
+use super::acceptance::spec_in_force;
 use super::context::Context;
 use super::last_upload;
 use super::security::reconcile_secrets;
 use super::status_writer::{StatusWriter, untyped_resources};
 use crate::apply::{self, AppliedObjects, resize};
 use crate::build::PodCounts;
-use crate::decide::{Decision, Housekeeping, Reason, decide, format};
+use crate::decide::{Decision, Housekeeping, Reason, Step, decide, format};
 use crate::error::{Error, ErrorContext};
 use crate::execute::{StepContext, apply_budgets, execute, execute_housekeeping, retain_deleted};
 use crate::fetch::{self, FetchedObjects, fetch};
@@ -25,10 +26,11 @@ use crate::finalize::{self, Progress};
 use crate::installation::{self, Manager};
 use crate::metrics::ClusterLabels;
 use crate::observe::{AdminClients, observe};
+use crate::status::condition::ConditionValue;
 use crate::status::{self, Blockers};
 use crate::triggers::{Counts, GuardedCluster, PolledLeader, WatchTargets};
 use crate::validate::invalid::Invalid;
-use crate::validate::{ValidatedCluster, validate};
+use crate::validate::{ValidatedCluster, fallback};
 use crate::view::View;
 use crate::view::backup::TriggerState;
 use crate::{build, events};
@@ -43,6 +45,12 @@ const AFTER_STEP: Duration = Duration::from_secs(1);
 const WHILE_UNREADY: Duration = Duration::from_secs(3);
 /// Longest delay after a failed reconcile.
 const MAX_BACKOFF: Duration = Duration::from_secs(120);
+/// Failed reconciles in a row after which the status reports the next error.
+const QUIET_FAILURES: u32 = 2;
+/// Reason of that report.
+const RECONCILE_FAILED: &str = "ReconcileFailed";
+/// Timeout for that report.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time between two events about another operator that manages the resource. Kubernetes keeps
 /// events for an hour.
 const EVENT_INTERVAL: Duration = Duration::from_secs(50 * 60);
@@ -52,13 +60,52 @@ pub async fn reconcile(
     context: Arc<Context>,
 ) -> Result<Action, Error> {
     let start = Instant::now();
-    let reconcile = reconcile_resource(&object, &context);
+    let reconcile = Box::pin(reconcile_resource(&object, &context));
     let result = match tokio::time::timeout(RECONCILE_TIMEOUT, reconcile).await {
         Ok(result) => result,
         Err(_) => Err(Error::Timeout(RECONCILE_TIMEOUT)),
     };
     context.metrics.record_reconcile(result.is_ok(), start.elapsed());
+    if let Err(error) = &result {
+        let report = tokio::time::timeout(REPORT_TIMEOUT, report_failure(&object, &context, error));
+        if let Ok(Err(error)) = report.await {
+            debug!(cluster = object.name_any(), %error, "the failure is not in the status");
+        }
+    }
     result
+}
+
+fn keeps_failing(context: &Context, labels: &ClusterLabels) -> bool {
+    context.with_history(labels, |history| history.failures >= QUIET_FAILURES)
+}
+
+/// Reports a repeated error, because the last status may say Ready and is no longer checked.
+async fn report_failure(
+    object: &GuardedCluster,
+    context: &Context,
+    error: &Error,
+) -> Result<(), Error> {
+    let (Ok(resource), labels) = (&object.0, &labels_of(object)) else { return Ok(()) };
+    let manager = resource.annotations().get(OPERATOR_ANNOTATION);
+    if manager != Some(&context.settings.installation) || !keeps_failing(context, labels) {
+        return Ok(());
+    }
+    let (previous, reference) = (resource.status.as_ref(), resource.object_ref(&()));
+    // Each write triggers a reconcile, so errors with changing texts would never back off.
+    let stalled = ConditionValue::last(previous, condition::STALLED);
+    let written = context.with_history(labels, |history| history.status_written);
+    if stalled.is_some_and(|last| last.reason == RECONCILE_FAILED)
+        && written.is_some_and(|time| time.elapsed() < context.settings.poll)
+    {
+        return Ok(());
+    }
+    let generation = resource.meta().generation.unwrap_or_default();
+    let message = format!(
+        "The operator fails repeatedly, so the rest of this status may be out of date: {}",
+        error.user_message()
+    );
+    let status = status::stalled(generation, RECONCILE_FAILED, message, previous, Timestamp::now());
+    StatusWriter { context, labels, reference, previous }.write(&status).await.map(drop)
 }
 
 /// Handles a failed reconcile: logs the error, and retries with an increasing delay.
@@ -89,13 +136,15 @@ async fn reconcile_resource(object: &GuardedCluster, context: &Context) -> Resul
     }
     let resource = match &object.0 {
         Ok(resource) => resource,
-        Err(invalid) => return report_unreadable(context, &labels, object, &invalid.error).await,
+        Err(invalid) => {
+            return Box::pin(reconcile_unreadable(context, &labels, object, &invalid.error)).await;
+        }
     };
     if resource.meta().deletion_timestamp.is_some() {
-        if last_upload::is_pending(context, &labels, resource).await? {
+        if Box::pin(last_upload::is_pending(context, &labels, resource)).await? {
             return Ok(Action::requeue(AFTER_STEP));
         }
-        return Ok(match finalize::finalize(&context.client, resource).await? {
+        return Ok(match Box::pin(finalize::finalize(&context.client, resource)).await? {
             Progress::Waiting => Action::requeue(AFTER_STEP),
             Progress::Done => {
                 context.forget(&labels);
@@ -108,14 +157,16 @@ async fn reconcile_resource(object: &GuardedCluster, context: &Context) -> Resul
         // This change triggers the next reconcile.
         return Ok(Action::await_change());
     }
-    reconcile_cluster(context, &labels, resource).await
+    Box::pin(reconcile_cluster(context, &labels, resource, None)).await
 }
 
-/// Takes the steps that [`crate`] describes.
+/// Takes the steps that [`crate`] describes. Their futures are boxed, because they hold whole
+/// Kubernetes objects, and would overflow the stack of an unoptimised build.
 async fn reconcile_cluster(
     context: &Context,
     labels: &ClusterLabels,
     resource: &MetadataCluster,
+    unreadable: Option<Invalid>,
 ) -> Result<Action, Error> {
     let client = &context.client;
     let previous = resource.status.as_ref();
@@ -123,12 +174,12 @@ async fn reconcile_cluster(
     let writer = StatusWriter { context, labels, reference, previous };
 
     let record = fetch::upgrade::record(client, &labels.namespace, &labels.name).await?;
-    let mut cluster = match validate(resource, &context.settings, record.clone()) {
+    let mut cluster = match Box::pin(spec_in_force(context, resource, unreadable, &record)).await? {
         Ok(cluster) => cluster,
         Err(error) => {
             let generation = resource.meta().generation.unwrap_or_default();
             let now = Timestamp::now();
-            writer.write(&status::invalid_spec(generation, &error, previous, now)).await?;
+            writer.write(&status::invalid_spec(generation, error, previous, now)).await?;
             return Ok(Action::await_change());
         }
     };
@@ -138,7 +189,8 @@ async fn reconcile_cluster(
     }
 
     let mut fetched =
-        fetch(client, &cluster.namespace, &cluster.name, cluster.credentials_secret()).await?;
+        Box::pin(fetch(client, &cluster.namespace, &cluster.name, cluster.credentials_secret()))
+            .await?;
     if let Some(Decision { reason, message, .. }) = format::too_new(fetched.lock) {
         let (generation, now) = (cluster.generation, Timestamp::now());
         writer.write(&status::stalled(generation, reason.as_str(), message, previous, now)).await?;
@@ -149,7 +201,7 @@ async fn reconcile_cluster(
     retain_deleted(client, &cluster, &mut fetched.datanodes).await;
     add_existing_state(&mut cluster, &fetched);
     let (generation, now) = (cluster.generation, Timestamp::now());
-    let stalled = match reconcile_secrets(context, &mut cluster, &mut fetched).await {
+    let stalled = match Box::pin(reconcile_secrets(context, &mut cluster, &mut fetched)).await {
         Ok(None) => None,
         Ok(Some(problem)) => Some(status::security_refused(generation, problem, previous, now)),
         // Without its Secrets, a server cannot start, and the operator cannot ask it anything.
@@ -162,31 +214,43 @@ async fn reconcile_cluster(
         writer.write(&status).await?;
         return Ok(Action::requeue(context.settings.poll));
     }
+    let mut has_failed = false;
     let applied = if cluster.paused {
         // A pin must outlast a rollback during the pause too.
-        if cluster.upgrade_record != record {
+        if cluster.upgrade_record != record && cluster.rejection.is_none() {
             context.applier.ensure(&build::upgrade::record(&cluster, &cluster.image)).await?;
         }
         AppliedObjects::unchanged(&cluster, &fetched)
     } else {
         let objects = build::objects(&cluster, PodCounts::new(&cluster, &fetched))?;
-        apply::apply(&context.applier, &cluster, &fetched, &objects).await?
+        match Box::pin(apply::apply(&context.applier, &cluster, &fetched, &objects)).await {
+            // The labels, the status and repairs do not need the object that fails.
+            Err(error) if keeps_failing(context, labels) => {
+                has_failed = true;
+                let object_error = Some(error.user_message());
+                AppliedObjects { object_error, ..AppliedObjects::unchanged(&cluster, &fetched) }
+            }
+            other => other?,
+        }
     };
 
     let admin = AdminClients::new(&cluster, &fetched);
     let last_format = previous.and_then(|status| status.format_version.as_ref());
-    let view = observe(client, &cluster, &fetched, &applied, &admin, last_format).await?;
+    let view = Box::pin(observe(client, &cluster, &fetched, &applied, &admin, last_format)).await?;
     let decision = decide(&view);
     debug!(cluster = cluster.name, namespace = cluster.namespace, ?decision, "decided");
     let step_context =
         StepContext { client, cluster: &cluster, fetched: &fetched, view: &view, admin: &admin };
-    let blockers = execute_decision(context, resource, step_context, &applied, &decision).await;
+    let blockers =
+        Box::pin(execute_decision(context, resource, step_context, &applied, &decision)).await;
 
     let now = Timestamp::now();
     let status = status::status(&cluster, &view, &decision, &blockers, previous, now);
     let shown = if writer.write(&status).await? { Some(&status) } else { previous };
     let shown_counts = shown.map(Counts::shown).unwrap_or_default();
-    context.with_history(labels, |history| history.failures = 0);
+    if !has_failed {
+        context.with_history(labels, |history| history.failures = 0);
+    }
     context.triggers.watch(labels, watch_targets(&cluster, &view, &admin, shown_counts));
     let delay = requeue_delay(step_context, &decision, &blockers, context.settings.poll);
     Ok(Action::requeue(delay))
@@ -221,7 +285,9 @@ async fn execute_decision(
         credentials_error: applied.credentials_error.clone(),
     };
     let StepContext { cluster, view, .. } = step_context;
-    let Some(step) = decision.step.as_ref().filter(|_| !cluster.paused) else { return blockers };
+    let Some(step) = decision.step.as_ref().filter(|step| may_take(cluster, step)) else {
+        return blockers;
+    };
     // While a StatefulSet is being replaced, the present pod template is unknown.
     if applied.replacing_set || applied.voter_set.is_none() {
         return blockers;
@@ -245,6 +311,15 @@ async fn execute_decision(
     blockers
 }
 
+fn may_take(cluster: &ValidatedCluster, step: &Step) -> bool {
+    match step {
+        _ if cluster.paused => cluster.repairs_while_paused && step.is_repair(),
+        // A raise cannot be undone, and the refused spec may have a pin.
+        Step::RaiseFormat { .. } => cluster.rejection.is_none(),
+        _ => true,
+    }
+}
+
 /// Returns the delay until the next reconcile if nothing triggers it before.
 fn requeue_delay(
     step_context: StepContext<'_>,
@@ -255,7 +330,9 @@ fn requeue_delay(
     let StepContext { cluster, fetched, view, .. } = step_context;
     let is_rejected = blockers.object_error.is_some();
     match decision {
-        _ if cluster.paused => poll,
+        _ if cluster.paused && !cluster.repairs_while_paused => poll,
+        Decision { step: Some(step), .. } if !may_take(cluster, step) => poll,
+        Decision { step: None, reason: Reason::Ready, .. } if cluster.paused => poll,
         _ if fetched.voter_set.is_none() && is_rejected => poll,
         _ if fetched.voter_set.is_none() => AFTER_STEP,
         Decision { step: Some(_), .. } if is_rejected && decision.relies_on_templates(view) => poll,
@@ -311,9 +388,8 @@ async fn leave_alone(
     Action::requeue(EVENT_INTERVAL)
 }
 
-/// Reports a resource that does not match the present schema. Its status is read separately, so
-/// that it keeps the reported state of the servers.
-async fn report_unreadable(
+/// Reconciles a resource that does not match the present schema like one with an invalid spec.
+async fn reconcile_unreadable(
     context: &Context,
     labels: &ClusterLabels,
     object: &GuardedCluster,
@@ -323,13 +399,18 @@ async fn report_unreadable(
     let Some(raw) = raw.context(|| format!("reading MetadataCluster {}", labels.name))? else {
         return Ok(Action::await_change());
     };
-    let previous: Option<MetadataClusterStatus> =
-        raw.data.get("status").and_then(|status| serde_json::from_value(status.clone()).ok());
-    let previous = previous.as_ref();
-    let generation = object.meta().generation.unwrap_or_default();
+    let resource = MetadataCluster {
+        metadata: object.meta().clone(),
+        spec: fallback::readable_part(&raw.data["spec"]),
+        status: serde_json::from_value(raw.data["status"].clone()).ok(),
+    };
     let invalid = Invalid::field("spec", error);
+    if resource.meta().deletion_timestamp.is_none() {
+        return Box::pin(reconcile_cluster(context, labels, &resource, Some(invalid))).await;
+    }
+    let (previous, reference) = (resource.status.as_ref(), object.object_ref(&()));
+    let generation = object.meta().generation.unwrap_or_default();
     let status = status::invalid_spec(generation, &invalid, previous, Timestamp::now());
-    let reference = object.object_ref(&());
     StatusWriter { context, labels, reference, previous }.write(&status).await?;
     Ok(Action::await_change())
 }
@@ -339,7 +420,8 @@ mod tests {
     use super::*;
     use crate::fake_api::FakeApi;
     use crate::validate::tests::{config, resource};
-    use metafs_crds::{MetadataClusterSpec, OPERATOR_ANNOTATION, condition};
+    use k8s_openapi::api::core::v1::ConfigMap;
+    use metafs_crds::{MetadataClusterSpec, MetadataClusterStatus};
     use serde_json::json;
 
     #[tokio::test]
@@ -371,5 +453,28 @@ mod tests {
         assert!(ready.message.contains("three"), "{}", ready.message);
         assert_eq!(status.leader.as_deref(), Some("demo-1"));
         assert!(api.writes().contains(&"POST events".to_owned()));
+    }
+
+    #[tokio::test]
+    async fn the_third_failure_in_a_row_is_in_the_status() {
+        // The first object is read before all others, and the second one when it is applied.
+        for (name, reason) in [("demo-upgrade", RECONCILE_FAILED), ("demo-config", "ObjectRefused")]
+        {
+            let api = FakeApi::default();
+            let context = Arc::new(Context::new(api.client(), config(), Arc::default(), None));
+            let mut resource = resource(MetadataClusterSpec::default());
+            resource.annotations_mut().insert(OPERATOR_ANNOTATION.into(), config().installation);
+            api.put::<MetadataCluster>(&resource);
+            api.put::<ConfigMap>(&json!({ "metadata": { "name": name }, "data": "unreadable" }));
+            let object: GuardedCluster = serde_json::from_value(json!(resource)).unwrap();
+            let object = Arc::new(object);
+            for expected in [None, None, Some(reason), Some(reason)] {
+                if let Err(error) = reconcile(object.clone(), context.clone()).await {
+                    let _ = on_error(object.clone(), &error, context.clone());
+                }
+                let ready = &api.get::<MetadataCluster>("demo")["status"]["conditions"][0];
+                assert_eq!(ready["reason"].as_str(), expected, "{ready}");
+            }
+        }
     }
 }

@@ -3,12 +3,15 @@
 use k8s_openapi::jiff::Timestamp;
 use kube::Resource;
 
+use super::acceptance::only_repair;
 use super::context::Context;
 use crate::build::security::plan;
 use crate::error::Error;
 use crate::fetch::{self, FetchedObjects};
 use crate::security_state::Problem;
+use crate::status::OBJECT_REFUSED;
 use crate::validate::ValidatedCluster;
+use crate::validate::invalid::Rejection;
 use crate::{apply, observe};
 
 /// Sets [`ValidatedCluster::security`]. Returns the problem if no object may be applied.
@@ -16,6 +19,23 @@ use crate::{apply, observe};
 /// # Errors
 /// [`Error::ForeignObject`], [`Error::Kubernetes`]
 pub async fn reconcile_secrets(
+    context: &Context,
+    cluster: &mut ValidatedCluster,
+    fetched: &mut FetchedObjects,
+) -> Result<Option<Problem>, Error> {
+    let is_running = !cluster.paused && fetched.voter_set.is_some() && fetched.key().is_some();
+    match Box::pin(update(context, cluster, fetched)).await {
+        // The servers still have the Secrets that they run with.
+        Err(error) if error.is_permanent() && is_running => {
+            let rejection = Rejection { reason: OBJECT_REFUSED, message: error.user_message() };
+            only_repair(cluster, fetched, rejection);
+            Box::pin(update(context, cluster, fetched)).await
+        }
+        other => other,
+    }
+}
+
+async fn update(
     context: &Context,
     cluster: &mut ValidatedCluster,
     fetched: &mut FetchedObjects,

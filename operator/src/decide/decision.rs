@@ -26,6 +26,8 @@ pub enum Reason {
     QuorumLost,
     /// A pod cannot start.
     PodStuck,
+    /// Kubernetes refuses to create a pod.
+    PodRefused,
     /// A volume belongs to another cluster.
     ForeignVolume,
     /// A single volume was restored from a snapshot.
@@ -65,6 +67,7 @@ impl Reason {
             Reason::Degraded => "Degraded",
             Reason::QuorumLost => "QuorumLost",
             Reason::PodStuck => "PodStuck",
+            Reason::PodRefused => "PodRefused",
             Reason::ForeignVolume => "ForeignVolume",
             Reason::RestoredVolume => "RestoredVolume",
             Reason::VolumesLost => "VolumesLost",
@@ -85,6 +88,7 @@ impl Reason {
         matches!(
             self,
             Reason::PodStuck
+                | Reason::PodRefused
                 | Reason::ForeignVolume
                 | Reason::RestoredVolume
                 | Reason::VolumesLost
@@ -113,6 +117,7 @@ impl Reason {
             | Reason::Degraded
             | Reason::QuorumLost
             | Reason::PodStuck
+            | Reason::PodRefused
             | Reason::ForeignVolume
             | Reason::RestoredVolume
             | Reason::VolumesLost

@@ -10,8 +10,10 @@ pub mod format;
 pub mod formation;
 pub mod housekeeping;
 pub mod image;
+mod known_leader;
 pub mod membership;
 pub mod quorum_budget;
+mod refused_pods;
 pub mod rolling;
 mod security;
 mod step;
@@ -36,7 +38,8 @@ pub fn decide(view: &View) -> Decision {
     if let Some(decision) = format::too_new(view.format()) {
         return decision;
     }
-    let mut decision = next(view);
+    // A restart that is held must not keep the DataNodes from being repaired.
+    let mut decision = refused_pods::hold_rollout(view, next(view));
     // Only the first write to the Secret in a reconcile succeeds.
     decision.housekeeping.splice(..0, continuation::housekeeping(view));
     decision.housekeeping.extend(continuation::halt_former(view));
@@ -44,7 +47,9 @@ pub fn decide(view: &View) -> Decision {
     if let Some(datanodes) = &view.datanodes {
         decision = datanodes::combine(view, datanodes, decision);
     }
-    security::combine(view, format::combine(view, image::combine(view, decision)))
+    let decision = security::combine(view, format::combine(view, image::combine(view, decision)));
+    let decision = refused_pods::report(view, refused_pods::hold_rollout(view, decision));
+    known_leader::combine(view, decision)
 }
 
 fn next(view: &View) -> Decision {

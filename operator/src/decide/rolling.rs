@@ -11,14 +11,16 @@
 //! 6. The read replicas follow, because no quorum depends on them, and then the voters. The pod
 //!    with the highest ordinal comes first, and the leader last.
 //! 7. The leader transfers leadership to the standby that clients try next, or to an observer if
-//!    there is no standby. It waits until clients can know the new address of that server. Then it
-//!    is restarted like the others. A single server is just restarted.
+//!    there is no standby. The first three servers are preferred, because all clients know them.
+//!    The leader waits until clients can know the new address of that server. Then it is restarted
+//!    like the others. A single server is just restarted.
 
 use std::time::Duration;
 
 use metafs_admin_api::{Format, Role};
 
 use super::decision::{Decision, Reason};
+use super::known_leader::ALWAYS_KNOWN;
 use super::membership::successor;
 use super::step::Step;
 use super::unready::why_all_unready;
@@ -109,7 +111,9 @@ fn transfer(leader: Leader<'_>) -> Decision {
     let next_standby = after_leader
         .chain(view.voter_group())
         .filter(|member| member.role() == Some(Role::Standby))
-        .find_map(|member| successor(leader, &[member.node_id()?].into()));
+        .filter_map(|member| Some((member, successor(leader, &[member.node_id()?].into())?)))
+        .min_by_key(|(member, _)| member.ordinal >= ALWAYS_KNOWN)
+        .map(|(_, next)| next);
     let Some((to, next)) = next_standby.or_else(|| successor(leader, &leader.voter_ids())) else {
         let message = format!("Waiting until a server has caught up with the leader {name}.");
         return Decision::wait(Reason::Rolling, message);

@@ -85,6 +85,22 @@ pub enum Step {
     DataNodes(DataNodeStep),
 }
 
+impl Step {
+    /// Whether the step helps to replace a lost member or DataNode, and needs no built object.
+    pub fn is_repair(&self) -> bool {
+        matches!(
+            self,
+            Step::SetAside { .. }
+                | Step::AddLearner { .. }
+                | Step::SetVoters { .. }
+                | Step::RemoveLearner { .. }
+                | Step::MovePod { .. }
+                | Step::ReplaceVolume { .. }
+                | Step::DataNodes(DataNodeStep::Move { .. } | DataNodeStep::Replace { .. })
+        )
+    }
+}
+
 /// A change of the DataNodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DataNodeStep {

@@ -20,8 +20,8 @@ pub async fn record(
     let name = names::upgrade_record(cluster);
     let maps: Api<ConfigMap> = Api::namespaced(client.clone(), namespace);
     let map = maps.get_opt(&name).await.context(|| format!("reading ConfigMap {name}"))?;
-    let data = map.filter(|map| is_managed(&map.metadata, cluster)).and_then(|map| map.data);
-    Ok(UpgradeRecord::from_data(data.unwrap_or_default()))
+    let map = map.filter(|map| is_managed(&map.metadata, cluster));
+    Ok(map.map(UpgradeRecord::read).unwrap_or_default())
 }
 
 /// Fetches the pod that checks an image.

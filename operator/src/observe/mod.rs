@@ -7,6 +7,7 @@ mod drains;
 mod local_volumes;
 mod outage;
 mod pods;
+mod scheduling;
 pub mod security;
 mod stored_backup;
 mod upgrade;
@@ -150,6 +151,7 @@ pub async fn observe(
         datanodes: None,
         upgrade,
         security,
+        scheduling: Box::pin(scheduling::observe(client, cluster, fetched, applied)).await?,
     };
     let set = applied.datanode_set.as_ref();
     let datanodes =

@@ -1,9 +1,10 @@
 //! Events from the differences of two statuses.
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use metafs_crds::{ForcedRole, MetadataClusterStatus, condition};
 
 use super::condition::find_condition;
-use super::{backup, continuation, datanodes, integrity, observers, storage, upgrade};
+use super::{backup, continuation, datanodes, integrity, observers, storage, upgrade, warnings};
 use crate::decide::Reason;
 use crate::events::ClusterEvent;
 
@@ -22,6 +23,7 @@ pub fn changes(
     events.extend(backup::events::changes(previous, current));
     events.extend(datanodes::events::changes(previous, current));
     events.extend(upgrade::events::changes(previous, current));
+    events.extend(warnings::events(previous, current));
     events.extend(rollout_event(previous, current));
     events.extend(stalled_event(previous, current));
     events
@@ -130,8 +132,13 @@ fn stalled_event(
 ) -> Option<ClusterEvent> {
     let stalled =
         |status| find_condition(status, condition::STALLED).filter(|c| c.status == "True");
+    // A second mistake in the spec can have the reason of the first.
+    let differs = |old: &Condition, new: &Condition| {
+        old.reason != new.reason
+            || (old.observed_generation != new.observed_generation && old.message != new.message)
+    };
     match (previous.and_then(stalled), stalled(current)) {
-        (old, Some(new)) if old.is_none_or(|old| old.reason != new.reason) => {
+        (old, Some(new)) if old.is_none_or(|old| differs(old, new)) => {
             let message = format!("{}: {}", new.reason, new.message);
             Some(ClusterEvent::warning("Stalled", "Wait", message))
         }

@@ -75,7 +75,7 @@ fn of_conditions(conditions: &[Condition]) -> Vec<Problem> {
         }
     };
     let unmet = at_rest.iter().chain(DECLARED).filter_map(|type_| find(type_, "False"));
-    let harmful = when_true("SpecWarning", Reason::SpecWarning);
+    let harmful = when_true(condition::SPEC_WARNING, Reason::SpecWarning);
     activity.into_iter().chain(harmful).chain(unmet.map(problem)).collect()
 }
 

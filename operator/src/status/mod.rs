@@ -15,6 +15,7 @@ mod summary;
 pub(crate) mod tests;
 mod trash;
 mod upgrade;
+mod warnings;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use k8s_openapi::jiff::Timestamp;
@@ -27,18 +28,18 @@ use self::backup::conditions::{self as backup_conditions, ConditionInputs, Resto
 use self::backup::fields as backup_status;
 use self::condition::{ConditionStatus, ConditionValue};
 use self::observers::Observers;
-use self::summary::{OBJECT_REFUSED, Summary};
+use self::summary::Summary;
 use crate::build::discovery;
 use crate::convert::{self, count, int, sentence, truncate};
 use crate::decide::{Decision, Reason, why_unready};
 use crate::names::{self, Group};
 use crate::security_state::Problem;
 use crate::validate::ValidatedCluster;
-use crate::validate::invalid::Invalid;
+use crate::validate::invalid::Rejection;
 use crate::view::backup::ReportedBackup;
 use crate::view::{MemberView, View};
 
-pub use self::summary::Blockers;
+pub use self::summary::{Blockers, OBJECT_REFUSED};
 
 /// Returns the status after a reconcile.
 pub fn status(
@@ -78,6 +79,7 @@ pub fn status(
     );
     let security = security::condition(&cluster.security, view);
     values.extend(security.map(|value| (condition_type::SECURITY_READY, value)));
+    values.extend(warnings::conditions(cluster, view));
     values.extend(upgrade::conditions(cluster, view));
     values.extend(summary.reconciling(&reported).map(|value| (condition_type::RECONCILING, value)));
     values.extend(backup.iter().flat_map(|(_, conditions)| conditions.clone()));
@@ -187,14 +189,15 @@ fn available(
     }
 }
 
-/// Returns the status of a resource with an invalid spec.
+/// Returns the status of a resource with an invalid spec, and without another one to go on with.
 pub fn invalid_spec(
     generation: i64,
-    error: &Invalid,
+    error: impl Into<Rejection>,
     previous: Option<&MetadataClusterStatus>,
     now: Timestamp,
 ) -> MetadataClusterStatus {
-    stalled(generation, "InvalidSpec", error.to_string(), previous, now)
+    let Rejection { reason, message } = error.into();
+    stalled(generation, reason, message, previous, now)
 }
 
 /// Returns the status of a resource whose Secret cannot be created. Without it the reconcile cannot
@@ -239,6 +242,8 @@ pub fn stalled(
         (condition_type::OBSERVERS_READY, Some(ConditionStatus::False), false),
         (condition_type::STORAGE_READY, Some(ConditionStatus::Unknown), false),
         (condition_type::INTACT, None, true),
+        (condition_type::SPEC_WARNING, None, false),
+        (condition_type::SPREAD, None, false),
         (condition_type::CONTINUED, None, false),
         (condition_type::TRASH_EMPTIED, None, true),
         (condition_type::SECURITY_READY, None, true),

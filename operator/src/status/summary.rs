@@ -10,6 +10,7 @@ use crate::status::backup::conditions::{
     restore_limit,
 };
 use crate::validate::ValidatedCluster;
+use crate::validate::invalid::Rejection;
 use crate::view::backup::{ReportedBackup, is_running};
 use crate::view::{MemberView, View};
 
@@ -59,6 +60,17 @@ impl Summary {
     ) -> Self {
         let all_ready = view.all_wanted().all(MemberView::ready) && view.leader().is_some();
         let decided = sentence(&decision.message);
+        if let Some(Rejection { reason, message }) = &cluster.rejection {
+            let meanwhile = match (cluster.repairs_while_paused, cluster.paused) {
+                (true, _) => "Until this is corrected, the operator only replaces what is lost.",
+                (_, true) => "spec.paused is true, so the operator changes nothing.",
+                _ => "Until this is corrected, the last accepted spec stays in force.",
+            };
+            let mut parts = vec![sentence(message), meanwhile.to_owned()];
+            parts.extend(blockers.object_error.iter().map(sentence));
+            parts.push(format!("State of the servers: {decided}"));
+            return Self::stalled(reason, parts.join(" "));
+        }
         if cluster.paused {
             return Self {
                 reason: "Paused".into(),

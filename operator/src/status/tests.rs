@@ -1,6 +1,7 @@
 use super::*;
 use crate::decide::simulator::Simulator;
 use crate::decide::{Reason, decide};
+use crate::validate::invalid::Invalid;
 use crate::validate::tests::valid;
 use metafs_crds::MetadataClusterSpec;
 use metafs_namespace::settings;

@@ -3,21 +3,22 @@
 use metafs_crds::{DataNodes, quantity};
 
 use crate::validate::invalid::Invalid;
+use crate::validate::resources;
 
 /// Limit of `spec.dataNodes.replicas`.
 pub const MAX_REPLICAS: u32 = 256;
 
-/// Beginnings of the properties of hdfs-site.xml that the operator relies on.
-const RESERVED: [&str; 8] = [
+/// The properties of hdfs-site.xml that the operator relies on.
+const RESERVED: [&str; 6] = [
     "dfs.nameservices",
-    "dfs.ha.namenodes",
-    "dfs.namenode.rpc-address",
     "dfs.datanode.address",
     "dfs.datanode.http.address",
     "dfs.datanode.ipc.address",
     "dfs.datanode.hostname",
     "dfs.datanode.data.dir",
 ];
+/// Beginnings of more such properties, which end in a nameservice or a server.
+const RESERVED_PREFIXES: [&str; 2] = ["dfs.ha.namenodes", "dfs.namenode.rpc-address"];
 
 /// A `spec.dataNodes` that obeys all rules.
 #[derive(Clone, Debug)]
@@ -38,8 +39,9 @@ impl ValidatedDataNodes {
         })?;
         let storage_bytes = quantity::value(&spec.storage.size)
             .map_err(|error| Invalid::field("spec.dataNodes.storage.size", error.to_string()))?;
+        resources::check("spec.dataNodes.resources", &spec.resources)?;
         for (name, value) in &spec.hdfs_site {
-            let message = if RESERVED.iter().any(|reserved| name.trim().starts_with(reserved)) {
+            let message = if is_reserved(name.trim()) {
                 format!("remove {name}, because the operator sets it")
             } else if name.chars().chain(value.chars()).any(char::is_control) {
                 format!("remove line breaks and other control characters from {name:?}")
@@ -50,4 +52,8 @@ impl ValidatedDataNodes {
         }
         Ok(Self { replicas, storage_bytes, spec })
     }
+}
+
+fn is_reserved(name: &str) -> bool {
+    RESERVED.contains(&name) || RESERVED_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
 }

@@ -23,3 +23,16 @@ impl Invalid {
         Invalid::Field { field: field.into(), message: message.into() }
     }
 }
+
+/// Why the declared spec is not in force, for the condition Stalled.
+#[derive(Clone, Debug)]
+pub struct Rejection {
+    pub reason: &'static str,
+    pub message: String,
+}
+
+impl From<&Invalid> for Rejection {
+    fn from(invalid: &Invalid) -> Self {
+        Self { reason: "InvalidSpec", message: invalid.to_string() }
+    }
+}

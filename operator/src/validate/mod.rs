@@ -5,8 +5,10 @@
 
 pub mod backup;
 pub mod datanodes;
+pub mod fallback;
 pub mod invalid;
 mod kept;
+mod resources;
 pub mod security;
 mod settings;
 #[cfg(test)]
@@ -28,7 +30,7 @@ use metafs_namespace::Settings;
 
 use self::backup::ValidatedBackup;
 use self::datanodes::ValidatedDataNodes;
-use self::invalid::Invalid;
+use self::invalid::{Invalid, Rejection};
 use crate::config;
 use crate::security_state::SecurityState;
 use crate::upgrade_record::UpgradeRecord;
@@ -78,6 +80,12 @@ pub struct ValidatedCluster {
     pub resources: ResourceRequirements,
     pub scheduling: Scheduling,
     pub paused: bool,
+    /// The operator has paused itself for lack of a spec to apply, but still replaces what is lost.
+    pub repairs_while_paused: bool,
+    /// Why this is not the declared spec, but a [`fallback`].
+    pub rejection: Option<Rejection>,
+    /// The resource has [`metafs_crds::SKIP_DRY_RUN_ANNOTATION`].
+    pub skip_dry_run: bool,
     pub raft: Raft,
     /// Log filter of the servers.
     pub log_level: String,
@@ -113,6 +121,11 @@ impl ValidatedCluster {
         limited.generation = settings::generation_at(limited.generation, format);
         let held_back = limited.limit_to(format);
         (limited, held_back)
+    }
+
+    /// Whether new pods are tried with a dry run ([`crate::admission`]).
+    pub fn tries_pods(&self) -> bool {
+        !self.paused && !self.skip_dry_run
     }
 
     /// Name of the user's Secret with credentials for the backup.
@@ -188,6 +201,7 @@ pub fn validate(
         ));
     }
     check_raft(&raft)?;
+    resources::check("spec.resources", &resources)?;
     let continue_from = continue_from
         .map(|id| id.parse::<NodeId>())
         .transpose()
@@ -257,6 +271,9 @@ pub fn validate(
         resources,
         scheduling,
         paused,
+        repairs_while_paused: false,
+        rejection: None,
+        skip_dry_run: cluster.annotations().contains_key(metafs_crds::SKIP_DRY_RUN_ANNOTATION),
         raft,
         log_level,
         node_loss_grace: Duration::from_secs(node_loss_grace_seconds.into()),

@@ -5,6 +5,7 @@
 pub mod backup;
 pub mod datanodes;
 mod pod;
+pub mod scheduling;
 pub mod security;
 pub mod upgrade;
 
@@ -17,6 +18,7 @@ use metafs_admin_api::{
 use metafs_namespace::settings::DeclaredRole;
 
 use self::datanodes::DataNodesView;
+use self::scheduling::SchedulingView;
 use self::security::SecurityView;
 use self::upgrade::UpgradeView;
 use crate::backup_form::BackupForm;
@@ -87,6 +89,7 @@ pub struct View {
     pub datanodes: Option<DataNodesView>,
     pub upgrade: UpgradeView,
     pub security: SecurityView,
+    pub scheduling: SchedulingView,
 }
 
 /// The observed state of one ordinal.

@@ -7,6 +7,7 @@
 //! plane (etcd, kube-apiserver, kube-controller-manager) without scheduler and nodes. The tests mostly
 //! wait, so run them with `-- --ignored --test-threads=4`.
 
+mod bad_specs;
 mod datanodes;
 mod deletion;
 mod evictions;

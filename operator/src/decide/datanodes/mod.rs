@@ -68,7 +68,7 @@ fn may_change_leader(view: &View, decision: &Decision) -> bool {
 }
 
 /// Returns a server that has just started, and lacks a report that the leader has.
-fn uninformed_server<'a>(view: &View, datanodes: &'a DataNodesView) -> Option<&'a String> {
+pub fn uninformed_server<'a>(view: &View, datanodes: &'a DataNodesView) -> Option<&'a String> {
     // DataNodes cannot report to a server that authenticates in another way.
     if !view.security.other_authentication.is_empty() {
         return None;

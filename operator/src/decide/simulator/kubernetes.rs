@@ -65,7 +65,7 @@ impl Simulator {
             };
             self.volumes.insert(ordinal, volume);
         }
-        if !self.pods.contains_key(&ordinal) {
+        if !self.pods.contains_key(&ordinal) && !self.refuses_pods() {
             let pod = SimulatedPod {
                 uid: self.new_id(),
                 template: self.template,

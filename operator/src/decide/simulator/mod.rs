@@ -120,6 +120,8 @@ pub(crate) struct Simulator {
     pub template: u32,
     /// Templates whose pods never start.
     pub bad_templates: BTreeSet<u32>,
+    /// Templates whose pods the API server refuses.
+    pub refused_templates: BTreeSet<u32>,
     pub pods: BTreeMap<u32, SimulatedPod>,
     pub volumes: BTreeMap<u32, SimulatedVolume>,
     /// New volumes are network volumes, which move with their pods.
@@ -161,6 +163,7 @@ impl Simulator {
             read_replica_pods: 0,
             template: 1,
             bad_templates: BTreeSet::new(),
+            refused_templates: BTreeSet::new(),
             pods: BTreeMap::new(),
             volumes: BTreeMap::new(),
             network_volumes: false,
@@ -186,6 +189,10 @@ impl Simulator {
 
     pub fn with_volumes(network_volumes: bool, voters_wanted: u32) -> Self {
         Self { network_volumes, ..Self::new(voters_wanted) }
+    }
+
+    pub fn refuses_pods(&self) -> bool {
+        self.refused_templates.contains(&self.template)
     }
 
     fn new_id(&mut self) -> u64 {

@@ -11,6 +11,7 @@ use super::{
     GRACE, READ, SETTINGS_GENERATION, SimulatedPod, SimulatedVolume, Simulator, TICK, name,
 };
 use crate::names::Group;
+use crate::view::scheduling::SchedulingView;
 use crate::view::upgrade::UpgradeView;
 use crate::view::{MemberView, PodView, View, VolumeView};
 
@@ -44,6 +45,20 @@ impl Simulator {
             credentials_version: None,
             datanodes: None,
             upgrade: UpgradeView::default(),
+            scheduling: self.scheduling_view(),
+        }
+    }
+
+    fn scheduling_view(&self) -> SchedulingView {
+        let why = || self.refuses_pods().then(|| "the pod is forbidden".to_owned());
+        let mut expected = (0..self.voter_pods).chain(READ..READ + self.read_replica_pods);
+        let outdated = self.pods.iter().filter(|(_, pod)| pod.template != self.template);
+        SchedulingView {
+            failed_create: why().filter(|_| expected.any(|pod| !self.pods.contains_key(&pod))),
+            refused_replacements: outdated
+                .filter_map(|(pod, _)| Some((name(*pod), why()?)))
+                .collect(),
+            ..SchedulingView::default()
         }
     }
 

@@ -33,6 +33,8 @@ enum Event {
     NewTemplate {
         bad: bool,
     },
+    /// The API server refuses the pods of the present template, as after a new policy.
+    RefusePods,
     /// The operator dies before it executes its decision.
     KillOperator,
     /// A server dies while it forms the cluster.
@@ -57,6 +59,7 @@ fn event() -> impl Strategy<Value = Event> {
         1 => ordinal.clone().prop_map(Event::NameSurvivor),
         2 => ordinal.prop_map(Event::DeleteVolume),
         2 => any::<bool>().prop_map(|bad| Event::NewTemplate { bad }),
+        1 => Just(Event::RefusePods),
         2 => Just(Event::KillOperator),
         1 => Just(Event::InterruptFormation),
         8 => Just(Event::Wait),
@@ -120,6 +123,9 @@ fn apply(simulator: &mut Simulator, event: &Event) {
                 simulator.bad_templates.insert(simulator.template);
             }
         }
+        Event::RefusePods => {
+            simulator.refused_templates.insert(simulator.template);
+        }
         Event::KillOperator | Event::InterruptFormation | Event::Wait => {}
     }
     let is_fault = matches!(
@@ -164,7 +170,17 @@ fn is_member(simulator: &Simulator, volume: &SimulatedVolume) -> bool {
 /// Decides, checks the decision, and executes it.
 fn reconcile(simulator: &mut Simulator, outcome: Outcome) -> Result<Reason, TestCaseError> {
     prop_assert_eq!(simulator.lost_writes, 0, "the leader lacks an acknowledged write");
-    let decision = decide(&simulator.view());
+    let view = simulator.view();
+    let decision = decide(&view);
+    if simulator.refuses_pods() {
+        let interrupts = decision.interrupts_healthy_server(&view);
+        prop_assert!(!interrupts, "a healthy server makes way for a refused pod");
+        let is_silent = decision.step.is_none() && !decision.reason.is_stalled();
+        prop_assert!(
+            !is_silent || view.scheduling.failed_create.is_none(),
+            "a rejection is hidden"
+        );
+    }
     simulator.execute_housekeeping(&decision.housekeeping);
     let Some(step) = &decision.step else { return Ok(decision.reason) };
     let before = simulator.clone();
@@ -322,6 +338,7 @@ fn settle(simulator: &mut Simulator) -> Result<(), TestCaseError> {
         pod.throttled = false;
     }
     simulator.outages.clear();
+    simulator.refused_templates.clear();
     let mut last = None;
     for _ in 0..200 {
         simulator.tick();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{formed, run_until_ready, step_names, steps_until_ready};
+use super::{formed, run_until_ready, step_names, steps_until_ready, steps_within};
 use crate::decide::{Reason, Step, decide};
 
 fn restarted_pods(steps: &[Step]) -> Vec<&str> {
@@ -135,7 +135,7 @@ fn only_rollout_steps_interrupt_healthy_servers() {
 
 #[test]
 fn leadership_goes_to_the_next_ordinal_when_clients_know_its_address() {
-    for (leader, next) in [(2, 3), (4, 0)] {
+    for (leader, next) in [(1, 2), (2, 0), (4, 0)] {
         let mut simulator = formed(5);
         simulator.leader = simulator.volumes.get(&leader).map(|volume| volume.node);
         let mut view = simulator.view();
@@ -156,5 +156,43 @@ fn a_leader_of_0_1_0_gets_time_to_reconnect_before_the_next_restart() {
         let pod = view.members[2].pod.as_mut().unwrap();
         (pod.outdated, pod.ready_for) = (false, Duration::from_secs(seconds));
         assert_eq!(decide(&view).step.is_some(), restarts);
+    }
+}
+
+#[test]
+fn a_refused_template_stalls_the_rollout_before_the_first_restart() {
+    let mut simulator = formed(3);
+    simulator.template += 1;
+    simulator.refused_templates.insert(simulator.template);
+    assert!(steps_within(&mut simulator, 5).is_empty());
+    assert_eq!(decide(&simulator.view()).reason, Reason::PodRefused);
+    simulator.pods.remove(&2);
+    let decision = decide(&simulator.view());
+    assert_eq!(decision.reason, Reason::PodRefused);
+    assert!(decision.message.contains("FailedCreate: the pod is forbidden"), "{decision:?}");
+    simulator.refused_templates.clear();
+    run_until_ready(&mut simulator);
+}
+
+#[test]
+fn no_rollout_gives_the_leadership_to_an_added_server() {
+    let mut simulator = formed(3);
+    simulator.voters_wanted = 5;
+    for _ in 0..5 {
+        simulator.template += 1;
+        run_until_ready(&mut simulator);
+        assert!(simulator.view().leader().unwrap().member.ordinal < 3);
+    }
+}
+
+#[test]
+fn an_elected_server_hands_the_leadership_back_only_if_it_was_added() {
+    for (founders, transfers) in [(3, 1), (5, 0)] {
+        let mut simulator = formed(founders);
+        simulator.voters_wanted = 5;
+        run_until_ready(&mut simulator);
+        simulator.leader = Some(simulator.volume(4).node);
+        assert_eq!(steps_within(&mut simulator, 5), ["transfer"].repeat(transfers));
+        assert!(simulator.view().leader().unwrap().member.ordinal < founders);
     }
 }

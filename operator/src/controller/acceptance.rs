@@ -1,0 +1,111 @@
+//! Chooses the spec that a reconcile works with: the declared one if it is valid and Kubernetes
+//! admits its pods, or else the last one that was.
+
+use kube::Client;
+use metafs_crds::MetadataCluster;
+
+use super::context::Context;
+use crate::build::{self, PodCounts};
+use crate::decide::Reason;
+use crate::error::Error;
+use crate::fetch::{self, FetchedObjects, fetch};
+use crate::names::Group;
+use crate::upgrade_record::{AcceptedSpec, UpgradeRecord};
+use crate::validate::invalid::{Invalid, Rejection};
+use crate::validate::{ValidatedCluster, fallback, validate};
+use crate::{admission, status};
+
+/// Returns the cluster to reconcile, or the rejection alone if there is nothing to go on with.
+/// `unreadable` is the error of a spec of which `resource` has only a part.
+///
+/// # Errors
+/// [`Error::Kubernetes`]
+pub async fn spec_in_force(
+    Context { client, settings, .. }: &Context,
+    resource: &MetadataCluster,
+    unreadable: Option<Invalid>,
+    record: &UpgradeRecord,
+) -> Result<Result<ValidatedCluster, Rejection>, Error> {
+    let accepted = record.accepted_for(resource).map(|accepted| accepted.generation);
+    let rejection =
+        match unreadable.map_or_else(|| validate(resource, settings, record.clone()), Err) {
+            Err(invalid) => Rejection::from(&invalid),
+            Ok(cluster) if cluster.paused || accepted == Some(cluster.generation) => {
+                return Ok(Ok(cluster));
+            }
+            Ok(mut cluster) => match Box::pin(try_pods(client, &cluster)).await? {
+                Some(rejection) => rejection,
+                None => {
+                    cluster.upgrade_record.accepted = AcceptedSpec::of(resource);
+                    return Ok(Ok(cluster));
+                }
+            },
+        };
+    if let Some(cluster) = fallback::last_accepted(resource, settings, record) {
+        return Ok(Ok(ValidatedCluster { rejection: Some(rejection), ..cluster }));
+    }
+    let Some(mut cluster) = fallback::valid_part(resource, settings, record) else {
+        return Ok(Err(rejection));
+    };
+    let fetched = fetch_pods(client, &cluster).await?;
+    if fetched.voter_set.is_none() {
+        return Ok(Err(rejection));
+    }
+    only_repair(&mut cluster, &fetched, rejection);
+    Ok(Ok(cluster))
+}
+
+/// Leaves the objects and the size of the cluster as they are, because no spec can be applied.
+pub fn only_repair(cluster: &mut ValidatedCluster, fetched: &FetchedObjects, rejection: Rejection) {
+    cluster.repairs_while_paused = !cluster.paused;
+    cluster.paused = true;
+    cluster.rejection.get_or_insert(rejection);
+    cluster.replicas = fetched.live_replicas(Group::Voters).unwrap_or(cluster.replicas);
+    cluster.observers = cluster.observers.min(cluster.replicas.saturating_sub(2));
+    cluster.read_replicas = fetched.live_replicas(Group::ReadReplicas).unwrap_or_default();
+    if let Some(datanodes) = &mut cluster.datanodes {
+        let live = fetched.datanodes.set.as_ref().and_then(|set| set.spec.as_ref()?.replicas);
+        datanodes.replicas = live.unwrap_or_default().unsigned_abs();
+    }
+}
+
+async fn fetch_pods(client: &Client, cluster: &ValidatedCluster) -> Result<FetchedObjects, Error> {
+    let mut fetched = Box::pin(fetch(client, &cluster.namespace, &cluster.name, None)).await?;
+    fetched.datanodes = fetch::datanodes::fetch(client, cluster).await?;
+    Ok(fetched)
+}
+
+/// Tries the pods of a new spec before its templates reach the StatefulSets. With a refused
+/// template, no evicted or lost pod would come back.
+async fn try_pods(client: &Client, cluster: &ValidatedCluster) -> Result<Option<Rejection>, Error> {
+    if !cluster.tries_pods() {
+        return Ok(None);
+    }
+    let fetched = fetch_pods(client, cluster).await?;
+    // A new image has a check of its own.
+    let image = build::upgrade::template_image(cluster, &fetched);
+    let cluster = ValidatedCluster { image, ..cluster.clone() };
+    let objects = build::objects(&cluster, PodCounts::new(&cluster, &fetched))?;
+    let sets = [
+        fetched.voter_set.as_ref().zip(Some(objects.stateful_set)),
+        fetched.read_replica_set.as_ref().zip(objects.read_replicas.map(|own| own.stateful_set)),
+        fetched.datanodes.set.as_ref().zip(objects.datanodes.map(|own| own.stateful_set)),
+    ];
+    for (live, wanted) in sets.into_iter().flatten() {
+        let mut pods = fetched.pods.iter().chain(&fetched.datanodes.pods);
+        let Some(pod) = pods.find(|pod| admission::is_pod_of(live, pod)) else { continue };
+        let Some(why) = Box::pin(admission::rejection(client, &wanted, pod)).await? else {
+            continue;
+        };
+        // If the present template is refused too, the new spec is not the cause.
+        if Box::pin(admission::rejection(client, live, pod)).await?.is_none() {
+            let reason = match why.contains(" is invalid: ") {
+                true => status::OBJECT_REFUSED,
+                false => Reason::PodRefused.as_str(),
+            };
+            let message = format!("Kubernetes refuses the pods of this spec in a dry run: {why}");
+            return Ok(Some(Rejection { reason, message }));
+        }
+    }
+    Ok(None)
+}

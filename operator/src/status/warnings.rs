@@ -1,0 +1,125 @@
+//! The conditions SpecWarning and Spread: what is in force, but probably not what the user wants.
+
+use std::collections::BTreeMap;
+
+use metafs_crds::{MetadataClusterStatus, condition};
+use tracing::level_filters::LevelFilter;
+
+use super::condition::{ConditionValue, find_condition};
+use crate::events::ClusterEvent;
+use crate::validate::ValidatedCluster;
+use crate::view::View;
+
+/// Hadoop's default of `dfs.bytes-per-checksum`.
+const CHECKSUM_BYTES: u64 = 512;
+
+pub fn conditions(cluster: &ValidatedCluster, view: &View) -> Vec<(&'static str, ConditionValue)> {
+    [(condition::SPEC_WARNING, harmful_values(cluster, view)), (condition::SPREAD, spread(view))]
+        .into_iter()
+        .filter_map(|(type_, value)| Some((type_, value?)))
+        .collect()
+}
+
+/// An event for each warning that is new.
+pub fn events(
+    previous: Option<&MetadataClusterStatus>,
+    current: &MetadataClusterStatus,
+) -> Vec<ClusterEvent> {
+    let warnings = [
+        (condition::SPEC_WARNING, "True", "SpecWarning"),
+        (condition::SPREAD, "False", "NotSpread"),
+    ];
+    let event = |(type_, when, reason)| {
+        let message = &find_condition(current, type_).filter(|new| new.status == when)?.message;
+        let is_new =
+            ConditionValue::last(previous, type_).is_none_or(|old| old.message != *message);
+        is_new.then(|| ClusterEvent::warning(reason, "Observe", message))
+    };
+    warnings.into_iter().filter_map(event).collect()
+}
+
+fn harmful_values(cluster: &ValidatedCluster, view: &View) -> Option<ConditionValue> {
+    let mut warnings = Vec::new();
+    let block_size = cluster.settings.default_block_size;
+    if !block_size.is_multiple_of(CHECKSUM_BYTES) {
+        warnings.push(format!(
+            "spec.defaults.blockSizeBytes: {block_size} is no multiple of {CHECKSUM_BYTES}, so \
+             Hadoop clients cannot write to DataNodes. Use for example {}.",
+            block_size.next_multiple_of(1 << 20)
+        ));
+    }
+    warnings.extend(misspelt_level(&cluster.log_level).map(|word| {
+        format!(
+            "spec.logLevel: {word} is no level, so the servers take it for a module and omit the \
+             messages of other modules. Use error, warn, info, debug or trace."
+        )
+    }));
+    warnings.extend(view.scheduling.unknown_rack_labels.iter().map(|label| {
+        format!(
+            "spec.dataNodes.rackLabels: no node has the label {label}, so it spreads no replicas \
+             over racks. Correct the name, or label the nodes."
+        )
+    }));
+    (!warnings.is_empty()).then(|| ConditionValue::new(true, "HarmfulValue", warnings.join(" ")))
+}
+
+/// The word in the place of the level, if a log filter has no level for all modules.
+fn misspelt_level(filter: &str) -> Option<&str> {
+    let mut words = filter.split(',').filter(|word| !word.is_empty() && !word.contains('='));
+    let has_level = words.clone().any(|word| word.parse::<LevelFilter>().is_ok());
+    words.find(|word| !has_level && !word.starts_with("metafs"))
+}
+
+/// Whether a majority of the voters outlasts the loss of any one Kubernetes node.
+fn spread(view: &View) -> Option<ConditionValue> {
+    let voters = view.wanted_voters().count();
+    let mut by_node: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for member in view.wanted_voters() {
+        if let Some(node) = view.scheduling.nodes.get(&member.name) {
+            by_node.entry(node).or_default().push(&member.name);
+        }
+    }
+    let (node, pods) = by_node.iter().max_by_key(|(_, pods)| pods.len()).filter(|_| voters > 1)?;
+    Some(if 2 * pods.len() > voters {
+        let message = format!(
+            "The voters {} share the node {node}, so the cluster loses its majority with that one \
+             node. Add nodes or change spec.scheduling, and then move the pods.",
+            pods.join(", ")
+        );
+        ConditionValue::new(false, "SharedNode", message)
+    } else if by_node.values().flatten().count() < voters {
+        ConditionValue::unknown("NotScheduled", "Some voters have no node yet.")
+    } else {
+        ConditionValue::new(true, "Spread", "No node runs a majority of the voters.")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::decide::simulator::{Simulator, name};
+
+    #[test]
+    fn voters_are_spread_unless_one_node_has_their_majority() {
+        for (voters, nodes, reason) in [
+            (1, "a", None),
+            (3, "abc", Some("Spread")),
+            (3, "ab", Some("NotScheduled")),
+            (3, "aba", Some("SharedNode")),
+            (5, "aabbc", Some("Spread")),
+            (5, "aaabc", Some("SharedNode")),
+        ] {
+            let mut view = Simulator::new(voters).view();
+            view.scheduling.nodes = (0..).map(name).zip(nodes.chars().map(String::from)).collect();
+            assert_eq!(spread(&view).map(|value| value.reason).as_deref(), reason, "{nodes}");
+        }
+    }
+
+    #[test]
+    fn only_a_word_in_the_place_of_the_log_level_gets_a_warning() {
+        for sound in ["INFO", "off", "warn,openraft", "metafs_consensus", "openraft=debug"] {
+            assert_eq!(misspelt_level(sound), None, "{sound}");
+        }
+        assert_eq!(misspelt_level("metafs_rpc=debug,warning"), Some("warning"));
+    }
+}
