@@ -14,8 +14,37 @@ use crate::backup::RestoreWindow;
 /// No time has more characters.
 const MAX_LENGTH: usize = 100;
 
+/// What may surround a zone.
+const BRACKETS: [char; 4] = ['[', ']', '(', ')'];
+
 const UNREADABLE: &str = "cannot be read";
 const NO_ZONE: &str = "is ambiguous, as it has no time zone";
+
+/// Abbreviations with one meaning: the hours ahead of UTC, and a zone that uses it. CST, IST, BST
+/// and PST are among those with several.
+const ABBREVIATIONS: [(&str, i8, &str); 21] = [
+    ("WET", 0, "Europe/Lisbon"),
+    ("WEST", 1, "Europe/Lisbon"),
+    ("CET", 1, "Europe/Berlin"),
+    ("CEST", 2, "Europe/Berlin"),
+    ("EET", 2, "Europe/Athens"),
+    ("EEST", 3, "Europe/Athens"),
+    ("SAST", 2, "Africa/Johannesburg"),
+    ("MSK", 3, "Europe/Moscow"),
+    ("HKT", 8, "Asia/Hong_Kong"),
+    ("SGT", 8, "Asia/Singapore"),
+    ("JST", 9, "Asia/Tokyo"),
+    ("KST", 9, "Asia/Seoul"),
+    ("AWST", 8, "Australia/Perth"),
+    ("AEST", 10, "Australia/Sydney"),
+    ("AEDT", 11, "Australia/Sydney"),
+    ("NZST", 12, "Pacific/Auckland"),
+    ("NZDT", 13, "Pacific/Auckland"),
+    ("EST", -5, "America/New_York"),
+    ("EDT", -4, "America/New_York"),
+    ("MDT", -6, "America/Denver"),
+    ("PDT", -7, "America/Los_Angeles"),
+];
 
 /// Why a time is refused, as sentences for the user.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -28,7 +57,10 @@ pub struct MomentError(String);
 /// If the text is no time, or could mean several.
 pub fn parse(text: &str, now_ms: i64) -> Result<i64, MomentError> {
     let now = Timestamp::from_millisecond(now_ms).ok().filter(|_| text.len() <= MAX_LENGTH);
-    let time = now.ok_or(UNREADABLE).and_then(|now| read(&plain(text), now));
+    let time = now.ok_or(UNREADABLE).and_then(|now| {
+        let text = plain(text);
+        in_season(&text, read(&text, now)?)
+    });
     time.map(Timestamp::as_millisecond).map_err(|reason| {
         let text: String = text.chars().take(MAX_LENGTH).collect();
         MomentError(format!(
@@ -88,6 +120,9 @@ fn plain(text: &str) -> String {
 
 /// An error is the rest of a sentence about the text.
 fn read(text: &str, now: Timestamp) -> Result<Timestamp, &'static str> {
+    if let Some(time) = since_1970(text) {
+        return Ok(time);
+    }
     if let Some(seconds) = text.strip_prefix('@') {
         return format!("PT{seconds}S")
             .parse()
@@ -95,6 +130,9 @@ fn read(text: &str, now: Timestamp) -> Result<Timestamp, &'static str> {
             .or(Err(UNREADABLE));
     }
     let words: Vec<&str> = text.split_whitespace().collect();
+    if let Some((date, rest)) = other_date(&words) {
+        return read(&format!("{date} {rest}"), now);
+    }
     match words[..] {
         ["now"] => Ok(now),
         ["a" | "an", unit, "ago"] => before(now, &format!("1 {unit}")),
@@ -117,8 +155,8 @@ fn read(text: &str, now: Timestamp) -> Result<Timestamp, &'static str> {
         }
         [time, zone] => iso(time, Some(zone)),
         [time] => iso(time, None),
-        // As `kubectl describe` and `date -R` print it.
-        [.., zone] if zone_of(zone).is_ok() => {
+        // As `kubectl describe` and `date -R` print it. RFC 2822 takes unknown names for UTC.
+        [.., zone] if zone_of(zone).is_ok() && abbreviation(zone).is_none() => {
             rfc2822::parse(text).map(|time| time.timestamp()).or(Err(UNREADABLE))
         }
         // As `date` prints it.
@@ -128,6 +166,49 @@ fn read(text: &str, now: Timestamp) -> Result<Timestamp, &'static str> {
             in_zone(time, &zone_of(zone)?)
         }
         _ => Err(UNREADABLE),
+    }
+}
+
+/// Reads seconds or milliseconds. Their digits tell them from each other, and from a date.
+fn since_1970(text: &str) -> Option<Timestamp> {
+    let number = text.trim_start_matches('@').trim_end_matches(" since 1970");
+    let number = number.trim_end_matches(" since the epoch");
+    match number.trim_end_matches("ms").trim_end().parse().ok()? {
+        ms @ 1_000_000_000_000..10_000_000_000_000 => Timestamp::from_millisecond(ms).ok(),
+        seconds @ 1_000_000_000..2_000_000_000 if !number.ends_with("ms") => {
+            Timestamp::from_second(seconds).ok()
+        }
+        _ => None,
+    }
+}
+
+/// Splits off a date that names its month, or has slashes and begins with its year.
+fn other_date(words: &[&str]) -> Option<(Date, String)> {
+    const FORMS: [&str; 5] = ["%Y/%m/%d", "%b %d %Y", "%B %d %Y", "%d %b %Y", "%d %B %Y"];
+    let (date, rest) = words.split_at(words.iter().position(|word| word.contains(':'))?);
+    let date = date.join(" ").replace(',', "");
+    let forms = FORMS.iter().flat_map(|form| ["", "%a ", "%A "].map(|day| format!("{day}{form}")));
+    let mut dates =
+        forms.filter_map(|form| Date::strptime(form, date.trim_end_matches(" at")).ok());
+    // A year with two digits could be the day.
+    Some((dates.find(|date| date.year() >= 1000)?, rest.join(" ")))
+}
+
+fn abbreviation(word: &str) -> Option<(Offset, &'static str)> {
+    let word = word.trim_matches(BRACKETS);
+    let (_, hours, zone) =
+        ABBREVIATIONS.iter().find(|(name, ..)| name.eq_ignore_ascii_case(word))?;
+    Some((Offset::from_hours(*hours).ok()?, zone))
+}
+
+/// Refuses CET in July, for example: many people write it for the local time, which is CEST then.
+fn in_season(text: &str, time: Timestamp) -> Result<Timestamp, &'static str> {
+    let has_offset = text.contains('+') || text.contains(" -");
+    match text.split([' ', '[']).find_map(abbreviation).filter(|_| !has_offset) {
+        Some((offset, zone)) if zone_of(zone)?.to_offset(time) != offset => {
+            Err("is ambiguous, as its abbreviation mixes up summer time and standard time")
+        }
+        _ => Ok(time),
     }
 }
 
@@ -172,10 +253,13 @@ fn in_zone(time: DateTime, zone: &TimeZone) -> Result<Timestamp, &'static str> {
     time.unambiguous().or(Err(UNREADABLE))
 }
 
-/// Reads `UTC`, an offset such as `+01:00` or `UTC+8`, or a name such as `Europe/Berlin`.
+/// Reads `UTC`, an offset such as `+01:00` or `UTC+8`, or a name such as `CET` or `Europe/Berlin`.
 fn zone_of(word: &str) -> Result<TimeZone, &'static str> {
     const UNKNOWN: &str = "has an unknown time zone";
-    let word = word.trim_matches(['[', ']']).to_ascii_uppercase();
+    if let Some((offset, _)) = abbreviation(word) {
+        return Ok(TimeZone::fixed(offset));
+    }
+    let word = word.trim_matches(BRACKETS).to_ascii_uppercase();
     match word.strip_prefix("UTC").or(word.strip_prefix("GMT")).unwrap_or(&word) {
         "" | "Z" if !word.is_empty() => Ok(TimeZone::UTC),
         name if name.contains('/') => {
@@ -230,6 +314,21 @@ mod tests {
             "today 8:30 UTC",
             "yesterday 22:30 Pacific/Honolulu",
             "@1772353800",
+            "1772353800",
+            "1772353800000",
+            "@1772353800000",
+            "1772353800000 ms since the epoch",
+            "2026-03-01 09:30 CET",
+            "2026-03-01T17:30:00 JST",
+            "Sun Mar  1 09:30:00 CET 2026",
+            "Sun, 01 Mar 2026 09:30:00 CET",
+            "Sun 01 Mar 2026 05:30:00 PM JST",
+            "2026/03/01 08:30:00 UTC",
+            "2026/3/1 9:30 Europe/Berlin",
+            "Mar 1, 2026 8:30:00 AM UTC",
+            "March 1, 2026, 09:30:00 (UTC+01:00)",
+            "Sunday, 1 March 2026 at 8:30\u{202f}am GMT",
+            "2026-03-01\u{a0}08:30\tUTC",
             "2h ago",
             "2 hours ago",
             "2 Hours Ago",
@@ -238,6 +337,10 @@ mod tests {
         ] {
             assert_eq!(parse(text, NOW).map(show), Ok("2026-03-01T08:30:00Z".into()), "{text}");
         }
+        assert_eq!(
+            parse("2026-10-25 02:30 CEST", NOW).map(show),
+            Ok("2026-10-25T00:30:00Z".into())
+        );
         assert_eq!(parse("a day ago", NOW), Ok(NOW - 86_400_000));
         assert_eq!(parse("1.5h ago", NOW), Ok(NOW - 5_400_000));
         assert_eq!(parse("@1772361000.12", 0), Ok(NOW + 120));
@@ -255,6 +358,12 @@ mod tests {
             ("2h", "without \"ago\""),
             ("1 month ago", "differ in length"),
             ("2026-03-01 08:30 CST", "abbreviation"),
+            ("Mar 1, 2026 8:30 IST", "abbreviation"),
+            ("2026-07-01 08:30 CET", "summer time"),
+            ("Mar 1, 2026 8:30:00 AM", "no time zone"),
+            ("Mon, 01 Mar 2026 09:30:00 CET", UNREADABLE),
+            ("01 Mar 26 09:30 CET", UNREADABLE),
+            ("01/03/26 08:30 UTC", UNREADABLE),
             ("2026-10-25 02:30 Europe/Berlin", "clocks"),
             ("2026-03-29 02:30 Europe/Berlin", "clocks"),
             ("2026-03-01T09:30+02:00 Europe/Berlin", "not that of its zone"),
