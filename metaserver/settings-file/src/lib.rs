@@ -3,6 +3,7 @@
 //! [`text`] accepts what editors on Windows save. The errors of a [`YamlFile`] name the file, the
 //! line and the field. They do not repeat a value of the wrong type, because it may be a secret.
 
+mod invisible;
 mod locate;
 mod reason;
 pub mod text;

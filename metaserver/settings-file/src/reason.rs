@@ -24,6 +24,24 @@ pub fn without_value(reason: String) -> String {
     }
 }
 
+/// Says what to write where serde names a type of Rust, as in `expected f64`.
+pub fn in_plain_words(reason: String) -> String {
+    let Some((found, expected)) = reason.rsplit_once(", expected ") else { return reason };
+    let is_scalar = ["integer", "floating point", "boolean"].iter().any(|is| found.ends_with(is));
+    let number = match expected {
+        "f32" | "f64" => "a number",
+        "u8" => "a whole number from 0 to 255",
+        "u16" => "a whole number from 0 to 65535",
+        "u32" => "a whole number from 0 to 4294967295",
+        "u64" | "usize" => "a whole number of 0 or more",
+        "i32" | "i64" => "a whole number",
+        "a string" if is_scalar => return format!("{reason}: put the value in quotes"),
+        _ => return reason,
+    };
+    let advice = if found.ends_with("string") { ", without a unit or quotes" } else { "" };
+    format!("{found}, expected {number}{advice}")
+}
+
 pub fn unknown_field(reason: &str) -> Option<&str> {
     Some(reason.strip_prefix("unknown field `")?.rsplit_once("`, expected ")?.0)
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::de::DeserializeOwned;
 
-use crate::{locate, reason, text};
+use crate::{invisible, locate, reason, text};
 
 /// What is wrong with a file, as in `server.yaml, line 4: listen.host: must be an IP address`.
 #[derive(Debug, thiserror::Error)]
@@ -61,6 +61,14 @@ impl YamlFile {
     }
 
     fn explain(&self, error: &serde_path_to_error::Error<serde_yaml::Error>) -> FileError {
+        let error = self.describe(error);
+        match invisible::find(&self.text) {
+            Some(cause) => FileError(format!("{error}. {cause}")),
+            None => error,
+        }
+    }
+
+    fn describe(&self, error: &serde_path_to_error::Error<serde_yaml::Error>) -> FileError {
         let path = error.path().to_string();
         let field = path.trim_end_matches(['.', '?']);
         let reason = reason::without_value(reason::bare(error.inner(), &path));
@@ -76,7 +84,7 @@ impl YamlFile {
             return self.error(line, parent, "each field needs a name, a colon and a space");
         }
         let has_no_line = field.is_empty() && reason.starts_with("missing field");
-        self.error(line.filter(|_| !has_no_line), field, reason)
+        self.error(line.filter(|_| !has_no_line), field, reason::in_plain_words(reason))
     }
 
     fn is_key(&self, name: &str) -> bool {
@@ -99,6 +107,8 @@ mod tests {
     #[serde(deny_unknown_fields, default)]
     struct Tree {
         port: u16,
+        hours: f64,
+        time: String,
         more: Vec<Tree>,
     }
 
@@ -106,7 +116,7 @@ mod tests {
     fn errors_name_line_and_field_and_repeat_no_value() {
         for (text, start) in [
             ("prot: 1", "f, line 1: prot: unknown field `prot`, expected"),
-            ("\r\nport: 70000\r\n", "f, line 2: port: invalid value: integer, expected u16"),
+            ("\r\nport: 70000\r\n", "f, line 2: port: invalid value: integer, expected a whole"),
             ("more:\n- {}\n- port: hidden", "f, line 3: more[1].port: invalid type: string,"),
             ("more:\n- port: 1\n\n  port: 2", "f, line 4: more[0].port: duplicate"),
             ("more:\n- {port:hidden}", "f, line 2: more[0]: each field needs"),
@@ -116,6 +126,34 @@ mod tests {
             let error = YamlFile::new("f", text).parse::<Tree>().unwrap_err().to_string();
             assert!(error.starts_with(start) && !error.contains("hidden"), "{error}");
         }
+    }
+
+    #[test]
+    fn errors_name_units_and_invisible_characters() {
+        for (text, cause) in [
+            (
+                "hours: 72h",
+                "line 1: hours: invalid type: string, expected a number, without a unit",
+            ),
+            ("port: 80s", "expected a whole number from 0 to 65535, without a unit"),
+            ("more:\n\t- port: 1", "Line 2 is indented with a tab"),
+            ("port: 1\n\thours: 1", "Line 2 is indented with a tab"),
+            ("port:\u{a0}1\nhours: 1", "Line 1 has a no-break space (U+00A0) in column 6"),
+            ("hours: 1\nport:\u{a0}1\n", "Line 2 has a no-break space"),
+            ("more:\n\u{a0}\u{a0}port: 1", "Line 2 has a no-break space"),
+            ("port: 1\u{200b}", "Line 1 has an invisible character (U+200B)"),
+        ] {
+            let file = YamlFile::new("f", text);
+            let converted = file.parse().and_then(|value| file.convert::<Tree>(value));
+            for error in [file.parse::<Tree>(), converted].map(Result::unwrap_err) {
+                assert!(error.to_string().contains(cause), "{error}");
+            }
+        }
+        let file = YamlFile::new("f", "\t# \u{a0}\ntime: '\u{a0}'\nport: x");
+        assert!(!file.parse::<Tree>().unwrap_err().to_string().contains("no-break"));
+        let file = YamlFile::new("f", "time: 1772353800000");
+        let error = file.convert::<Tree>(file.parse().unwrap()).unwrap_err();
+        assert!(error.to_string().ends_with("put the value in quotes"), "{error}");
     }
 
     #[test]
