@@ -694,6 +694,7 @@ spec:
                           - type: string
                           description: A quantity, such as 500m, 2 or 4Gi.
                           maxLength: 64
+                          pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                           x-kubernetes-int-or-string: true
                         description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 64
@@ -705,6 +706,7 @@ spec:
                           - type: string
                           description: A quantity, such as 500m, 2 or 4Gi.
                           maxLength: 64
+                          pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                           x-kubernetes-int-or-string: true
                         description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 64
@@ -1835,6 +1837,9 @@ spec:
                 maximum: 16
                 minimum: 0
                 type: integer
+              relayContents:
+                description: 'Whether the servers relay file contents between WebHDFS clients and DataNodes, instead of redirecting the clients. Set it for clients outside Kubernetes, which cannot reach the DataNodes. Default: false. A change restarts the servers one by one.'
+                type: boolean
               replicas:
                 default: 3
                 description: 'Number of servers, each with a vote and its own volume: 1, 3, 5, 7 or 9. Three servers tolerate the loss of one, and five the loss of two. A single server is not replicated. You can change the number at any time; the operator adds and removes servers step by step.'
@@ -1882,6 +1887,7 @@ spec:
                       - type: string
                       description: A quantity, such as 500m, 2 or 4Gi.
                       maxLength: 64
+                      pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                       x-kubernetes-int-or-string: true
                     description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                     maxProperties: 64
@@ -1893,6 +1899,7 @@ spec:
                       - type: string
                       description: A quantity, such as 500m, 2 or 4Gi.
                       maxLength: 64
+                      pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                       x-kubernetes-int-or-string: true
                     description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                     maxProperties: 64

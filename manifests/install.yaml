@@ -719,6 +719,7 @@ spec:
                           - type: string
                           description: A quantity, such as 500m, 2 or 4Gi.
                           maxLength: 64
+                          pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                           x-kubernetes-int-or-string: true
                         description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 64
@@ -730,6 +731,7 @@ spec:
                           - type: string
                           description: A quantity, such as 500m, 2 or 4Gi.
                           maxLength: 64
+                          pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                           x-kubernetes-int-or-string: true
                         description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                         maxProperties: 64
@@ -1860,6 +1862,9 @@ spec:
                 maximum: 16
                 minimum: 0
                 type: integer
+              relayContents:
+                description: 'Whether the servers relay file contents between WebHDFS clients and DataNodes, instead of redirecting the clients. Set it for clients outside Kubernetes, which cannot reach the DataNodes. Default: false. A change restarts the servers one by one.'
+                type: boolean
               replicas:
                 default: 3
                 description: 'Number of servers, each with a vote and its own volume: 1, 3, 5, 7 or 9. Three servers tolerate the loss of one, and five the loss of two. A single server is not replicated. You can change the number at any time; the operator adds and removes servers step by step.'
@@ -1907,6 +1912,7 @@ spec:
                       - type: string
                       description: A quantity, such as 500m, 2 or 4Gi.
                       maxLength: 64
+                      pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                       x-kubernetes-int-or-string: true
                     description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                     maxProperties: 64
@@ -1918,6 +1924,7 @@ spec:
                       - type: string
                       description: A quantity, such as 500m, 2 or 4Gi.
                       maxLength: 64
+                      pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                       x-kubernetes-int-or-string: true
                     description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
                     maxProperties: 64
@@ -4174,14 +4181,14 @@ rules:
     verbs: [get, watch, create, patch, delete]
   # The operator deletes pods for rolling restarts and to replace lost volumes. It labels them with
   # their role, and annotates them so that the kubelet mounts new credentials. It creates one to ask a
-  # new image for its version.
+  # new image for its version, and tries the pods of a new template with a dry run.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get, list, watch, patch, delete]
-  # Only events show that the disk of a DataNode cannot be mounted.
+  # Only events show that the disk of a DataNode cannot be mounted, or that a pod is refused.
   - apiGroups: [""]
     resources: [events]
     verbs: [list]

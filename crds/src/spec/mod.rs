@@ -384,6 +384,12 @@ pub struct MetadataClusterSpec {
     #[serde(default)]
     pub access: Access,
 
+    /// Whether the servers relay file contents between WebHDFS clients and DataNodes, instead of
+    /// redirecting the clients. Set it for clients outside Kubernetes, which cannot reach the
+    /// DataNodes. Default: false. A change restarts the servers one by one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub relay_contents: Option<bool>,
+
     /// Whether the servers accept admin calls of programs from before 0.1.0, which send the cluster
     /// key unencrypted. Default: false. A change restarts the pods one by one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -580,6 +586,7 @@ impl Default for MetadataClusterSpec {
             scheduling: Scheduling::default(),
             paused: false,
             access: Access::default(),
+            relay_contents: None,
             allow_key_in_clear: None,
             security: None,
             permissions: Permissions::default(),

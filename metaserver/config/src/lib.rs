@@ -6,6 +6,7 @@
 
 mod security;
 
+use std::ffi::OsString;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
@@ -21,6 +22,8 @@ const DATANODES_PORT: u16 = 8022;
 
 /// The environment variable that overrides `allowKeyInClear`.
 const KEY_IN_CLEAR_VARIABLE: &str = "METAFS_ALLOW_KEY_IN_CLEAR";
+/// The environment variable that overrides `webhdfs.relayContents`.
+const RELAY_VARIABLE: &str = "METAFS_RELAY_CONTENTS";
 
 /// The content of the file; see [`Config`].
 #[derive(Debug, Deserialize)]
@@ -53,11 +56,13 @@ pub struct WebHdfsConfig {
     /// Whether web browsers need the header `X-XSRF-HEADER` for changes
     /// (`dfs.webhdfs.rest-csrf.enabled`).
     pub rest_csrf_enabled: bool,
+    /// Whether the server relays contents on DataNodes instead of redirecting clients there.
+    pub relay_contents: bool,
 }
 
 impl Default for WebHdfsConfig {
     fn default() -> Self {
-        Self { rest_csrf_enabled: true }
+        Self { rest_csrf_enabled: true, relay_contents: false }
     }
 }
 
@@ -231,8 +236,8 @@ pub struct Config {
 pub enum ConfigError {
     #[error(transparent)]
     File(#[from] FileError),
-    #[error("{KEY_IN_CLEAR_VARIABLE} is {0:?}: it must be true or false")]
-    KeyInClear(String),
+    #[error("{0} is {1:?}: it must be true or false")]
+    Variable(&'static str, String),
 }
 
 /// Command line options that override the file.
@@ -248,19 +253,26 @@ impl Config {
     /// Reads and validates the file.
     pub fn load(path: &Path, overrides: Overrides) -> Result<Self, ConfigError> {
         let file = YamlFile::read("the configuration", path)?;
-        let variable = std::env::var_os(KEY_IN_CLEAR_VARIABLE).unwrap_or_default();
-        Self::parse(&file, overrides)?.with_key_in_clear(&variable.to_string_lossy())
+        Self::parse(&file, overrides)?.with_variables(|name| std::env::var_os(name))
     }
 
-    /// Applies the value of [`KEY_IN_CLEAR_VARIABLE`].
-    fn with_key_in_clear(self, value: &str) -> Result<Self, ConfigError> {
-        let allow_key_in_clear = match value {
-            "" => self.allow_key_in_clear,
-            "true" | "1" => true,
-            "false" | "0" => false,
-            _ => return Err(ConfigError::KeyInClear(value.to_owned())),
-        };
-        Ok(Self { allow_key_in_clear, ..self })
+    /// Applies the environment variables that override a switch of the file.
+    fn with_variables(
+        mut self,
+        get: impl Fn(&str) -> Option<OsString>,
+    ) -> Result<Self, ConfigError> {
+        for (name, switch) in [
+            (KEY_IN_CLEAR_VARIABLE, &mut self.allow_key_in_clear),
+            (RELAY_VARIABLE, &mut self.webhdfs.relay_contents),
+        ] {
+            match &*get(name).unwrap_or_default().to_string_lossy() {
+                "" => {}
+                "true" | "1" => *switch = true,
+                "false" | "0" => *switch = false,
+                other => return Err(ConfigError::Variable(name, other.to_owned())),
+            }
+        }
+        Ok(self)
     }
 
     fn parse(file: &YamlFile, overrides: Overrides) -> Result<Self, ConfigError> {
@@ -418,9 +430,22 @@ mod tests {
     }
 
     #[test]
+    fn the_file_or_the_environment_switches_the_relay_on() {
+        let plain = parse(GOOD).expect("parses");
+        assert!(!plain.webhdfs.relay_contents);
+        let in_file = parse(&format!("{GOOD}webhdfs: {{relayContents: true}}"));
+        let variable = |name: &str| (name == "METAFS_RELAY_CONTENTS").then(|| "true".into());
+        for config in [in_file, plain.with_variables(variable)] {
+            assert!(config.expect("parses").webhdfs.relay_contents);
+        }
+    }
+
+    #[test]
     fn the_key_in_clear_is_off_by_default_and_the_environment_overrides_the_file() {
         for (line, in_file) in [("", false), ("allowKeyInClear: true", true)] {
-            let with = |value| parse(&format!("{GOOD}{line}"))?.with_key_in_clear(value);
+            let with = |value: &str| {
+                parse(&format!("{GOOD}{line}"))?.with_variables(|_| Some(value.into()))
+            };
             for (value, expected) in [("", in_file), ("true", true), ("false", false)] {
                 assert_eq!(with(value).expect("parses").allow_key_in_clear, expected);
             }

@@ -100,7 +100,8 @@ fn redirect_to(
     // A DataNode without Kerberos ignores tokens.
     let tokens = call.tokens.as_ref().filter(|_| call.backend().security().kerberos.is_some());
     let lacks_token = call.origin.sender.is_some() && tokens.is_none();
-    if lacks_token || port == 0 && call.origin.may_be_relayed() {
+    if call.server.limits.relay_contents || lacks_token || port == 0 && call.origin.may_be_relayed()
+    {
         return redirect::to_relay(call, opened);
     }
     let (scheme, authority) = (call.origin.scheme(), authority(datanode, port));

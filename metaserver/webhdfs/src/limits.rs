@@ -39,6 +39,8 @@ pub struct Limits {
     /// Whether browsers must send a special header to change anything
     /// (dfs.webhdfs.rest-csrf.enabled).
     pub rest_csrf: bool,
+    /// Whether no client is redirected to a DataNode, because this server relays all contents.
+    pub relay_contents: bool,
     /// The ports of this server for webhdfs:// and for hdfs://.
     pub ports: (u16, u16),
 }
@@ -59,6 +61,7 @@ impl Default for Limits {
             grace: Duration::from_secs(15),
             list_page: 1000,
             rest_csrf: true,
+            relay_contents: false,
             ports: (9870, 8020),
         }
     }

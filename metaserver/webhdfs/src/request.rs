@@ -66,7 +66,8 @@ pub(crate) struct Call<'a> {
 impl Call<'_> {
     /// Whether this is the second step, and this server takes the place of a DataNode.
     pub(crate) fn is_relayed(&self) -> bool {
-        self.origin.may_be_relayed() && self.params.get(REDIRECTED) == Some(RELAYED)
+        (self.origin.may_be_relayed() || self.server.limits.relay_contents)
+            && self.params.get(REDIRECTED) == Some(RELAYED)
     }
 
     pub(crate) fn backend(&self) -> &dyn Backend {

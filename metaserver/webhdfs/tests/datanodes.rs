@@ -20,7 +20,10 @@ const BLOCK_SIZE: u64 = 1024;
 
 /// Starts a server with DataNodes that have these names.
 fn start_with_datanodes(names: &[&str]) -> Server {
-    let server = start();
+    with_datanodes(start(), names)
+}
+
+fn with_datanodes(server: Server, names: &[&str]) -> Server {
     let pool = BlockPool {
         namespace_id: 1,
         cluster_id: "CID-1".into(),
@@ -103,6 +106,24 @@ fn write(server: &Server, path: &str, blocks: &[&[&str]]) {
 #[track_caller]
 fn host(response: Response) -> String {
     response.expect(307).headers["location"].split('/').nth(2).unwrap().to_owned()
+}
+
+#[test]
+fn a_server_that_relays_contents_names_no_datanode() {
+    let limits = metafs_webhdfs::Limits { relay_contents: true, ..common::limits() };
+    let server = with_datanodes(common::start_with(settings(), limits), &["a"]);
+    write(&server, "/large", &[&["a"]]);
+    for (method, target) in [
+        ("PUT", "/new?op=CREATE"),
+        ("POST", "/large?op=APPEND"),
+        ("GET", "/large?op=OPEN"),
+        ("GET", "/large?op=GETFILECHECKSUM"),
+    ] {
+        let location = server.location(method, target);
+        assert!(location.contains("redirected=relay"), "{location}");
+    }
+    // The second step is not redirected again. Beyond the end, it fails without a DataNode.
+    server.get("/large?op=OPEN&offset=2000&redirected=relay&data=true").expect(403);
 }
 
 #[test]

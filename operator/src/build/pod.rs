@@ -114,9 +114,13 @@ pub(super) fn restricted_pod(
 
 fn container(cluster: &ValidatedCluster) -> Container {
     let mut env = vec![pod_name_variable("METAFS_NAME")];
-    // Servers of 0.1.0 ignore an unknown variable, but reject an unknown key in their file.
-    env.extend(cluster.allow_key_in_clear.then(|| EnvVar {
-        name: "METAFS_ALLOW_KEY_IN_CLEAR".into(),
+    // Older servers ignore an unknown variable, but reject an unknown key in their file.
+    let switches = [
+        ("METAFS_ALLOW_KEY_IN_CLEAR", cluster.allow_key_in_clear),
+        ("METAFS_RELAY_CONTENTS", cluster.relay_contents),
+    ];
+    env.extend(switches.into_iter().filter(|(_, is_on)| *is_on).map(|(name, _)| EnvVar {
+        name: name.into(),
         value: Some("true".into()),
         value_from: None,
     }));
@@ -312,6 +316,16 @@ mod tests {
             let env = container(&cluster).env.unwrap();
             let is_set = env.iter().any(|variable| variable.name == "METAFS_ALLOW_KEY_IN_CLEAR");
             assert_eq!(is_set, allow_key_in_clear == Some(true));
+        }
+    }
+
+    #[test]
+    fn servers_relay_contents_only_if_the_spec_asks_for_it() {
+        for relay_contents in [None, Some(false), Some(true)] {
+            let spec = MetadataClusterSpec { relay_contents, ..Default::default() };
+            let env = container(&valid(spec)).env.unwrap();
+            let is_set = env.iter().any(|variable| variable.name == "METAFS_RELAY_CONTENTS");
+            assert_eq!(is_set, relay_contents == Some(true));
         }
     }
 

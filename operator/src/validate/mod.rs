@@ -93,6 +93,7 @@ pub struct ValidatedCluster {
     /// The survivor from which to continue without a majority.
     pub continue_from: Option<NodeId>,
     pub access: Access,
+    pub relay_contents: bool,
     pub allow_key_in_clear: bool,
     pub declared_security: Security,
     /// The security of the built objects. It differs from the declared one until that is accepted.
@@ -171,6 +172,7 @@ pub fn validate(
         scheduling,
         paused,
         access,
+        relay_contents,
         allow_key_in_clear,
         security,
         permissions,
@@ -279,6 +281,7 @@ pub fn validate(
         node_loss_grace: Duration::from_secs(node_loss_grace_seconds.into()),
         continue_from,
         access,
+        relay_contents: relay_contents.unwrap_or(false),
         allow_key_in_clear: allow_key_in_clear.unwrap_or(false),
         declared_security,
         security: SecurityState::default(),

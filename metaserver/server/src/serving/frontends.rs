@@ -44,6 +44,7 @@ pub(crate) fn open_frontends(
     leader::start_for_tokens(server, node, backend.clone(), tasks);
     let web_limits = metafs_webhdfs::Limits {
         rest_csrf: config.webhdfs.rest_csrf_enabled,
+        relay_contents: config.webhdfs.relay_contents,
         ports: (config.web.port(), config.rpc.port()),
         ..Default::default()
     };
