@@ -33,7 +33,7 @@ pub async fn apply_budgets(applier: &Applier, context: StepContext<'_>) -> Optio
 
 async fn of_voters(applier: &Applier, context: StepContext<'_>) -> Result<(), Error> {
     let StepContext { cluster, view, .. } = context;
-    if cluster.paused {
+    if cluster.paused && !cluster.repairs_while_paused {
         return Ok(());
     }
     let budget = pdb::servers(cluster, Group::Voters, quorum_budget::max_unavailable(view));
