@@ -2,6 +2,7 @@
 //!
 //! The backup waits for its store as long as an outage lasts.
 
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -50,7 +51,7 @@ impl std::fmt::Debug for Random {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConditionFailed;
 
-/// An error that persists: no operation has succeeded since it began.
+/// An error that persists: an operation keeps failing, or none has succeeded since it failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outage {
     /// Kind of the latest error.
@@ -64,9 +65,36 @@ pub struct Outage {
 /// Retries operations and publishes the current [`Outage`].
 pub struct Retrier {
     outage: Mutex<Option<Outage>>,
+    /// The operations whose last attempt has failed, in the order of their first failures.
+    failing: Mutex<BTreeMap<u64, Outage>>,
     pub random: Random,
     table_gone: tokio::sync::Notify,
     publish: Box<dyn Fn(Option<Outage>) + Send + Sync>,
+}
+
+/// The entry of one operation in [`Retrier::failing`]. It goes when the operation ends.
+struct Failures<'a> {
+    retrier: &'a Retrier,
+    number: Option<u64>,
+}
+
+impl Failures<'_> {
+    fn add(&mut self, error: StoreError) {
+        self.retrier.record_error(&error);
+        let mut failing = self.retrier.failing.lock();
+        let next = failing.last_key_value().map_or(0, |(last, _)| last + 1);
+        let number = *self.number.get_or_insert(next);
+        let since_ms = failing.get(&number).map_or_else(now_ms, |outage| outage.since_ms);
+        failing.insert(number, Outage { kind: error.kind, message: error.message, since_ms });
+    }
+}
+
+impl Drop for Failures<'_> {
+    fn drop(&mut self) {
+        if let Some(number) = self.number {
+            self.retrier.failing.lock().remove(&number);
+        }
+    }
 }
 
 impl std::fmt::Debug for Retrier {
@@ -79,7 +107,7 @@ impl Retrier {
     /// `publish` is called with each change of the outage, and with `None` when it ends.
     pub fn new(random: Random, publish: impl Fn(Option<Outage>) + Send + Sync + 'static) -> Self {
         let (outage, table_gone) = (Mutex::new(None), tokio::sync::Notify::new());
-        Self { outage, random, table_gone, publish: Box::new(publish) }
+        Self { outage, failing: Mutex::default(), random, table_gone, publish: Box::new(publish) }
     }
 
     /// Returns when an operation reports that the table does not exist.
@@ -89,10 +117,17 @@ impl Retrier {
 
     /// Ends the outage. An operation of many requests calls it when it makes progress.
     pub fn record_success(&self) {
+        self.replace_outage(None);
+    }
+
+    fn replace_outage(&self, now: Option<Outage>) {
         let mut outage = self.outage.lock();
-        if outage.take().is_some() {
-            tracing::info!("backup store error resolved");
-            (self.publish)(None);
+        if *outage != now {
+            if now.is_none() {
+                tracing::info!("backup store error resolved");
+            }
+            outage.clone_from(&now);
+            (self.publish)(now);
         }
     }
 
@@ -123,21 +158,21 @@ impl Retrier {
         F: Future<Output = Result<T, OperationError>>,
     {
         let mut pause = FIRST_PAUSE;
-        loop {
+        let mut failures = Failures { retrier: self, number: None };
+        let result = loop {
             match operation().await {
-                Ok(value) => {
-                    self.record_success();
-                    return Ok(value);
-                }
-                Err(OperationError::ConditionFailed) => {
-                    self.record_success();
-                    return Err(ConditionFailed);
-                }
-                Err(OperationError::Store(error)) => self.record_error(&error),
+                Ok(value) => break Ok(value),
+                Err(OperationError::ConditionFailed) => break Err(ConditionFailed),
+                Err(OperationError::Store(error)) => failures.add(error),
             }
             tokio::time::sleep(self.random.jitter(pause)).await;
             pause = (pause * 2).min(LAST_PAUSE);
-        }
+        };
+        drop(failures);
+        // This success must not hide another operation that keeps failing.
+        let oldest = self.failing.lock().values().next().cloned();
+        self.replace_outage(oldest);
+        result
     }
 
     /// Retries an operation without a condition until it succeeds.

@@ -109,6 +109,13 @@ pub enum OperationError {
     Store(#[from] StoreError),
 }
 
+impl OperationError {
+    /// Whether the store failed with an error of this kind.
+    pub fn is(&self, kind: StoreErrorKind) -> bool {
+        matches!(self, Self::Store(error) if error.kind == kind)
+    }
+}
+
 /// An error of the store, as statuses show it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]

@@ -3,6 +3,8 @@
 //! Some stores ignore the condition "create if absent" without an error, and some honour it only
 //! if writes do not overlap. So two writers race for a few names.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use futures::future::{join, join_all};
 
@@ -13,6 +15,10 @@ use crate::store::OperationError::{self, ConditionFailed};
 use crate::store::StoreErrorKind;
 
 const RACES: u64 = 4;
+
+/// GCS allows one write a second for each name, and may tell the loser of a race so.
+const THROTTLED_PAUSE: Duration = Duration::from_millis(1100);
+const THROTTLED_REPEATS: u32 = 3;
 
 /// Runs the probe with a number that no other probe has.
 ///
@@ -29,6 +35,20 @@ pub async fn probe(prefix: &Prefix, number: u64) -> Result<(), OperationError> {
     result
 }
 
+/// Repeats a throttled write, as only a failed condition shows that the store honours it.
+async fn create(prefix: &Prefix, name: Name, value: &'static str) -> Result<(), OperationError> {
+    let put = || prefix.put(name, Bytes::from(value), IfExists::Fail);
+    for _ in 0..THROTTLED_REPEATS {
+        match put().await {
+            Err(error) if error.is(StoreErrorKind::Throttled) => {
+                tokio::time::sleep(THROTTLED_PAUSE).await;
+            }
+            result => return result,
+        }
+    }
+    put().await
+}
+
 async fn check(prefix: &Prefix, number: u64, names: &[Name]) -> Result<(), OperationError> {
     let refuse = |fault: &str| {
         let message = format!(
@@ -37,9 +57,9 @@ async fn check(prefix: &Prefix, number: u64, names: &[Name]) -> Result<(), Opera
         );
         Err(StoreErrorKind::Unsafe.error(message).into())
     };
-    let create = |name, value: &'static str| prefix.put(name, Bytes::from(value), IfExists::Fail);
-    let races =
-        Vec::from_iter(names.iter().map(|name| join(create(*name, "a"), create(*name, "b"))));
+    let races = Vec::from_iter(
+        names.iter().map(|name| join(create(prefix, *name, "a"), create(prefix, *name, "b"))),
+    );
     for race in join_all(races).await {
         match race {
             (Ok(()), Err(ConditionFailed)) | (Err(ConditionFailed), Ok(())) => {}
@@ -52,10 +72,6 @@ async fn check(prefix: &Prefix, number: u64, names: &[Name]) -> Result<(), Opera
                 let message = format!("{prefix} refused both writers of a new object");
                 return Err(StoreErrorKind::Server.error(message).into());
             }
-            // GCS allows one write a second for each name, and may tell the loser so.
-            (Ok(()), Err(OperationError::Store(error)))
-            | (Err(OperationError::Store(error)), Ok(()))
-                if error.kind == StoreErrorKind::Throttled => {}
             (Err(OperationError::Store(error)), _) | (_, Err(OperationError::Store(error))) => {
                 return Err(error.into());
             }

@@ -61,7 +61,16 @@ pub async fn create(prefix: &Prefix) -> Result<(), OperationError> {
     }
     tracing::info!(location = %prefix, "creating the marker for backups");
     clear(prefix, &|_| ()).await?;
-    prefix.put(Name::Marker, NOTE, IfExists::Replace).await
+    ensure(prefix, Name::Marker, NOTE).await
+}
+
+/// Creates an object unless it exists. The policy of a bucket may deny all other writes.
+async fn ensure(prefix: &Prefix, name: Name, value: Bytes) -> Result<(), OperationError> {
+    match prefix.put(name, value, IfExists::Fail).await {
+        // A store also answers so while another write of the name is under way, which may fail.
+        Err(OperationError::ConditionFailed) if prefix.get(name).await?.is_some() => Ok(()),
+        result => result,
+    }
 }
 
 /// Puts a lost marker back, for the writer that knows revision `known` and may have added the next.
@@ -73,7 +82,7 @@ pub async fn restore_marker(prefix: &Prefix, known: i64) -> Result<(), Operation
         && [newest, before].contains(&known)
     {
         tracing::warn!(location = %prefix, "the marker of the backup is gone; creating it again");
-        prefix.put(Name::Marker, NOTE, IfExists::Replace).await?;
+        ensure(prefix, Name::Marker, NOTE).await?;
     }
     Ok(())
 }
@@ -85,9 +94,9 @@ pub async fn destroy(
     deleted: &(dyn Fn(u64) + Sync),
 ) -> Result<(), OperationError> {
     // Without the right to delete, the tombstone would only hide a backup that is whole.
-    prefix.put(Name::Probe(number, 0), NOTE, IfExists::Replace).await?;
+    ensure(prefix, Name::Probe(number, 0), NOTE).await?;
     prefix.delete(prefix.names(PROBE, None, PAGE).await?).await?;
-    prefix.put(Name::Tombstone, NOTE, IfExists::Replace).await?;
+    ensure(prefix, Name::Tombstone, NOTE).await?;
     clear(prefix, deleted).await
 }
 

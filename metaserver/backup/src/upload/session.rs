@@ -8,7 +8,7 @@ use crate::meta::{BackupHistory, Findings, HISTORY, Meta, SAFEGUARDS};
 use crate::owner::{Ownership, OwnershipError};
 use crate::retry::Retrier;
 use crate::status::UploadStatus;
-use crate::store::{Expect, Key, Row, Store};
+use crate::store::{Expect, Key, OperationError, Row, Store};
 use crate::traits::Source;
 
 use super::UploadConfig;
@@ -75,11 +75,24 @@ impl<R, S: Store> Session<'_, R, S> {
 
     /// Writes a row that no other writer writes, and that is the same in every attempt.
     ///
-    /// So it does no harm if a write takes effect twice or late.
+    /// So it does no harm if a write takes effect twice or late. It creates the row, because a
+    /// locked bucket refuses to replace even one whose answer was lost.
     pub async fn put_own_row(&self, key: Key, row: Row) {
-        let bytes = row.value.len();
-        self.retrier.retry(|| self.store.put(key, row.clone(), Expect::Anything)).await;
-        self.count_row(bytes);
+        let put = || async {
+            match self.store.put(key, row.clone(), Expect::Absent).await {
+                Err(OperationError::ConditionFailed) => {}
+                result => return result,
+            }
+            match self.store.get(key).await? {
+                Some(found) if found == row => Ok(()),
+                // It is damaged, or left over from a backup that was deleted.
+                Some(_) => self.store.put(key, row.clone(), Expect::Anything).await,
+                // An earlier attempt is still under way.
+                None => Err(OperationError::ConditionFailed),
+            }
+        };
+        self.retrier.retry(put).await;
+        self.count_row(row.value.len());
     }
 
     /// Counts a written row in the status.
