@@ -29,6 +29,14 @@ impl AnyStore {
         }
     }
 
+    /// The id of the cluster whose backup an interrupted [`Self::destroy`] has left, if known.
+    pub fn partly_deleted(&self) -> Reply<'_, Option<String>> {
+        match self {
+            Self::Table(_) => Box::pin(async { Ok(None) }),
+            Self::Objects(objects) => Box::pin(objects.partly_deleted()),
+        }
+    }
+
     /// Completes a [`Self::destroy`] that was interrupted. Returns whether there was one.
     pub fn finish_deletion<'a>(&'a self, deleted: &'a (dyn Fn(u64) + Sync)) -> Reply<'a, bool> {
         match self {

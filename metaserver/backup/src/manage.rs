@@ -7,7 +7,7 @@ use crate::meta::{Activity, Meta};
 use crate::owner::{Claim, Ownership, OwnershipError, read_meta};
 use crate::retry::Retrier;
 use crate::rights::Rights;
-use crate::store::{Expect, Key, Store};
+use crate::store::{Expect, Key, Store, StoreErrorKind};
 use crate::upload::collect_garbage;
 
 /// Why a backup was not deleted or reinstated.
@@ -56,9 +56,18 @@ pub async fn delete_replaced<S: Store>(
         meta.revision += 1;
         meta.drop_replaced(id);
         let (row, expect) = (meta.encode(), Expect::Tag(before.tag()));
+        let put = || async {
+            match store.put(Key::META, row.clone(), expect).await {
+                Err(error) if error.is(StoreErrorKind::Quota) => {
+                    collect_garbage(store, retrier, &meta, 0, |_| ()).await;
+                    store.put(Key::META, row.clone(), expect).await
+                }
+                result => result,
+            }
+        };
         // If the condition fails, the owner has written a heartbeat, or an earlier attempt of this
         // write took effect.
-        if retrier.retry_conditional(|| store.put(Key::META, row.clone(), expect)).await.is_ok() {
+        if retrier.retry_conditional(put).await.is_ok() {
             collect_garbage(store, retrier, &meta, 0, |_| ()).await;
             return Ok(());
         }

@@ -68,6 +68,14 @@ impl ObjectBackup {
         table::destroy(&self.prefix, self.random.nonce() as u64, deleted).await
     }
 
+    /// The id of the cluster whose backup an interrupted [`Self::destroy`] has left, if known.
+    ///
+    /// # Errors
+    /// If the store cannot be read.
+    pub async fn partly_deleted(&self) -> Result<Option<String>, OperationError> {
+        table::partly_deleted(&self.prefix).await
+    }
+
     /// Completes a [`Self::destroy`] that was interrupted. Returns whether there was one.
     ///
     /// # Errors

@@ -9,10 +9,14 @@ use bytes::Bytes;
 use super::interface::IfExists;
 use super::names::{BASE, DIRECTORIES, META, Name, PROBE};
 use super::prefix::{PAGE, Prefix};
-use crate::store::{MAX_DELETES, OperationError, StoreErrorKind};
+use crate::meta::Meta;
+use crate::store::{MAX_DELETES, OperationError, Row, StoreErrorKind};
 
 /// For people who look into the bucket. No program reads it.
 const NOTE: Bytes = Bytes::from_static(b"This prefix belongs to a backup of metafs.\n");
+
+/// The text of a tombstone, before the id.
+const DELETING: &str = "metafs is deleting the backup of cluster ";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
@@ -93,11 +97,66 @@ pub async fn destroy(
     number: u64,
     deleted: &(dyn Fn(u64) + Sync),
 ) -> Result<(), OperationError> {
+    let id = cluster_in_metadata(prefix).await?;
+    let text = id.map_or(NOTE, |id| format!("{DELETING}{id}\n").into());
+    loop {
+        match write_tombstone(prefix, number, text.clone()).await {
+            Ok(()) => return clear(prefix, deleted).await,
+            Err(error) if error.is(StoreErrorKind::Quota) => match make_room(prefix).await? {
+                0 => return Ok(()),
+                count => deleted(count as u64),
+            },
+            Err(error) => return Err(error),
+        }
+    }
+}
+
+async fn write_tombstone(prefix: &Prefix, number: u64, text: Bytes) -> Result<(), OperationError> {
     // Without the right to delete, the tombstone would only hide a backup that is whole.
     ensure(prefix, Name::Probe(number, 0), NOTE).await?;
     prefix.delete(prefix.names(PROBE, None, PAGE).await?).await?;
-    ensure(prefix, Name::Tombstone, NOTE).await?;
-    clear(prefix, deleted).await
+    ensure(prefix, Name::Tombstone, text).await
+}
+
+/// Deletes some objects from a store that is too full for a tombstone. Returns their number.
+///
+/// The base backups go first, so the rest never looks whole. The newest revision and the marker go
+/// last, so the deletion can be repeated.
+async fn make_room(prefix: &Prefix) -> Result<usize, OperationError> {
+    for directory in [PROBE].into_iter().chain(DIRECTORIES) {
+        let mut names = prefix.names(directory, None, MAX_DELETES).await?;
+        if directory == META {
+            names.drain(..names.len().saturating_sub(1).min(2));
+        }
+        if let count @ 1.. = names.len() {
+            return prefix.delete(names).await.map(|()| count);
+        }
+    }
+    Ok(0)
+}
+
+/// The id of the cluster that the backup is of, if one of the newest revisions tells it.
+async fn cluster_in_metadata(prefix: &Prefix) -> Result<Option<String>, OperationError> {
+    for name in prefix.names(META, Some(Name::Marker), 2).await? {
+        if let Name::Revision(tag) = name
+            && let Some(value) = prefix.get(name).await?
+            && let Ok(meta) = Meta::decode(&Row { tag, value })
+        {
+            let cluster = meta.backup().map_or(&meta.owner.cluster, |(_, chain)| &chain.cluster);
+            return Ok(Some(cluster.id.clone()));
+        }
+    }
+    Ok(None)
+}
+
+/// The id of the cluster whose backup is partly deleted; `None`: there is none, or it is unknown.
+pub async fn partly_deleted(prefix: &Prefix) -> Result<Option<String>, OperationError> {
+    let Some(text) = prefix.get(Name::Tombstone).await? else { return Ok(None) };
+    match String::from_utf8_lossy(&text).strip_prefix(DELETING) {
+        Some(id) => Ok(Some(id.trim_end().to_owned())),
+        // The tombstones of version 0.2.0 name no cluster.
+        None => cluster_in_metadata(prefix).await,
+    }
 }
 
 /// Completes a deletion that was interrupted. Returns whether there was one.

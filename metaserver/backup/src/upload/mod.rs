@@ -11,6 +11,7 @@
 
 mod base_backup;
 mod former_cluster;
+mod full_store;
 mod garbage;
 mod heartbeat;
 mod journal;
@@ -275,6 +276,7 @@ pub async fn run_upload<R: Source, S: Store>(
         biased;
         () = cancel.cancelled() => UploadOutcome::Cancelled,
         end = upload => end,
+        never = Box::pin(full_store::run(&*store, &config, &status)) => match never {},
     }
 }
 

@@ -75,7 +75,8 @@ async fn wait_until_due<R: Source, S: Store>(session: &Session<'_, R, S>, min_pa
     }
     let is_ready = |meta: &Meta| {
         let own = meta.base.as_ref().filter(|base| base.chain == session.chain);
-        own.is_some_and(|base| !session.distrusts(base.id))
+        // A full store may have lost the rows of what has expired.
+        own.is_some_and(|base| !session.distrusts(base.id)) && !meta.has_expired(config.retention)
     };
     session.wait_for_meta(is_ready).await;
 }

@@ -23,6 +23,14 @@ pub struct BackupSelector {
 
 /// Runs `metactl backup delete`.
 pub async fn delete(store: &AnyStore, selector: &BackupSelector) -> anyhow::Result<String> {
+    let id = &selector.cluster_id;
+    let left = retry(store, async |retrier, _| retrier.retry(|| store.partly_deleted()).await);
+    if let Some(other) = left.await?.filter(|other| other != id) {
+        bail!(
+            "this prefix has no backup of cluster {id}, but a partly deleted one of cluster \
+             {other}: pass that id to complete the deletion"
+        );
+    }
     let was_interrupted = retry(store, async |retrier, progress| {
         let deleted = count_deleted(retrier, progress);
         retrier.retry(|| store.finish_deletion(&deleted)).await
@@ -30,7 +38,7 @@ pub async fn delete(store: &AnyStore, selector: &BackupSelector) -> anyhow::Resu
     if was_interrupted.await? {
         return Ok(format!("completed the interrupted deletion of {store}\n"));
     }
-    let (id, contents) = (&selector.cluster_id, read_outline(store).await?);
+    let contents = read_outline(store).await?;
     match deletion(&contents, id)? {
         Deletion::ReplacedBackup => {
             retry(store, async |retrier, _| delete_replaced(store, retrier, id).await).await??;
