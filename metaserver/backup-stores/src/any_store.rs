@@ -63,6 +63,13 @@ impl Store for AnyStore {
         }
     }
 
+    fn revision(&self, tag: i64) -> Reply<'_, Option<Row>> {
+        match self {
+            Self::Table(table) => Box::pin(table.revision(tag)),
+            Self::Objects(objects) => Box::pin(objects.revision(tag)),
+        }
+    }
+
     fn put(&self, key: Key, row: Row, expect: Expect) -> Reply<'_, ()> {
         match self {
             Self::Table(table) => Box::pin(table.put(key, row, expect)),

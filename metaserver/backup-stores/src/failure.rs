@@ -122,7 +122,10 @@ fn meaning(status: u16, code: &str, creates: bool) -> Meaning {
         _ if status == 507 || code.contains("Quota") => Quota,
         (429, _) | (_, "SlowDown" | "ServerBusy") => Throttled,
         // Another key would not help.
-        (_, "RequestTimeTooSkewed") => Rejected,
+        (
+            _,
+            "RequestTimeTooSkewed" | "InvalidObjectState" | "BlobArchived" | "BlobBeingRehydrated",
+        ) => Rejected,
         (403, _) => NoPermission,
         (408 | 409 | 500.., _) | (_, "RequestTimeout") => Server,
         _ => Rejected,
@@ -146,6 +149,8 @@ mod tests {
             (400, "ExpiredToken", BadCredentials),
             (400, "NotImplemented", Unsafe),
             (503, "SlowDown", Throttled),
+            (403, "InvalidObjectState", Rejected),
+            (409, "BlobArchived", Rejected),
             (502, "", Server),
         ] {
             assert_eq!(meaning(status, code, true), Meaning::Error(kind), "{status} {code}");

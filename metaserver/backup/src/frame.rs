@@ -28,6 +28,9 @@ pub const TAG_SEAL: i64 = 2;
 /// Length of format, hash and header length.
 const PREFIX: usize = 1 + 16 + 4;
 
+/// A higher first byte is damage, not a format of the future.
+const MAX_MARK: u32 = 127;
+
 /// A row that is missing, damaged, or not the one that its key names.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}{key} {what}", Self::MESSAGE_PREFIX)]
@@ -47,6 +50,11 @@ impl DamagedRow {
 
     pub fn new(key: Key, what: impl Into<String>) -> Self {
         Self { key, what: what.into() }
+    }
+
+    /// Whether the row is intact, but of a format that this program does not know.
+    pub fn is_newer(&self) -> bool {
+        self.what.contains(Self::OTHER_FORMAT)
     }
 }
 
@@ -167,21 +175,28 @@ pub fn encode<H: Form>(tag: i64, header: &H, payload: &[u8]) -> Row {
 /// # Errors
 /// If the row is damaged, or of a format that this program does not know.
 pub fn decode<H: Form>(key: Key, row: &Row) -> Result<(H, Bytes), DamagedRow> {
-    let (header, payload) = split(key, row)?;
-    let header = metafs_format::decode(&header)
-        .map_err(|_| DamagedRow::new(key, "has an unreadable header"))?;
-    Ok((header, payload))
+    let (found, header, payload) = split(key, row)?;
+    let header = metafs_format::decode::<H>(&header).ok();
+    // The hash does not cover the first byte. A newer version gives a header that this program
+    // can read the same mark, so one other bit there is damage.
+    let wrong_bits = header.as_ref().map(|header| (mark(header) ^ found).count_ones());
+    let is_newer = (Format::NEWEST.0 + 1..=MAX_MARK).contains(&found.into());
+    let what = match header {
+        Some(header) if wrong_bits == Some(0) => return Ok((header, payload)),
+        _ if is_newer && wrong_bits != Some(1) => {
+            format!("has format {found}{}{}", DamagedRow::OTHER_FORMAT, Format::NEWEST)
+        }
+        Some(_) => "has a damaged first byte".into(),
+        None => "has an unreadable header".into(),
+    };
+    Err(DamagedRow::new(key, what))
 }
 
-/// Verifies a row's value and returns the bytes of header and payload.
-fn split(key: Key, row: &Row) -> Result<(Bytes, Bytes), DamagedRow> {
+/// Verifies a row's value and returns its mark, and the bytes of header and payload.
+fn split(key: Key, row: &Row) -> Result<(u8, Bytes, Bytes), DamagedRow> {
     let damage = |what: &str| DamagedRow::new(key, what);
     let value = &row.value;
     let format = *value.first().ok_or_else(|| damage("is empty"))?;
-    if Format::of_mark(format.into()).is_none() {
-        let (knows, newest) = (DamagedRow::OTHER_FORMAT, Format::NEWEST);
-        return Err(damage(&format!("has format {format}{knows}{newest}")));
-    }
     let hash = value.get(1..17).and_then(|h| h.try_into().ok()).map(u128::from_le_bytes);
     let rest = value.get(17..).unwrap_or_default();
     if hash != Some(xxh3_128(rest)) {
@@ -190,7 +205,7 @@ fn split(key: Key, row: &Row) -> Result<(Bytes, Bytes), DamagedRow> {
     let length = value.get(17..PREFIX).and_then(|l| l.try_into().ok()).map(u32::from_le_bytes);
     let end = length.and_then(|l| PREFIX.checked_add(l as usize)).filter(|e| *e <= value.len());
     let end = end.ok_or_else(|| damage("is truncated"))?;
-    Ok((value.slice(PREFIX..end), value.slice(end..)))
+    Ok((format, value.slice(PREFIX..end), value.slice(end..)))
 }
 
 /// Reads a row of a base backup.
@@ -263,6 +278,12 @@ mod tests {
         assert!(read_segment(key, &Row { tag: 1, value: Bytes::new() }).is_err());
     }
 
+    #[test]
+    fn zeros_are_no_newer_format() {
+        let zeros = Row { tag: 1, value: vec![0; 100].into() };
+        assert!(!read_segment(Key::base(1, 2), &zeros).unwrap_err().is_newer());
+    }
+
     proptest! {
         #[test]
         fn every_flipped_bit_is_detected(at: prop::sample::Index, bit in 0u8..8) {
@@ -272,7 +293,7 @@ mod tests {
             let at = at.index(bytes.len());
             bytes[at] ^= 1 << bit;
             let row = Row { tag: 1, value: bytes.into() };
-            prop_assert!(read_segment(key, &row).is_err());
+            prop_assert!(read_segment(key, &row).is_err_and(|damage| !damage.is_newer()));
         }
 
         #[test]

@@ -14,10 +14,12 @@
 //!
 //! Inside, `upload` and `restore` do the work. `owner` makes sure that a backup has one writer at a
 //! time, `meta` defines the row that names it, and `frame` and `pack` the format of all rows.
-//! `timeline` finds the state at a time, and [`objects`] stores rows as objects.
+//! `timeline` finds the state at a time, `damage` the ways around a damaged row, and [`objects`]
+//! stores rows as objects.
 
 mod client;
 mod credentials;
+mod damage;
 mod doubtful_times;
 mod frame;
 mod inspect;
@@ -40,6 +42,7 @@ pub mod verify;
 
 pub use client::tablestore_client;
 pub use credentials::read_credential;
+pub use damage::last_good::{explain as explain_damage, last_good_ms};
 pub use frame::{DamagedRow, Position, Totals};
 pub use inspect::{Backup, Contents, inspect, outline};
 pub use manage::{ManageError, delete_replaced, reinstate};

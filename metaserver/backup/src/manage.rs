@@ -104,5 +104,7 @@ pub async fn reinstate<S: Store>(
             meta.reinstate(id);
         })
         .await?;
+    // If one of the two revisions is damaged, the other has the same backup.
+    ownership.update(|_| ()).await?;
     Ok(())
 }

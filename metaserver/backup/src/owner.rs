@@ -8,11 +8,13 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use crate::damage::metadata;
 use crate::frame::{DamagedRow, Seal, TAG_SEAL, encode};
 use crate::meta::{Activity, Cluster, Meta, Owner};
 use crate::retry::{ConditionFailed, Retrier};
 use crate::rights::Rights;
 use crate::store::{Expect, Key, Store, StoreError, StoreErrorKind};
+use crate::timeline::last_committed;
 
 /// Rows listed in one request.
 const PAGE: usize = 500;
@@ -76,17 +78,16 @@ pub enum Availability {
 pub enum OwnershipError {
     /// Another writer has the epoch.
     Fenced(Owner),
-    /// The row is missing or damaged.
+    /// The row is missing, damaged, or older than this owner wrote it.
     Damaged(DamagedRow),
 }
 
 /// Reads the metadata row.
 ///
 /// # Errors
-/// If it is damaged.
+/// If it is damaged, and no earlier revision can stand in for it.
 pub async fn read_meta<S: Store>(store: &S, retrier: &Retrier) -> Result<Option<Meta>, DamagedRow> {
-    let row = retrier.retry(|| store.get(Key::META)).await;
-    row.as_ref().map(Meta::decode).transpose()
+    Ok(metadata::read(store, retrier).await?.0)
 }
 
 /// Waits until the cluster may take over, or must not.
@@ -129,7 +130,7 @@ pub async fn wait_until_free<S: Store>(
 /// The error for a table whose metadata row cannot be read: it is damaged, newer than this
 /// program, or used for something else.
 pub fn foreign_table(damage: &DamagedRow) -> StoreError {
-    let is_newer = damage.what.contains(DamagedRow::OTHER_FORMAT);
+    let is_newer = damage.is_newer();
     let kind = if is_newer { StoreErrorKind::NewerFormat } else { StoreErrorKind::ForeignTable };
     StoreError { kind, message: damage.to_string() }
 }
@@ -156,7 +157,9 @@ impl<'a, S: Store> Ownership<'a, S> {
         before: Option<&Meta>,
         nonce: u128,
     ) -> Result<Option<Self>, DamagedRow> {
-        let meta = Meta::with_new_owner(before, &claim.cluster, nonce, claim.activity);
+        let mut meta = Meta::with_new_owner(before, &claim.cluster, nonce, claim.activity);
+        // A store that was set back has forgotten epochs, but may still get rows of them.
+        meta.owner.epoch = meta.owner.epoch.max(claim.rights.held_epoch + 1);
         let expect = before.map_or(Expect::Absent, |before| Expect::Tag(before.tag()));
         let row = meta.encode();
         if retrier.retry_conditional(|| store.put(Key::META, row.clone(), expect)).await.is_err() {
@@ -214,6 +217,12 @@ impl<'a, S: Store> Ownership<'a, S> {
                         .map_err(OwnershipError::Damaged)?;
                     let missing = || DamagedRow::new(Key::META, "is missing");
                     let now = now.ok_or_else(|| OwnershipError::Damaged(missing()))?;
+                    if now.revision < meta.revision && now.owner.cluster.id == meta.owner.cluster.id
+                    {
+                        let what =
+                            format!("fell from revision {} to {}", meta.revision, now.revision);
+                        return Err(OwnershipError::Damaged(DamagedRow::new(Key::META, what)));
+                    }
                     if now.owner.nonce != self.nonce || now.owner.epoch != self.epoch {
                         return Err(OwnershipError::Fenced(now.owner));
                     }
@@ -236,7 +245,12 @@ impl<'a, S: Store> Ownership<'a, S> {
     pub async fn seal(&self) -> Result<Meta, OwnershipError> {
         let meta = self.meta().await;
         let Some(run) = meta.open_run() else { return Ok(meta) };
-        let last = self.seal_run(run.epoch, run.committed).await;
+        // An upload writes again what follows a lost batch. A restore must not end there silently.
+        let committed = match meta.owner.activity {
+            Activity::Restoring => last_committed(self.store, self.retrier, run).await,
+            Activity::Uploading | Activity::Released => run.committed,
+        };
+        let last = self.seal_run(run.epoch, committed).await;
         self.update(|meta| meta.close_run(run.epoch, last)).await
     }
 

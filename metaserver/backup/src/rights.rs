@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::meta::{Cluster, Meta, Target};
+use crate::meta::{Cluster, Meta, Period, Target};
 
 /// The backup that a cluster was restored from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,8 +43,9 @@ impl Rights {
         let given_up = self.replace_backup_of.as_deref() == Some(chain.cluster.id.as_str());
         // Not if the other cluster has continued its backup since the restore.
         let restored = self.restored_from.is_some_and(|source| {
+            let stood_in = |old: &Period| old.base.id == source.base && old.chain.id == chain.id;
             let read = |epoch: u64| epoch <= source.epoch;
-            source.base == base.id
+            (source.base == base.id || meta.history.periods.iter().any(stood_in))
                 && chain.runs.iter().all(|run| read(run.epoch) || run.last == Some(0))
         });
         // Only once. All that came after the target stays in the history.

@@ -114,6 +114,11 @@ impl OperationError {
     pub fn is(&self, kind: StoreErrorKind) -> bool {
         matches!(self, Self::Store(error) if error.kind == kind)
     }
+
+    /// Whether the store has understood the request and refuses it, as for an archived object.
+    pub fn is_refused(&self) -> bool {
+        self.is(StoreErrorKind::NoPermission) || self.is(StoreErrorKind::Rejected)
+    }
 }
 
 /// An error of the store, as statuses show it.
@@ -182,6 +187,17 @@ pub trait Store: Send + Sync + 'static {
     /// # Errors
     /// Never [`OperationError::ConditionFailed`].
     fn get(&self, key: Key) -> impl Future<Output = Result<Option<Row>, OperationError>> + Send;
+
+    /// Reads an earlier revision of the metadata row; `None`: the store does not keep it.
+    ///
+    /// # Errors
+    /// Never [`OperationError::ConditionFailed`].
+    fn revision(
+        &self,
+        _tag: i64,
+    ) -> impl Future<Output = Result<Option<Row>, OperationError>> + Send {
+        std::future::ready(Ok(None))
+    }
 
     /// Writes a row if `expect` holds.
     ///

@@ -3,6 +3,7 @@
 //! The primary key is (area, epoch, number, part). The attribute `tag` is an integer, and `value`
 //! is binary.
 
+use metafs_format::Format;
 use metafs_tablestore::error::{ErrorCode, Retry, ServiceError};
 use metafs_tablestore::filter::{Comparator, Filter};
 use metafs_tablestore::model::{self, PrimaryKey, RowExistence, Value};
@@ -12,6 +13,7 @@ use metafs_tablestore::{
 };
 
 use crate::link::Link;
+use crate::meta::Meta;
 use crate::store::{Area, Expect, Key, OperationError, Row, Store, StoreError, StoreErrorKind};
 
 const COLUMNS: [(&str, PrimaryKeyType); 4] = [
@@ -114,6 +116,32 @@ fn read_tag(row: &model::Row) -> i64 {
     row.get(TAG).and_then(Value::as_integer).unwrap_or_default()
 }
 
+/// The column with a second copy of the metadata row, of which a table keeps no earlier revision.
+const SPARE: &str = "spare";
+
+fn to_columns(key: Key, row: Row) -> model::Row {
+    let has_spare = key == Key::META && Meta::decode(&row).is_ok_and(|m| m.format >= Format::V5);
+    let value = Value::binary(row.value);
+    let stored = model::Row::new(primary_key(key)).with(TAG, row.tag).with(VALUE, value.clone());
+    if has_spare { stored.with(SPARE, value) } else { stored }
+}
+
+/// A missing value, or one of another type, is found when the row is decoded.
+fn from_columns(key: Key, stored: &model::Row) -> Row {
+    let [row, spare] = [VALUE, SPARE].map(|column| Row {
+        tag: read_tag(stored),
+        value: stored.get(column).and_then(Value::as_binary).cloned().unwrap_or_default(),
+    });
+    if key == Key::META
+        && Meta::decode(&row).is_err_and(|damage| !damage.is_newer())
+        && Meta::decode(&spare).is_ok()
+    {
+        tracing::warn!("the metadata of the backup is damaged; using its second copy");
+        return spare;
+    }
+    row
+}
+
 /// Classifies an error of the service. It uses some codes for several causes.
 fn service_kind(error: &ServiceError) -> StoreErrorKind {
     use ErrorCode::{AuthFailed, ObjectNotExist, ParameterInvalid};
@@ -192,17 +220,11 @@ impl Store for TablestoreStore {
             client.get_row(table.as_str(), &primary_key(key), &ReadOptions::default()).await
         };
         let got = self.reads.transfer(key.area, request).await?;
-        // A missing value, or one of another type, is found when the row is decoded.
-        Ok(got.row.map(|row| Row {
-            tag: read_tag(&row),
-            value: row.get(VALUE).and_then(Value::as_binary).cloned().unwrap_or_default(),
-        }))
+        Ok(got.row.map(|stored| from_columns(key, &stored)))
     }
 
     async fn put(&self, key: Key, row: Row, expect: Expect) -> Result<(), OperationError> {
-        let row = model::Row::new(primary_key(key))
-            .with(TAG, row.tag)
-            .with(VALUE, Value::binary(row.value));
+        let row = to_columns(key, row);
         let write = RowWrite::put(self.table.as_str(), row);
         let write =
             match expect {
@@ -260,6 +282,16 @@ mod tests {
             ServiceError { code, raw_code, message: message.into(), status: 400, request_id };
         let operation = Operation::GetRow;
         kind(&Error { operation, attempts: 1, earlier_unknown: false, kind: error.into() })
+    }
+
+    #[test]
+    fn damaged_metadata_is_read_from_its_second_copy() {
+        let meta = Meta::with_new_owner(None, &Default::default(), 1, crate::Activity::Uploading);
+        assert!(to_columns(Key::META, meta.encode()).get(SPARE).is_none());
+        let row = Meta { format: Format::V5, ..meta }.encode();
+        let spare = to_columns(Key::META, row.clone()).get(SPARE).unwrap().clone();
+        let damaged = to_columns(Key::META, Row { value: row.value.slice(1..), ..row });
+        assert_eq!(from_columns(Key::META, &damaged.with(SPARE, spare)), row);
     }
 
     #[test]

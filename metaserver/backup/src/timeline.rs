@@ -3,10 +3,13 @@
 //! The owner may delete rows meanwhile. So a [`DamagedRow`] is damage only if a metadata row that
 //! is read afterwards still [needs](Meta::needs) it.
 
+use std::collections::BTreeSet;
+
 use metafs_types::RestoreWindow;
 
-use crate::frame::{Commit, DamagedRow, Position, TAG_SEAL, read_commit};
-use crate::meta::{BaseBackup, Chain, Meta};
+use crate::frame::{Commit, DamagedRow, Position, TAG_SEAL};
+use crate::meta::{BaseBackup, Chain, Meta, Run};
+use crate::restore::read;
 use crate::retry::Retrier;
 use crate::store::{Key, Store};
 
@@ -15,6 +18,9 @@ const PAGE: usize = 500;
 
 /// Maximum number of listings of an open run. Its owner may add batches faster than they return.
 const MAX_PAGES: usize = 20;
+
+/// No owner has more commit rows in flight. So a batch shows that those further back exist.
+pub const MAX_COMMITS_IN_FLIGHT: usize = 6;
 
 /// A state that can be restored.
 #[derive(Clone, Debug)]
@@ -89,8 +95,11 @@ pub async fn at<S: Store>(
     let chain = close(store, retrier, base, chain).await;
     let is_later = |batch: &Commit| batch.time_ms > time_ms;
     let (last, next) = bisect(store, retrier, base, &chain, &is_later).await;
-    // A damaged next batch may be from before the time, too.
-    next?;
+    // A damaged next batch may be from before the time, unless that is the first time of a state.
+    let is_start = time_ms == from_ms || meta.history.periods.iter().any(|p| p.from_ms == time_ms);
+    if !last.as_ref().is_some_and(|last| is_start || last.time_ms == time_ms) {
+        next?;
+    }
     let last = last.ok_or_else(no_state)?;
     Ok(RestorePoint { base: base.clone(), chain: chain.ending_at(last.position), last })
 }
@@ -114,7 +123,7 @@ pub async fn base_from_ms<S: Store>(
 /// Finds the last batch for which `is_later` does not hold, and the first for which it does.
 ///
 /// A damaged batch counts as a later one.
-async fn bisect<S: Store>(
+pub async fn bisect<S: Store>(
     store: &S,
     retrier: &Retrier,
     base: &BaseBackup,
@@ -139,20 +148,33 @@ async fn bisect<S: Store>(
 async fn close<S: Store>(store: &S, retrier: &Retrier, base: &BaseBackup, chain: &Chain) -> Chain {
     let mut chain = chain.clone();
     if let Some(run) = chain.runs.last_mut().filter(|run| run.last.is_none()) {
-        for _ in 0..MAX_PAGES {
-            let next = run.committed + 1;
-            let (from, to) = (Key::journal(run.epoch, next), Key::journal(run.epoch + 1, 0));
-            let page = retrier.retry(|| store.list(from, to, PAGE)).await;
-            let rows = page.iter().zip(next..);
-            let found =
-                rows.take_while(|((key, tag), n)| key.number == *n && *tag != TAG_SEAL).count();
-            run.committed += found as u64;
-            if found == 0 || found < page.len() {
-                break;
-            }
-        }
+        run.committed = last_committed(store, retrier, *run).await;
     }
     chain.closed_from(base.start)
+}
+
+/// The last batch of an open run before its first gap or seal. A lost batch is not such a gap.
+pub async fn last_committed<S: Store>(store: &S, retrier: &Retrier, run: Run) -> u64 {
+    let (mut last, mut next, mut beyond) = (run.committed, run.committed + 1, BTreeSet::new());
+    for _ in 0..MAX_PAGES {
+        let (from, to) = (Key::journal(run.epoch, next), Key::journal(run.epoch + 1, 0));
+        let page = retrier.retry(|| store.list(from, to, PAGE)).await;
+        if page.is_empty() {
+            break;
+        }
+        for (Key { number, .. }, tag) in page {
+            if tag == TAG_SEAL {
+                return last;
+            }
+            beyond.insert(number);
+            last = last.max(number.saturating_sub(MAX_COMMITS_IN_FLIGHT as u64));
+            while beyond.remove(&(last + 1)) {
+                last += 1;
+            }
+            next = number + 1;
+        }
+    }
+    last
 }
 
 async fn commit<S: Store>(
@@ -160,9 +182,7 @@ async fn commit<S: Store>(
     retrier: &Retrier,
     at: Position,
 ) -> Result<Commit, DamagedRow> {
-    let key = Key::journal(at.epoch, at.batch);
-    let row = retrier.retry(|| store.get(key)).await;
-    Ok(read_commit(key, &row.ok_or_else(|| DamagedRow::new(key, "is missing"))?)?.0)
+    Ok(read::commit(store, retrier, at).await?.0)
 }
 
 fn backup(meta: &Meta) -> Result<(&BaseBackup, &Chain), DamagedRow> {

@@ -28,6 +28,21 @@ pub struct FoundDamage {
 }
 
 impl Findings {
+    /// Records damage that the owner has met outside a verification. Repairs that are due stay due.
+    pub fn add(&mut self, found_ms: i64, message: String, base: Option<u128>, chain: Option<u64>) {
+        tracing::error!(damage = message, "the backup is damaged");
+        let known = self.damage.take();
+        let base = base.or(known.as_ref().and_then(|known| known.base));
+        let chain = chain.or(known.and_then(|known| known.chain));
+        self.damage = Some(FoundDamage { found_ms, message, base, chain, is_repeated: false });
+    }
+
+    /// Takes the stored findings over. Damage that could not be stored yet stays.
+    pub fn adopt(&mut self, stored: &Self) {
+        self.last_success_ms = stored.last_success_ms.or(self.last_success_ms);
+        self.damage = self.damage.take().or_else(|| stored.damage.clone());
+    }
+
     pub fn is_damaged_base(&self, id: u128) -> bool {
         self.damage.as_ref().is_some_and(|damage| damage.base == Some(id))
     }

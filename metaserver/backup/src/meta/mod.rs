@@ -20,7 +20,7 @@ use crate::store::{Area, Key, Row};
 
 pub use chain::{BaseBackup, Chain, Cluster, Run, Span};
 pub use findings::{Findings, FoundDamage};
-pub use history::{BackupHistory, HISTORY, Target, millis};
+pub use history::{BackupHistory, HISTORY, Period, Target, millis};
 pub use safeguards::{DEFAULT_REPLACED_RETENTION, SAFEGUARDS, Safeguards};
 
 /// What an owner uses the backup for.

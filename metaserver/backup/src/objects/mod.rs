@@ -167,6 +167,10 @@ impl Store for ObjectBackup {
         }
     }
 
+    async fn revision(&self, tag: i64) -> Result<Option<Row>, OperationError> {
+        revisions::read_earlier(&self.prefix, tag, self.kept_revisions).await
+    }
+
     async fn put(&self, key: Key, row: Row, expect: Expect) -> Result<(), OperationError> {
         let Err(error) = self.write(key, row, expect).await else { return Ok(()) };
         self.stop_writes_after(&error);
@@ -201,6 +205,8 @@ impl Store for ObjectBackup {
             };
             match value {
                 Ok(value) => rows.push((key, value.map_or(TAG_DATA, |v| row_of(key, v).tag))),
+                // Seals stay for ever, so a lifecycle rule archives them.
+                Err(error) if error.is_refused() => rows.push((key, TAG_SEAL)),
                 // The caller continues here, and need not read all seals again.
                 Err(_) if !rows.is_empty() => break,
                 Err(error) => return Err(error),

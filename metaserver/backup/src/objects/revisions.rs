@@ -3,6 +3,8 @@
 //! "Replace revision r" becomes "create r + 1 if absent". Old revisions are deleted, so a late
 //! writer can create one of them again. Readers and writers list once more to rule that out.
 
+use bytes::Bytes;
+
 use super::interface::IfExists;
 use super::names::{META, Name};
 use super::prefix::Prefix;
@@ -14,13 +16,35 @@ pub const KEPT: i64 = 20;
 
 pub async fn read(prefix: &Prefix, kept: i64) -> Result<Option<Row>, OperationError> {
     let Some(tag) = newest_revision(prefix).await? else { return Ok(None) };
-    let value = prefix.get(Name::Revision(tag)).await?;
-    let is_kept =
-        newest_revision(prefix).await?.is_some_and(|now| (0..kept).contains(&(now - tag)));
+    let value = match prefix.get(Name::Revision(tag)).await {
+        // If the store refuses only this object, it counts as a damaged one.
+        Err(error)
+            if error.is_refused() && prefix.get(Name::Revision(tag - 1)).await?.is_some() =>
+        {
+            Some(Bytes::new())
+        }
+        value => value?,
+    };
+    let is_kept = is_kept(prefix, tag, kept).await?;
     let value = value.filter(|_| is_kept).ok_or_else(|| {
         StoreErrorKind::Server.error(format!("the metadata of {prefix} changed while it was read"))
     })?;
     Ok(Some(Row { tag, value }))
+}
+
+/// Reads a revision that is not the newest; `None`: it is gone, or may have been created again.
+pub async fn read_earlier(
+    prefix: &Prefix,
+    tag: i64,
+    kept: i64,
+) -> Result<Option<Row>, OperationError> {
+    let value = prefix.get(Name::Revision(tag)).await?;
+    let is_kept = is_kept(prefix, tag, kept).await?;
+    Ok(value.filter(|_| is_kept).map(|value| Row { tag, value }))
+}
+
+async fn is_kept(prefix: &Prefix, tag: i64, kept: i64) -> Result<bool, OperationError> {
+    Ok(newest_revision(prefix).await?.is_some_and(|now| (0..kept).contains(&(now - tag))))
 }
 
 /// Writes the next revision. If another follows at once, it reports a failed condition although it

@@ -85,7 +85,8 @@ mod tests {
             let row = Row { value: value.into(), ..row };
             FailureKind::of(&decode::<u64>(Key::journal(1, 2), &row).unwrap_err().to_string())
         };
-        assert_eq!(kind(0, 9), FailureKind::NewerFormat);
+        assert_eq!(kind(0, 10), FailureKind::NewerFormat);
+        assert_eq!(kind(0, 0), FailureKind::Damaged);
         assert_eq!(kind(21, 9), FailureKind::Damaged);
     }
 }

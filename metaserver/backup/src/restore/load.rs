@@ -5,12 +5,14 @@ use metafs_types::RecoveryState;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use crate::damage::bases;
 use crate::frame::{DamagedRow, Position, Totals};
 use crate::meta::Chain;
+use crate::owner::read_meta;
 use crate::pack::Change;
 use crate::retry::Retrier;
 use crate::status::RestoreStatus;
-use crate::store::{Key, Store};
+use crate::store::{Area, Key, Store};
 use crate::timeline::RestorePoint;
 use crate::traits::{Chunk, Cursor, Plan, RestoreProgress, Sink};
 
@@ -59,7 +61,42 @@ impl<K: Sink> Loader<'_, K> {
 }
 
 /// Loads a state and verifies it. `before` is the progress of earlier attempts.
+///
+/// If the base backup is damaged, it loads the same state from an earlier one.
 pub async fn run<K: Sink, S: Store>(
+    sink: &K,
+    store: &S,
+    config: &RestoreConfig,
+    status: &watch::Sender<RestoreStatus>,
+    retrier: &Retrier,
+    (point, plan): (RestorePoint, Plan),
+    mut before: Option<RestoreProgress>,
+) -> Result<(), AttemptEnd> {
+    let meta = read_meta(store, retrier).await?;
+    let mut points = meta.map(|meta| bases::earlier(&meta, &point)).unwrap_or_default();
+    let own_id = point.base.id;
+    points.insert(0, point);
+    // What an earlier attempt has begun comes first.
+    points.sort_by_key(|point| before.as_ref().is_none_or(|b| b.plan.base_id != point.base.id));
+    let mut end = AttemptEnd::Retry;
+    for point in points {
+        let Plan { base_id, rows, changes, .. } = Plan::of(&point, plan.epoch);
+        let chosen = (point, Plan { base_id, rows, changes, ..plan.clone() });
+        match load(sink, store, config, status, retrier, chosen, before.take()).await {
+            Err(AttemptEnd::Damaged(damage)) if base_id != own_id => {
+                tracing::warn!(%damage, "an earlier base backup cannot be used");
+            }
+            Err(AttemptEnd::Damaged(damage)) if matches!(damage.key.area, Area::Base(_)) => {
+                tracing::warn!(%damage, "the base backup is damaged; looking for an earlier one");
+                end = damage.into();
+            }
+            ended => return ended,
+        }
+    }
+    Err(end)
+}
+
+async fn load<K: Sink, S: Store>(
     sink: &K,
     store: &S,
     config: &RestoreConfig,
@@ -114,14 +151,15 @@ async fn replay<K: Sink, S: Store>(
     loader: &mut Loader<'_, K>,
 ) -> Result<(), AttemptEnd> {
     let mut at = from;
-    let mut reached = read::commit(store, retrier, from).await?.0.to;
+    // The changes of this batch are loaded already, so its damage only costs a check.
+    let mut reached = read::commit(store, retrier, from).await.ok().map(|(batch, _)| batch.to);
     let mut skip = parts;
     let mut pending: Vec<Change> = Vec::new();
     let mut bytes = 0;
     let mut commits = std::pin::pin!(read::commits(store, retrier, chain, from, config.in_flight));
     while let Some(commit) = loader.wait(commits.next()).await? {
         let (commit, changes) = commit?;
-        if commit.from != reached {
+        if let Some(reached) = reached.filter(|reached| *reached != commit.from) {
             let key = Key::journal(commit.position.epoch, commit.position.batch);
             let what =
                 format!("starts at {}, but the previous batch ends at {reached}", commit.from);
@@ -140,7 +178,7 @@ async fn replay<K: Sink, S: Store>(
         }
         skip = 0;
         at = commit.position;
-        reached = commit.to;
+        reached = Some(commit.to);
         bytes += read::size(&changes);
         pending.extend(changes);
         if bytes >= config.chunk_size {

@@ -20,6 +20,7 @@ use metafs_types::RecoveryState;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use crate::damage::{last_good, unreadable};
 use crate::frame::DamagedRow;
 use crate::inspect::table_exists;
 use crate::meta::{Activity, Cluster, Meta, Owner};
@@ -274,14 +275,15 @@ async fn load_latest<K: Sink, S: Store>(
         ended = work => ended,
         error = send_heartbeats(&ownership, config.heartbeat) => Err(error.into()),
     };
-    let result = match ended {
-        Ok(()) => Ok(()),
-        Err(AttemptEnd::Damaged(damage)) => Err(failed(damage)),
+    let damage = match ended {
+        Ok(()) => None,
+        Err(AttemptEnd::Damaged(damage)) => Some(damage),
         Err(end) => return Err(end),
     };
     // Only the owner can change the backup. So if this write succeeds, it was not changed.
     ownership.update(|meta| meta.owner.heartbeat += 1).await?;
-    result
+    let Some(damage) = damage else { return Ok(()) };
+    Err(stop_at(store, retrier, &damage).await)
 }
 
 /// Loads the state at the target time, or the latest one, without a write to the store.
@@ -310,7 +312,21 @@ async fn load_copy<K: Sink, S: Store>(
         ended => return ended,
     };
     let now = read_meta(store, retrier).await.map_err(failed)?;
-    Err(if now.is_some_and(|now| now.needs(damage.key)) { failed(damage) } else { damage.into() })
+    Err(if now.is_some_and(|now| now.needs(damage.key)) {
+        stop_at(store, retrier, &damage).await
+    } else {
+        damage.into()
+    })
+}
+
+/// Fails for damage that there is no way around, or waits if the row may become readable.
+async fn stop_at<S: Store>(store: &S, retrier: &Retrier, damage: &DamagedRow) -> AttemptEnd {
+    let reason = Box::pin(last_good::explain(store, retrier, damage)).await;
+    if !unreadable::is_unreadable(damage) {
+        return AttemptEnd::Failed(reason);
+    }
+    unreadable::wait_for(store, retrier, damage.key, &reason).await;
+    AttemptEnd::Retry
 }
 
 /// Checks that there is a complete backup for a cluster of this format version.

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use futures::stream::{BoxStream, FuturesOrdered};
 use futures::{Stream, StreamExt, stream};
 
+use crate::damage::unreadable::read_row;
 use crate::frame::{Commit, DamagedRow, Position, read_commit, read_part, read_segment};
 use crate::meta::{BaseBackup, Chain};
 use crate::pack::Change;
@@ -23,12 +24,6 @@ fn next_window(window: usize, bytes: usize, least: usize) -> usize {
     (window + 1).min(SMALL_BYTES / bytes.max(1)).min(MAX_IN_FLIGHT).max(least)
 }
 
-/// Reads a row that must exist.
-async fn row<S: Store>(store: &S, retrier: &Retrier, key: Key) -> Result<Row, DamagedRow> {
-    let row = retrier.retry(|| store.get(key)).await;
-    row.ok_or_else(|| DamagedRow::new(key, "is missing"))
-}
-
 /// Reads rows that must exist, in order: `in_flight` at a time, and more while they are small.
 pub fn rows<'a, S: Store>(
     store: &'a S,
@@ -36,8 +31,8 @@ pub fn rows<'a, S: Store>(
     keys: impl Iterator<Item = Key> + Send + 'a,
     in_flight: usize,
 ) -> BoxStream<'a, Result<(Key, Row), DamagedRow>> {
-    let mut reads =
-        keys.map(move |key| async move { row(store, retrier, key).await.map(|row| (key, row)) });
+    let mut reads = keys
+        .map(move |key| async move { read_row(store, retrier, key).await.map(|row| (key, row)) });
     let (mut running, mut window) = (FuturesOrdered::new(), in_flight);
     Box::pin(stream::poll_fn(move |cx| {
         let room = window.saturating_sub(running.len());
@@ -76,7 +71,7 @@ pub async fn commit<S: Store>(
     at: Position,
 ) -> Result<(Commit, Vec<Change>), DamagedRow> {
     let key = Key::journal(at.epoch, at.batch);
-    read_commit(key, &row(store, retrier, key).await?)
+    read_commit(key, &read_row(store, retrier, key).await?)
 }
 
 /// Reads the commit rows after `after` in order. The chain must be closed.

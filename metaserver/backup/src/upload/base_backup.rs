@@ -71,8 +71,9 @@ async fn write_bases<R: Source, S: Store>(
 ) -> Result<Infallible, SessionEnd> {
     // The number of the next row. Numbers are never reused within an epoch, even if a write failed.
     let mut next = 0;
-    let mut meta = session.ownership.meta().await;
     loop {
+        // A second revision with the same backups, before the status or a deletion relies on them.
+        let meta = session.update(|_| ()).await?;
         let replaces = meta.base.as_ref().is_some_and(|base| base.chain == session.chain);
         let phase = if replaces { UploadPhase::Tailing } else { UploadPhase::Backfill };
         session.status.send_if_modified(|status| status.set_phase(phase, None, None));
@@ -85,13 +86,12 @@ async fn write_bases<R: Source, S: Store>(
                 due = wait_until_due(session, &meta) => due?,
                 () = session.wait_for_meta(|meta| needs_new_base(session, meta)) => {}
                 () = session.wait_for_meta(|meta| meta.has_expired(retention)) => {
-                    meta = session.update(|meta| meta.drop_expired(retention)).await?;
+                    session.update(|meta| meta.drop_expired(retention)).await?;
                     continue;
                 }
             }
         }
         write_base(session, meta, &mut next, replaces).await?;
-        meta = session.ownership.meta().await;
         session.status.send_modify(|status| status.backfill = None);
     }
 }

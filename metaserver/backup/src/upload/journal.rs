@@ -20,6 +20,7 @@ use crate::meta::Owner;
 use crate::owner::OwnershipError;
 use crate::pack::BlobInfo;
 use crate::store::{Expect, Key, Row, Store};
+use crate::timeline::MAX_COMMITS_IN_FLIGHT;
 use crate::traits::{ReplicaError, Source};
 
 use super::SessionEnd;
@@ -231,6 +232,7 @@ async fn commit<R: Source, S: Store>(
     mut receiver: mpsc::Receiver<BuiltBatch>,
 ) -> Result<Infallible, SessionEnd> {
     let mut writes = FuturesOrdered::new();
+    let in_flight = session.config.in_flight.min(MAX_COMMITS_IN_FLIGHT);
     let mut pending: VecDeque<BuiltBatch> = VecDeque::new();
     loop {
         tokio::select! {
@@ -242,7 +244,7 @@ async fn commit<R: Source, S: Store>(
                 session.journal_end.send_replace(built.journal_end);
                 publish(session, &built);
             }
-            Some(mut built) = receiver.recv(), if writes.len() < session.config.in_flight => {
+            Some(mut built) = receiver.recv(), if writes.len() < in_flight => {
                 writes.push_back(match built.commit.take() {
                     Some((key, row)) => Either::Left(write_commit(session, key, row)),
                     None => Either::Right(std::future::ready(Ok(()))),

@@ -2,11 +2,12 @@
 //!
 //! No client waits for it. If the store fails, the backup only falls behind.
 //!
-//! A session takes the epoch ([`takeover`]). Then it does four things at the same time:
+//! A session takes the epoch ([`takeover`]). Then it does these things at the same time:
 //!
 //! - [`journal`] writes all changes to the journal.
 //! - [`base_backup`] writes all rows to a base backup, if there is none or the journal is too long.
 //! - [`heartbeat`] writes heartbeats into the metadata row.
+//! - [`lost_batches`] checks that the store still has the batches of each heartbeat.
 //! - [`verification`] reads the backup from time to time, and has it replaced if it is damaged.
 
 mod base_backup;
@@ -15,6 +16,7 @@ mod full_store;
 mod garbage;
 mod heartbeat;
 mod journal;
+mod lost_batches;
 mod session;
 mod snapshot_reader;
 mod takeover;
@@ -29,6 +31,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use crate::frame::DamagedRow;
 use crate::inspect::{Backup, contents};
 use crate::meta::{
     Activity, Cluster, DEFAULT_REPLACED_RETENTION, Findings, Meta, Owner, Target, millis,
@@ -156,6 +159,8 @@ enum SessionEnd {
     RowTooLarge(RowTooLarge),
     /// The table is damaged, or used for something else.
     Foreign(StoreError),
+    /// The store does not have the metadata row that this owner wrote.
+    Lost(DamagedRow),
     /// Another writer changed the metadata row first, the table was deleted, or the journal is
     /// damaged.
     Retry,
@@ -165,7 +170,10 @@ impl From<OwnershipError> for SessionEnd {
     fn from(error: OwnershipError) -> Self {
         match error {
             OwnershipError::Fenced(owner) => Self::Fenced(owner),
-            OwnershipError::Damaged(damage) => Self::Foreign(foreign_table(&damage)),
+            OwnershipError::Damaged(damage) if damage.is_newer() => {
+                Self::Foreign(foreign_table(&damage))
+            }
+            OwnershipError::Damaged(damage) => Self::Lost(damage),
         }
     }
 }
@@ -202,12 +210,18 @@ pub async fn run_upload<R: Source, S: Store>(
             publish.send_modify(|status| status.outage = f)
         });
         status.send_modify(|s| s.verification.interval_ms = config.verify_interval.map(millis));
-        let findings = Mutex::default();
+        let findings = Mutex::<Findings>::default();
         loop {
             let end = tokio::select! {
                 biased;
                 end = run_session(&*source, &*store, &config, &status, &retrier, &findings) => end,
-                () = retrier.table_gone() => SessionEnd::Retry,
+                () = retrier.table_gone() => {
+                    if status.borrow().phase == UploadPhase::Tailing {
+                        let message = loss("the whole backup is gone, with its history");
+                        findings.lock().add((config.now_ms)(), message, None, None);
+                    }
+                    SessionEnd::Retry
+                }
             };
             // The backup is not up to date until the next session.
             let (phase, existing_backup) = match &end {
@@ -254,7 +268,7 @@ pub async fn run_upload<R: Source, S: Store>(
                     tracing::info!("change log truncated; starting a new base backup");
                     Duration::ZERO
                 }
-                SessionEnd::Retry => Duration::from_millis(100),
+                SessionEnd::Retry | SessionEnd::Lost(_) => Duration::from_millis(100),
                 SessionEnd::Replica(error) => {
                     tracing::warn!(%error, "the upload failed; restarting it");
                     Duration::from_secs(1)
@@ -332,10 +346,19 @@ async fn run_session<R: Source, S: Store>(
         ended = heartbeat::run(&session) => ended,
         never = heartbeat::measure_lag(source, status, &session.journal_end) => never,
         never = heartbeat::save_progress(&session) => never,
+        ended = Box::pin(lost_batches::run(&session)) => ended,
         ended = Box::pin(verification::run(&session)) => ended,
     };
     let Err(end) = ended;
+    if let SessionEnd::Lost(damage) = &end {
+        findings.lock().add((config.now_ms)(), loss(damage), None, Some(session.chain));
+    }
     end
+}
+
+/// The message about a store that was set back or emptied.
+fn loss(sign: impl std::fmt::Display) -> String {
+    format!("the store has lost writes that it had confirmed: {sign}")
 }
 
 /// Releases the ownership, so that another cluster can take over without waiting.

@@ -9,13 +9,15 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::frame::{Commit, Position, read_commit};
+use crate::damage::metadata;
+use crate::frame::Commit;
 use crate::meta::{Activity, Findings, HISTORY, Meta};
 use crate::owner::{Availability, Claim, Ownership, foreign_table, wait_until_free};
+use crate::restore::read;
 use crate::retry::Retrier;
 use crate::rights::Rights;
 use crate::status::UploadStatus;
-use crate::store::{Key, Store, StoreError, StoreErrorKind};
+use crate::store::{Store, StoreError, StoreErrorKind};
 use crate::traits::{ChangeLogCoverage, ReplicaError, Source};
 
 use super::former_cluster::{extend_claim, included_backup};
@@ -48,6 +50,7 @@ pub async fn take_over<'a, R: Source, S: Store>(
     let foreign = |damage| SessionEnd::Foreign(foreign_table(&damage));
     let replaces_former =
         extend_claim(store, retrier, config, &mut claim).await.map_err(foreign)?;
+    let (_, damaged_meta) = metadata::read(store, retrier).await.map_err(foreign)?;
     let set_phase = |phase, owner| status.send_if_modified(|s| s.set_phase(phase, owner, None));
     let available = wait_until_free(store, retrier, &claim, |owner| {
         if set_phase(UploadPhase::WaitingForOwner, Some(owner.into())) {
@@ -80,10 +83,13 @@ pub async fn take_over<'a, R: Source, S: Store>(
     }
 
     // Below format 4 the backup has no findings, so those of the last session stay.
-    if !meta.is_backup_of(&config.cluster) {
+    if meta.is_backup_of(&config.cluster) {
+        findings.lock().adopt(&meta.history.findings);
+    } else if meta.base.is_some() {
         *findings.lock() = Findings::default();
-    } else if meta.history.findings != Findings::default() {
-        *findings.lock() = meta.history.findings.clone();
+    }
+    if let Some(damage) = damaged_meta {
+        findings.lock().add((config.now_ms)(), damage.to_string(), None, None);
     }
     let (mut end, mut superseded) = (None, false);
     let complete = meta.base.as_ref().map(|base| base.chain);
@@ -164,16 +170,10 @@ async fn check_chain<R: Source, S: Store>(
     meta: &Meta,
     chain: u64,
 ) -> Result<Continuation, SessionEnd> {
-    let Some(Position { epoch, batch }) = meta.chain(chain).and_then(crate::meta::Chain::end)
-    else {
+    let Some(end) = meta.chain(chain).and_then(crate::meta::Chain::end) else {
         return Ok(Continuation::JournalDamaged);
     };
-    let key = Key::journal(epoch, batch);
-    let Some(row) = retrier.retry(|| store.get(key)).await else {
-        tracing::warn!(%key, "the end of the journal is missing; starting a new base backup");
-        return Ok(Continuation::JournalDamaged);
-    };
-    let commit = match read_commit(key, &row) {
+    let commit = match read::commit(store, retrier, end).await {
         Ok((commit, _)) => commit,
         Err(damage) => {
             tracing::warn!(%damage, "the journal is damaged; starting a new base backup");

@@ -14,7 +14,16 @@ pub struct Damage {
     pub is_current: bool,
     /// Whether the rows of the journal are intact.
     pub in_base: bool,
+    /// The damaged row; `None`: all rows are intact, but they are not the namespace.
+    pub key: Option<Key>,
     pub message: String,
+}
+
+impl Damage {
+    pub(super) fn of_meta(row: &DamagedRow, is_current: bool) -> Self {
+        let message = row.to_string();
+        Self { base_id: None, is_current, in_base: false, key: Some(row.key), message }
+    }
 }
 
 /// Why a backup was not read to its end. Requests that fail are retried, and are not among these.
@@ -42,17 +51,16 @@ fn messages(damage: &[Damage]) -> String {
 impl ReadError {
     /// The error for a metadata row that cannot be used.
     pub(super) fn of_meta(row: &DamagedRow) -> Self {
-        let message = row.to_string();
-        if message.contains(DamagedRow::OTHER_FORMAT) {
-            return Self::NewerFormat(message);
+        if row.is_newer() {
+            return Self::NewerFormat(row.to_string());
         }
-        Self::Damaged(vec![Damage { base_id: None, is_current: true, in_base: false, message }])
+        Self::Damaged(vec![Damage::of_meta(row, true)])
     }
 }
 
 /// Why one base backup with its journal was not read to its end.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Stop {
+pub(crate) enum Stop {
     /// This is damage only if the backup still needs the row.
     #[error(transparent)]
     Row(#[from] DamagedRow),

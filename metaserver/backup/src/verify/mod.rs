@@ -13,22 +13,25 @@ mod sort;
 
 use std::io::{self, Write};
 
+use futures::TryStreamExt as _;
 use metafs_namespace::export::{Header, Writer};
 use metafs_types::{Backup, RestoreWindow, moment};
 
+use crate::damage::{bases, metadata};
 use crate::doubtful_times;
 use crate::frame::{DamagedRow, Totals};
 use crate::inspect::{summary, table_exists};
 use crate::meta::{BaseBackup, Chain, Meta};
 use crate::owner::read_meta;
+use crate::restore::read;
 use crate::retry::{Retrier, now_ms};
 use crate::store::Store;
 use crate::timeline::{self, RestorePoint};
 
-use error::Stop;
 use merge::Export;
-use reader::{Reader, size};
+use reader::{IN_FLIGHT, Reader, size};
 
+pub(crate) use error::Stop;
 pub use error::{Damage, ReadError};
 pub use reader::Reading;
 
@@ -104,6 +107,10 @@ async fn verify_all<S: Store>(reader: &mut Reader<'_, S>) -> Result<Option<Verif
             },
         }
     }
+    if let Ok((_, Some(row))) = metadata::read(store, retrier).await {
+        let what = format!("{}; a restore uses the revision before it", row.what);
+        damage.push(Damage::of_meta(&DamagedRow { what, ..row }, false));
+    }
     let Some((point, rows)) = latest.filter(|_| damage.is_empty()) else {
         return Err(ReadError::Damaged(damage));
     };
@@ -133,6 +140,28 @@ async fn verify_one<S: Store>(
     }
 }
 
+/// Compares one state with its checksum.
+pub(crate) async fn check_state<S: Store>(
+    store: &S,
+    retrier: &Retrier,
+    point: &RestorePoint,
+) -> Result<(), Stop> {
+    let reading = &Reading::new(std::env::temp_dir(), &|_| ());
+    Reader { store, retrier, reading, done: 0, total: 0 }.check(point, None).await.map(drop)
+}
+
+/// Reads the batches of the latest state, and returns the first one that is damaged.
+pub async fn damaged_batch<S: Store>(store: &S, retrier: &Retrier) -> Option<DamagedRow> {
+    let meta = current_meta(store, retrier).await.ok()?;
+    let read_all = async {
+        let RestorePoint { base, chain, .. } = timeline::latest(store, retrier, &meta).await?;
+        let batches = read::commits(store, retrier, &chain, base.start, IN_FLIGHT);
+        batches.try_for_each(|_| std::future::ready(Ok(()))).await
+    };
+    let damage = read_all.await.err()?;
+    current_meta(store, retrier).await.ok()?.needs(damage.key).then_some(damage)
+}
+
 /// Writes the last state that was backed up at or before the time `at` as an export.
 ///
 /// `at` is the text of the user; `None`: the latest state.
@@ -160,6 +189,7 @@ pub async fn export<S: Store>(
             Some(time_ms) => timeline::at(store, retrier, &meta, time_ms).await?,
             None => timeline::latest(store, retrier, &meta).await?,
         };
+        let point = bases::intact(store, retrier, &meta, point).await;
         let Totals { directories, files, bytes: length, .. } = point.last.totals;
         let time_ms = point.last.time_ms;
         let header = Header { settings: None, time_ms, directories, files, length };
@@ -195,10 +225,7 @@ async fn open<S: Store>(store: &S, retrier: &Retrier) -> Result<(Meta, RestoreWi
 }
 
 async fn current_meta<S: Store>(store: &S, retrier: &Retrier) -> Result<Meta, ReadError> {
-    let meta = match read_meta(store, retrier).await {
-        Ok(meta) => meta,
-        Err(_) => read_meta(store, retrier).await.map_err(|row| ReadError::of_meta(&row))?,
-    };
+    let meta = read_meta(store, retrier).await.map_err(|row| ReadError::of_meta(&row))?;
     meta.filter(|meta| meta.base.is_some()).ok_or(ReadError::NoBackup)
 }
 
@@ -210,11 +237,19 @@ async fn judge<S: Store>(
     base_id: Option<u128>,
     is_current: bool,
 ) -> Result<Option<Damage>, ReadError> {
-    let is_damage = match stop {
+    let (is_damage, key) = match stop {
         Stop::Io(error) => return Err(error.into()),
-        Stop::Mismatch(_) => true,
-        Stop::Row(DamagedRow { key, .. }) => current_meta(store, retrier).await?.needs(key),
+        Stop::Mismatch(_) => (true, None),
+        Stop::Row(DamagedRow { key, .. }) => {
+            (current_meta(store, retrier).await?.needs(key), Some(key))
+        }
     };
     let message = if is_current { stop.to_string() } else { format!("in the history, {stop}") };
-    Ok(is_damage.then_some(Damage { base_id, is_current, in_base: stop.is_in_base(), message }))
+    Ok(is_damage.then_some(Damage {
+        base_id,
+        is_current,
+        in_base: stop.is_in_base(),
+        key,
+        message,
+    }))
 }

@@ -15,7 +15,7 @@ use crate::store::{Key, Row, Store};
 use crate::timeline::RestorePoint;
 
 /// Large rows that are fetched at a time.
-const IN_FLIGHT: usize = 4;
+pub(super) const IN_FLIGHT: usize = 4;
 
 /// A backup of fewer bytes is verified in less time than threads would take to pass it on.
 const TINY: u64 = 64 << 10;
@@ -65,18 +65,22 @@ impl<S: Store> Reader<'_, S> {
         let (store, retrier) = (self.store, self.retrier);
         let is_tiny = out.is_none() && size(point) < TINY;
         let sorter = Sorter::new(self.reading.memory, self.reading.scratch.clone());
+        let mut reached = match read::commit(store, retrier, base.start).await {
+            // An export does not need this batch, as the base backup has its changes.
+            Err(_) if out.is_some() => None,
+            start => Some(start?.0.to),
+        };
         let mut journal = Journal::new(sorter, out);
 
-        let mut reached = read::commit(store, retrier, base.start).await?.0.to;
         let batches = chain.batches_after(base.start).into_iter().flat_map(batch_keys);
         let mut commits = read::rows(store, retrier, batches, IN_FLIGHT);
         while let Some((key, row)) = commits.try_next().await? {
             let (Commit { from, to, parts, .. }, _) = decode(key, &row)?;
-            if from != reached {
+            if let Some(reached) = reached.filter(|reached| *reached != from) {
                 let what = format!("starts at {from}, but the previous batch ends at {reached}");
                 return Err(DamagedRow::new(key, what).into());
             }
-            reached = to;
+            reached = Some(to);
             let parts = (0..parts).map(move |part| Key::part(key.epoch, key.number, part));
             let mut parts = read::rows(store, retrier, parts, IN_FLIGHT);
             while let Some((key, row)) = parts.try_next().await? {

@@ -86,7 +86,10 @@ async fn each_missing_or_changed_row_is_named_also_in_the_history() {
             let Err(ReadError::Damaged(damage)) = result else { panic!("{key}: {result:?}") };
             assert!(damage[0].message.contains(&key.to_string()), "{key}: {damage:?}");
             assert_eq!(damage[0].in_base, matches!(key.area, Area::Base(_)));
-            assert_eq!(damage[0].is_current, restore_rows(rows, &store.network.rng).await.is_err());
+            // A restore does without the base backup, and without the batch at its start.
+            let is_start = key.area == Area::Journal && damage.len() > 1;
+            let fails = restore_rows(rows, &store.network.rng).await.is_err();
+            assert_eq!(fails, damage[0].is_current && !damage[0].in_base && !is_start, "{key}");
             in_history += u32::from(!damage[0].is_current);
         }
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
-use metafs_backup::{Activity, Contents, inspect, outline};
+use metafs_backup::{Activity, Contents, explain_damage, inspect, outline};
 use metafs_backup_stores::AnyStore;
 
 use super::retry::retry;
@@ -13,7 +13,11 @@ use crate::progress::Progress;
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(13);
 
 pub async fn find_contents(store: &AnyStore) -> anyhow::Result<Option<Contents>> {
-    Ok(retry(store, async |retrier, _| inspect(store, retrier).await).await??)
+    retry(store, async |retrier, _| match inspect(store, retrier).await {
+        Ok(contents) => Ok(contents),
+        Err(damage) => Err(anyhow::Error::msg(explain_damage(store, retrier, &damage).await)),
+    })
+    .await?
 }
 
 /// The contents without their totals, so that a damaged backup can be deleted or set aside.

@@ -1,13 +1,12 @@
 //! Runs `metactl backup list`.
 
-use metafs_backup::verify::window;
 use metafs_backup::{Backup, Contents};
 use metafs_namespace::settings::Location;
-use metafs_types::moment;
 use serde_json::{Value, json};
 
 use super::contents::{await_heartbeat, find_contents, has_owner, is_alive};
 use super::locate::Located;
+use super::restorable::Restorable;
 use super::retry::retry;
 use crate::backup_status::format_time;
 use crate::output::Output;
@@ -43,13 +42,15 @@ pub async fn run(located: &Located, wide: bool, output: Output) -> anyhow::Resul
                 };
                 let owner_is_alive = after.is_some_and(|after| is_alive(&before, &after));
                 let store = store(prefix);
-                let window = retry(&store, async |retrier, _| window(&store, retrier).await.ok());
-                let window = window.await.ok().flatten();
+                let read =
+                    retry(&store, async |retrier, _| Restorable::read(&store, retrier, wide).await);
+                let restorable = read.await.unwrap_or_default();
                 let mut new_rows = table_rows(prefix, &before, owner_is_alive);
-                new_rows[0].extend(window.map(moment::show_window));
+                new_rows[0].push(restorable.show());
                 rows.extend(new_rows);
                 let mut table = table_json(prefix, &before, owner_is_alive);
-                table["window"] = json!(window);
+                table["window"] = json!(restorable.window);
+                table["damage"] = json!(restorable.damage);
                 tables.push(table);
             }
             Err(error) => {

@@ -8,6 +8,7 @@ mod locate;
 mod manage;
 mod on_leader;
 mod read;
+mod restorable;
 mod retry;
 
 use std::path::PathBuf;

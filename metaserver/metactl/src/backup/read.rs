@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use clap::Args;
 use indicatif::HumanBytes;
-use metafs_backup::verify::{self, ReadError, Reading, Verified};
+use metafs_backup::verify::{self, Damage, ReadError, Reading, Verified};
+use metafs_backup::{Retrier, last_good_ms};
 use metafs_backup_stores::AnyStore;
 use metafs_types::{Backup, moment};
 use serde_json::{Value, json};
@@ -38,7 +39,8 @@ impl Scratch {
 pub async fn verify(store: &AnyStore, scratch: PathBuf, output: Output) -> anyhow::Result<String> {
     let result = retry(store, async |retrier, progress| {
         let progress = |percent| progress.set(format!("verified {percent}% of {store}"));
-        verify::verify(store, retrier, &Reading::new(scratch, &progress)).await
+        let result = verify::verify(store, retrier, &Reading::new(scratch, &progress)).await;
+        with_last_good_time(store, retrier, result).await
     });
     let result = result.await.context("the backup was not verified")?;
     if let Err(ReadError::Damaged(damage)) = &result {
@@ -72,11 +74,26 @@ pub async fn export(
     let result = retry(store, async |retrier, progress| {
         let progress = |percent| progress.set(format!("exported {percent}% of {store}"));
         let reading = Reading::new(scratch, &progress);
-        verify::export(store, retrier, &reading, at.as_deref(), Box::new(out)).await
+        let result = verify::export(store, retrier, &reading, at.as_deref(), Box::new(out)).await;
+        with_last_good_time(store, retrier, result).await
     });
     let exported = result.await?.with_context(|| store.to_string())?;
     let text = destination.finish(&format!("exported {}", describe(&exported.backup)))?;
     text.map_or(Ok(String::new()), |text| output.show(&to_json(store, &exported), text))
+}
+
+async fn with_last_good_time(
+    store: &AnyStore,
+    retrier: &Retrier,
+    mut result: Result<Verified, ReadError>,
+) -> Result<Verified, ReadError> {
+    if let Err(ReadError::Damaged(damage)) = &mut result
+        && let Some(Damage { key: Some(key), in_base: false, message, .. }) = damage.first_mut()
+        && let Some(time_ms) = last_good_ms(store, retrier, *key).await
+    {
+        let _ = write!(message, ". Before it, the last good time is {}", moment::show(time_ms));
+    }
+    result
 }
 
 fn describe(backup: &Backup) -> String {
