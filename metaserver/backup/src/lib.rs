@@ -46,7 +46,7 @@ pub use damage::last_good::{explain as explain_damage, last_good_ms};
 pub use frame::{DamagedRow, Position, Totals};
 pub use inspect::{Backup, Contents, inspect, outline};
 pub use manage::{ManageError, delete_replaced, reinstate};
-pub use meta::{Activity, Cluster, Owner, Target};
+pub use meta::{Activity, Cluster, Gap, Owner, Target};
 pub use owner::foreign_table;
 pub use pack::{Change, MAX_BLOB, RowTooLarge};
 pub use restore::{FailureKind, RestoreConfig, RestoreOutcome, run_restore};
@@ -60,4 +60,4 @@ pub use tablestore::TablestoreStore;
 pub use traits::{
     ChangeLogCoverage, Chunk, Cursor, Plan, ReplicaError, RestoreProgress, Sink, Snapshot, Source,
 };
-pub use upload::{SnapshotError, UploadConfig, UploadOutcome, release, run_upload};
+pub use upload::{SnapshotError, UploadConfig, UploadOutcome, release, run_upload, track_lag};

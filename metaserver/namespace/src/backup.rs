@@ -77,6 +77,9 @@ pub struct UploadProgress {
     pub epoch: u64,
     /// Log index.
     pub index: u64,
+    /// When the oldest entry that the backup lacks was applied, ms; `None`: the backup keeps up.
+    #[serde(skip)]
+    pub behind_since_ms: Option<i64>,
 }
 
 /// Returns the mode in force.

@@ -75,6 +75,9 @@ pub const GIVE_UP_BLOCK: Feature = Feature { format: Format::V5, name: "Giving u
 pub const UNTIMED_MOVES: Feature =
     Feature { format: Format::V5, name: "The time of the root during a move" };
 
+/// [`crate::backup::UploadProgress::behind_since_ms`].
+pub const BACKUP_LAG: Feature = Feature { format: Format::V5, name: "The lag of a backup" };
+
 /// [`crate::settings::BackupSettings`].
 pub const BACKUP_SETTINGS: Feature = Feature { format: Format::V4, name: "backup" };
 

@@ -11,10 +11,10 @@ use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::differences::Differences;
 use crate::features::{
-    ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_SETTINGS, BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH,
-    GIVE_UP_BLOCK, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME,
-    SETTINGS_IN_BACKUP, STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE,
-    UNKNOWN_GROUPS,
+    ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_FLOOR, DIFFERENCES,
+    EMPTY_TRASH, GIVE_UP_BLOCK, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE,
+    RUNNING_TIME, SETTINGS_IN_BACKUP, STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA,
+    UNDELETE, UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -69,7 +69,7 @@ form!(StoredToken);
 form!(StoredTypeQuotas);
 form!(TimeJumps);
 form!(UndeleteSettings);
-form!(UploadProgress);
+form!(UploadProgress { 1 => behind_since_ms since BACKUP_LAG });
 
 /// Evaluates `$then` with the form that an operation carries, or else `$otherwise`.
 ///

@@ -34,6 +34,7 @@ pub async fn last_good_ms<S: Store>(store: &S, retrier: &Retrier, mut damaged: K
     }
     times.extend(time_before(store, retrier, &meta, damaged).await);
     while let Some(time_ms) = times.pop_last() {
+        let time_ms = meta.gap_at(time_ms).map_or(time_ms, |gap| gap.from_ms);
         let point = timeline::at(store, retrier, &meta, time_ms).await;
         let Some(point) = point.ok().filter(|point| precedes(point, damaged)) else { continue };
         match Box::pin(check_state(store, retrier, &point)).await {

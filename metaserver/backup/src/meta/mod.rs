@@ -7,6 +7,7 @@
 
 mod chain;
 mod findings;
+mod gaps;
 mod history;
 mod safeguards;
 
@@ -20,6 +21,8 @@ use crate::store::{Area, Key, Row};
 
 pub use chain::{BaseBackup, Chain, Cluster, Run, Span};
 pub use findings::{Findings, FoundDamage};
+use gaps::GAPS;
+pub use gaps::Gap;
 pub use history::{BackupHistory, HISTORY, Period, Target, millis};
 pub use safeguards::{DEFAULT_REPLACED_RETENTION, SAFEGUARDS, Safeguards};
 
@@ -92,12 +95,15 @@ pub struct Meta {
     pub history: BackupHistory,
     #[serde(skip)]
     pub safeguards: Safeguards,
+    #[serde(skip)]
+    pub gaps: Vec<Gap>,
 }
 
 form!(Meta {
     1 => format since Feature::FORMAT_VERSION,
     2 => history since HISTORY,
     3 => safeguards since SAFEGUARDS,
+    4 => gaps since GAPS,
 } from_format_1 meta_of_format_1);
 
 /// Format 1 lacks `replaced` and `superseded`.
@@ -153,6 +159,7 @@ impl Meta {
                 backfill: None,
                 replaced: Vec::new(),
                 superseded: false,
+                gaps: Vec::new(),
                 format: Format::default(),
                 history: BackupHistory::default(),
                 safeguards: Safeguards::default(),

@@ -61,6 +61,7 @@ pub async fn choose<S: Store>(
         let checked = doubtful_times::check(store, retrier, meta, window, target, config.now_ms);
         resolved = Some(checked.await.map(|()| target.1));
     }
+    let resolved = resolved.map(|time_ms| meta.check_no_gap(time_ms?));
     status.send_modify(|status| {
         status.window = Some(window);
         status.refused_target = resolved.clone().and_then(Result::err);

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::frame::{Segment, TAG_DATA, encode};
-use crate::meta::{Backfill, BaseBackup, HISTORY, Meta, Span};
+use crate::meta::{Backfill, BaseBackup, Gap, HISTORY, Meta, Span, millis};
 use crate::retry::Retrier;
 use crate::status::percent;
 use crate::store::{Key, Store};
@@ -252,11 +252,30 @@ async fn write_base<R: Source, S: Store>(
     let newest = base.newest;
     let ended = |_| ReplicaError("the journal has ended".into());
     session.journal_end.subscribe().wait_for(|d| d.index >= newest).await.map_err(ended)?;
+    let former_ms = end_of_former_chain(session).await;
     let complete = Backfill { base, cursor };
-    session.update(|meta| complete_base(meta, &complete, session.config)).await?;
+    let finish = |meta: &mut Meta| {
+        complete_base(meta, &complete, session.config);
+        if let Some((from_ms, to_ms)) = former_ms.zip(meta.history.base_from_ms)
+            && from_ms.saturating_add_unsigned(millis(session.config.max_gap)) < to_ms
+        {
+            meta.add_gap(Gap { from_ms, to_ms });
+        }
+    };
+    session.update(finish).await?;
     let seconds = started.elapsed().as_secs_f32();
     tracing::info!(rows = complete.base.rows, seconds, "base backup complete");
     Ok(())
+}
+
+/// The last time of this cluster's former chain, if the session writes a new one.
+async fn end_of_former_chain<R, S: Store>(session: &Session<'_, R, S>) -> Option<i64> {
+    let meta = session.ownership.meta().await;
+    let (_, former) = meta.backup().filter(|(_, chain)| {
+        chain.id != session.chain && chain.cluster.id == session.config.cluster.id
+    })?;
+    let last = timeline::last_readable(session.store, session.retrier, &meta).await;
+    Some(last.map_or(former.time_ms, |last| last.time_ms.max(former.time_ms)))
 }
 
 /// Starts a base backup, or a new span in one that an earlier leader started.

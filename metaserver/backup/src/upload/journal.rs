@@ -16,9 +16,10 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use crate::frame::{Commit, Part, Position, TAG_DATA, TAG_SEAL, Totals, encode, read_commit};
-use crate::meta::Owner;
+use crate::meta::{Gap, Owner, millis};
 use crate::owner::OwnershipError;
 use crate::pack::BlobInfo;
+use crate::status::SYNCED_MS;
 use crate::store::{Expect, Key, Row, Store};
 use crate::timeline::MAX_COMMITS_IN_FLIGHT;
 use crate::traits::{ReplicaError, Source};
@@ -81,19 +82,42 @@ async fn build<R: Source, S: Store>(
         let built = builder.first_batch(session, state);
         sender.send(built).await.ok();
     }
+    let mut paused_ms = start.paused_ms;
     loop {
-        let index = builder.last.index;
+        let JournalEnd { index, time_ms, .. } = builder.last;
         if applied.wait_for(|applied| *applied > index).await.is_err() {
             return Err(ReplicaError("the replica has been closed".into()).into());
         }
         let started = Instant::now();
         if let Some(built) = builder.next_batch(session).await? {
             builder.record_format(session).await?;
+            record_gap(session, time_ms, paused_ms.take(), &built).await?;
             // This waits while enough batches are in flight.
             sender.send(built).await.ok();
         }
         tokio::time::sleep_until(started + session.config.batch_interval).await;
     }
+}
+
+/// Records a gap if the changes of a batch have waited for long. The batch before it is of
+/// `before_ms`.
+async fn record_gap<R: Source, S: Store>(
+    session: &Session<'_, R, S>,
+    before_ms: i64,
+    paused_ms: Option<i64>,
+    built: &BuiltBatch,
+) -> Result<(), OwnershipError> {
+    let (to_ms, lag_ms) = (built.journal_end.time_ms, session.status.borrow().lag_ms);
+    let waited_ms = paused_ms.map_or(lag_ms, |paused_ms| to_ms.abs_diff(paused_ms));
+    let first_ms = paused_ms.unwrap_or((session.config.now_ms)().saturating_sub_unsigned(lag_ms));
+    let from_ms = first_ms.max(before_ms);
+    if built.changes > 0
+        && waited_ms > millis(session.config.max_gap)
+        && from_ms.saturating_add_unsigned(SYNCED_MS) < to_ms
+    {
+        session.update(|meta| meta.add_gap(Gap { from_ms, to_ms })).await?;
+    }
+    Ok(())
 }
 
 impl BatchBuilder {

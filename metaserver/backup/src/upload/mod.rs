@@ -16,6 +16,7 @@ mod full_store;
 mod garbage;
 mod heartbeat;
 mod journal;
+mod lag;
 mod lost_batches;
 mod session;
 mod snapshot_reader;
@@ -45,6 +46,7 @@ use crate::store::{Store, StoreError, StoreErrorKind};
 use crate::traits::{Plan, ReplicaError, Source};
 
 pub(crate) use garbage::collect_garbage;
+pub use lag::track_lag;
 pub use snapshot_reader::SnapshotError;
 
 /// [`UploadConfig::max_journal_batches`] in an object store.
@@ -95,6 +97,8 @@ pub struct UploadConfig {
     pub max_journal_batches: u64,
     /// How long the local replica may take to apply everything that its cluster has backed up.
     pub catch_up_timeout: Duration,
+    /// A time in which the backup has lacked changes for longer than this is not restored.
+    pub max_gap: Duration,
     /// Random numbers for nonces and pauses.
     pub random: Random,
 }
@@ -123,6 +127,7 @@ impl UploadConfig {
             max_journal_changes: 2_000_000,
             max_journal_batches: 100_000,
             catch_up_timeout: Duration::from_secs(30),
+            max_gap: Duration::from_secs(10),
             random: Random::default(),
         }
     }
@@ -204,6 +209,7 @@ pub async fn run_upload<R: Source, S: Store>(
     status: watch::Sender<UploadStatus>,
     cancel: CancellationToken,
 ) -> UploadOutcome {
+    let journal_end = lag::saved_end(&*source);
     let upload = async {
         let publish = status.clone();
         let retrier = Retrier::new(config.random.clone(), move |f| {
@@ -212,9 +218,11 @@ pub async fn run_upload<R: Source, S: Store>(
         status.send_modify(|s| s.verification.interval_ms = config.verify_interval.map(millis));
         let findings = Mutex::<Findings>::default();
         loop {
+            let session =
+                run_session(&*source, &*store, &config, &status, &retrier, &findings, &journal_end);
             let end = tokio::select! {
                 biased;
-                end = run_session(&*source, &*store, &config, &status, &retrier, &findings) => end,
+                end = session => end,
                 () = retrier.table_gone() => {
                     if status.borrow().phase == UploadPhase::Tailing {
                         let message = loss("the whole backup is gone, with its history");
@@ -289,6 +297,7 @@ pub async fn run_upload<R: Source, S: Store>(
     tokio::select! {
         biased;
         () = cancel.cancelled() => UploadOutcome::Cancelled,
+        never = lag::run(&*source, &status, &journal_end, config.now_ms) => match never {},
         end = upload => end,
         never = Box::pin(full_store::run(&*store, &config, &status)) => match never {},
     }
@@ -310,22 +319,14 @@ async fn run_session<R: Source, S: Store>(
     status: &watch::Sender<UploadStatus>,
     retrier: &Retrier,
     findings: &Mutex<Findings>,
+    journal_end: &watch::Sender<session::JournalEnd>,
 ) -> SessionEnd {
-    // The takeover lasts as long as an outage. Meanwhile the lag counts from the saved progress.
-    let index = source.upload_progress().index;
-    let saved_end = watch::Sender::new(session::JournalEnd { index, ..Default::default() });
-    let taken = tokio::select! {
-        biased;
-        taken = takeover::take_over(source, store, config, status, retrier, findings) => taken,
-        ended = heartbeat::measure_lag(source, status, &saved_end) => {
-            let Err(end) = ended;
-            Err(end)
-        }
-    };
+    let taken = takeover::take_over(source, store, config, status, retrier, findings).await;
     let (ownership, start) = match taken {
         Ok(taken) => taken,
         Err(end) => return end,
     };
+    journal_end.send_replace(start.journal_end);
     let session = session::Session {
         source,
         store,
@@ -336,7 +337,7 @@ async fn run_session<R: Source, S: Store>(
         suspect_base: Mutex::default(),
         ownership: &ownership,
         chain: start.chain,
-        journal_end: watch::Sender::new(start.journal_end),
+        journal_end,
         meta: watch::Sender::new(ownership.meta().await),
     };
     let ended = tokio::select! {
@@ -344,7 +345,6 @@ async fn run_session<R: Source, S: Store>(
         ended = journal::run(&session, start) => ended,
         ended = base_backup::run(&session) => ended,
         ended = heartbeat::run(&session) => ended,
-        never = heartbeat::measure_lag(source, status, &session.journal_end) => never,
         never = heartbeat::save_progress(&session) => never,
         ended = Box::pin(lost_batches::run(&session)) => ended,
         ended = Box::pin(verification::run(&session)) => ended,

@@ -39,6 +39,8 @@ pub struct SessionStart {
     pub journal_end: JournalEnd,
     /// The totals of the namespace at the end; `None` for a new chain.
     pub totals: Option<Totals>,
+    /// The time at which the backup was switched off, if it was.
+    pub paused_ms: Option<i64>,
 }
 
 /// One session of an upload. It holds one epoch.
@@ -52,7 +54,7 @@ pub struct Session<'a, R, S> {
     /// The chain that the session writes.
     pub chain: u64,
     /// The end of the journal. Only [`super::journal`] changes it.
-    pub journal_end: watch::Sender<JournalEnd>,
+    pub journal_end: &'a watch::Sender<JournalEnd>,
     /// The metadata row after the last [`Self::update`].
     pub meta: watch::Sender<Meta>,
     /// What the verifications have found. Each [`Self::update`] stores it, from format 4 on.

@@ -123,7 +123,8 @@ pub async fn take_over<'a, R: Source, S: Store>(
     let index = end.as_ref().map_or(0, |(_, commit)| commit.to);
     // This shows the next leader that its cluster was the owner. If it cannot be replicated, this
     // server is no longer the leader, or the next session tries it again.
-    let progress = UploadProgress { epoch, index: index.max(saved.index) };
+    let progress =
+        UploadProgress { epoch, index: index.max(saved.index), ..source.upload_progress() };
     source.save_upload_progress(progress).await?;
     status.send_modify(|status| {
         status.epoch = epoch;
@@ -131,8 +132,15 @@ pub async fn take_over<'a, R: Source, S: Store>(
         status.uploaded.index = index;
         status.checkpointed.index = index;
     });
+    let was_paused =
+        before.is_some_and(|b| b.owner.activity == Activity::Released && b.history.is_kept());
     let start = match end {
-        None => SessionStart { chain: epoch, journal_end: JournalEnd::default(), totals: None },
+        None => SessionStart {
+            chain: epoch,
+            journal_end: JournalEnd::default(),
+            totals: None,
+            paused_ms: None,
+        },
         Some((chain, commit)) => SessionStart {
             chain,
             journal_end: JournalEnd {
@@ -144,6 +152,7 @@ pub async fn take_over<'a, R: Source, S: Store>(
                 chain_bytes: commit.chain_bytes,
             },
             totals: Some(commit.totals),
+            paused_ms: meta.chain(chain).filter(|_| was_paused).map(|chain| chain.time_ms),
         },
     };
     Ok((ownership, start))

@@ -21,7 +21,7 @@ use crate::damage::{bases, metadata};
 use crate::doubtful_times;
 use crate::frame::{DamagedRow, Totals};
 use crate::inspect::{summary, table_exists};
-use crate::meta::{BaseBackup, Chain, Meta};
+use crate::meta::{BaseBackup, Chain, Gap, Meta};
 use crate::owner::read_meta;
 use crate::restore::read;
 use crate::retry::{Retrier, now_ms};
@@ -184,6 +184,7 @@ pub async fn export<S: Store>(
         let checked = doubtful_times::check(store, retrier, &meta, window, target, now_ms);
         checked.await.map_err(ReadError::Time)?;
     }
+    let at = at.map(|time_ms| meta.check_no_gap(time_ms)).transpose().map_err(ReadError::Time)?;
     let write = async {
         let point = match at {
             Some(time_ms) => timeline::at(store, retrier, &meta, time_ms).await?,
@@ -213,6 +214,13 @@ pub async fn export<S: Store>(
 /// If there is no backup, or its metadata cannot be read.
 pub async fn window<S: Store>(store: &S, retrier: &Retrier) -> Result<RestoreWindow, ReadError> {
     Ok(open(store, retrier).await?.1)
+}
+
+/// The times in the [`window`] at which nothing was backed up.
+pub async fn gaps<S: Store>(store: &S, retrier: &Retrier, window: RestoreWindow) -> Vec<Gap> {
+    let mut gaps = current_meta(store, retrier).await.map(|meta| meta.gaps).unwrap_or_default();
+    gaps.retain(|gap| gap.to_ms > window.earliest_ms && gap.from_ms < window.latest_ms);
+    gaps
 }
 
 async fn open<S: Store>(store: &S, retrier: &Retrier) -> Result<(Meta, RestoreWindow), ReadError> {

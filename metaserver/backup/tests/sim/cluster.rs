@@ -204,9 +204,12 @@ impl Source for Replica {
     async fn save_upload_progress(&self, saved: UploadProgress) -> Result<(), ReplicaError> {
         let mut history = self.history.lock();
         self.check_leader(&history)?;
-        let UploadProgress { epoch, index } = history.upload_progress;
-        history.upload_progress =
-            UploadProgress { epoch: epoch.max(saved.epoch), index: index.max(saved.index) };
+        let UploadProgress { epoch, index, .. } = history.upload_progress;
+        history.upload_progress = UploadProgress {
+            epoch: epoch.max(saved.epoch),
+            index: index.max(saved.index),
+            ..saved
+        };
         history.truncated_to = history.truncated_to.max(saved.index);
         history.write_nothing();
         self.apply_up_to(history.applied());

@@ -50,6 +50,7 @@ pub async fn run(located: &Located, wide: bool, output: Output) -> anyhow::Resul
                 rows.extend(new_rows);
                 let mut table = table_json(prefix, &before, owner_is_alive);
                 table["window"] = json!(restorable.window);
+                table["gaps"] = json!(restorable.gaps);
                 table["damage"] = json!(restorable.damage);
                 tables.push(table);
             }

@@ -25,7 +25,8 @@ use read::Scratch;
 enum Action {
     /// Lists all backups in the store, including replaced ones that are still kept.
     List {
-        /// Show the times that can be restored for Tablestore too.
+        /// Read the journal, so that the restorable times end before a damaged batch. Show these
+        /// times for Tablestore too.
         #[arg(long)]
         wide: bool,
     },

@@ -12,6 +12,7 @@ use metafs_backup_stores::AnyStore;
 use metafs_types::{Backup, moment};
 use serde_json::{Value, json};
 
+use super::restorable::Restorable;
 use super::retry::retry;
 use crate::cluster_client::ConnectionOptions;
 use crate::export::Destination;
@@ -50,17 +51,21 @@ pub async fn verify(store: &AnyStore, scratch: PathBuf, output: Output) -> anyho
     }
     let verified = result.with_context(|| store.to_string())?;
     let Verified { backup, window, base_backups, bytes, known_damage, .. } = &verified;
+    let gaps = retry(store, async |retrier, _| verify::gaps(store, retrier, *window).await).await?;
+    let restorable = Restorable { window: Some(*window), gaps, damage: None };
     let mut text = format!(
         "The backup at {store} is intact.\nLatest state: {}\nRestorable: {}\nRead: {}, base \
          backups: {base_backups}\n",
         describe(backup),
-        moment::show_window(*window),
+        restorable.show(),
         HumanBytes(*bytes),
     );
     if *known_damage > 0 {
         let _ = writeln!(text, "Older base backups with known damage, not read: {known_damage}");
     }
-    output.show(&to_json(store, &verified), text)
+    let mut value = to_json(store, &verified);
+    value["gaps"] = json!(restorable.gaps);
+    output.show(&value, text)
 }
 
 pub async fn export(

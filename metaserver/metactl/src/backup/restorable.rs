@@ -1,15 +1,16 @@
-//! The times that `metactl backup list` shows as restorable.
+//! The times that `metactl backup list` and `metactl backup verify` show as restorable.
 
 use std::fmt::Write as _;
 
-use metafs_backup::verify::{damaged_batch, window};
-use metafs_backup::{Retrier, last_good_ms};
+use metafs_backup::verify::{damaged_batch, gaps, window};
+use metafs_backup::{Gap, Retrier, last_good_ms};
 use metafs_backup_stores::AnyStore;
 use metafs_types::{RestoreWindow, moment};
 
 #[derive(Debug, Default)]
 pub struct Restorable {
     pub window: Option<RestoreWindow>,
+    pub gaps: Vec<Gap>,
     /// The damage at which the window ends.
     pub damage: Option<String>,
 }
@@ -22,11 +23,18 @@ impl Restorable {
             found.window = good.map(|(window, latest_ms)| RestoreWindow { latest_ms, ..window });
             found.damage = Some(damage.to_string());
         }
+        if let Some(window) = found.window {
+            found.gaps = gaps(store, retrier, window).await;
+        }
         found
     }
 
     pub fn show(&self) -> String {
         let mut text = self.window.map_or_else(|| "-".to_owned(), moment::show_window);
+        for gap in &self.gaps {
+            let [from, to] = [gap.from_ms, gap.to_ms].map(moment::show);
+            let _ = write!(text, ", not between {from} and {to}");
+        }
         if let Some(damage) = &self.damage {
             let _ = write!(text, " (damaged: {damage})");
         }

@@ -395,6 +395,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let progress = UploadProgress {
             epoch: present.epoch.max(progress.epoch),
             index: present.index.max(progress.index),
+            ..progress
         };
         let value = keys::encode(&progress)?;
         self.overlay.set_raw(key, Some(value))?;

@@ -23,7 +23,7 @@ use std::time::Duration;
 use metafs_backup::status::{RestoreStatus, UploadStatus};
 use metafs_backup::{
     Backup, Cluster, Outage, Plan, Random, RestoreConfig, Retrier, StoreError, StoreErrorKind,
-    UploadConfig, UploadOutcome, inspect, release, run_restore, run_upload,
+    UploadConfig, UploadOutcome, inspect, release, run_restore, run_upload, track_lag,
 };
 use metafs_backup_stores::{AnyStore, Stores};
 use metafs_consensus::RaftRole;
@@ -278,11 +278,12 @@ async fn run_task(
                 ..UploadConfig::new(cluster).paced(store.batch_interval())
             };
             let status = live.upload.clone();
-            match run_upload(replica, store, config, status, cancel).await {
+            match run_upload(replica.clone(), store, config, status, cancel.clone()).await {
                 UploadOutcome::Cancelled => tracing::debug!("stopped the upload"),
                 UploadOutcome::Fenced(owner) => {
                     let owner = owner.cluster.name;
                     tracing::warn!(owner, "another cluster has taken over the backup");
+                    cancel.run_until_cancelled(track_lag(&*replica, &live.upload)).await;
                 }
             }
         }
