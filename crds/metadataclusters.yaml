@@ -542,6 +542,11 @@ spec:
                         maxLength: 512
                         pattern: ^https?://[\[A-Za-z0-9][-._:/\[\]A-Za-z0-9]*$
                         type: string
+                      kmsKeyId:
+                        description: 'Id, ARN or alias of the KMS key with which S3 encrypts the backup (SSE-KMS). Set it if the policy of the bucket demands the key in each write. Default: the encryption of the bucket.'
+                        maxLength: 2048
+                        pattern: ^[-._:/A-Za-z0-9]+$
+                        type: string
                       region:
                         description: 'Region of the bucket. Default: us-east-1.'
                         maxLength: 63

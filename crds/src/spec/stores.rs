@@ -48,6 +48,12 @@ pub struct S3Bucket {
     /// Whether requests have the bucket in the host name instead of the path.
     #[serde(default)]
     pub virtual_hosted_style: bool,
+
+    /// Id, ARN or alias of the KMS key with which S3 encrypts the backup (SSE-KMS). Set it if the
+    /// policy of the bucket demands the key in each write. Default: the encryption of the bucket.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 2048), regex(pattern = r"^[-._:/A-Za-z0-9]+$"))]
+    pub kms_key_id: Option<String>,
 }
 
 /// A bucket of Google Cloud Storage.

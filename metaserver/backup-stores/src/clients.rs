@@ -71,6 +71,9 @@ fn s3(at: &S3Location, endpoint: String, secrets: &Secrets, http: impl HttpConne
         .with_endpoint(&endpoint)
         .with_config(object_store::aws::AmazonS3ConfigKey::StsEndpoint, aws_url("sts", at))
         .with_virtual_hosted_style_request(at.virtual_hosted_style);
+    if let Some(key) = &at.kms_key_id {
+        builder = builder.with_sse_kms_encryption(key);
+    }
     // With Object Lock, AWS refuses writes without it. Some other stores refuse those with it.
     if endpoint.contains(".amazonaws.com") {
         builder = builder.with_checksum_algorithm(Checksum::SHA256);
@@ -220,6 +223,15 @@ mod tests {
             issuer,
             "/t/oauth2",
         );
+    }
+
+    #[tokio::test]
+    async fn a_write_names_the_kms_key() {
+        let s3 = S3Location { kms_key_id: Some("alias/k".into()), ..Default::default() };
+        let keys = [("accessKeyId", "i"), ("accessKeySecret", "s")];
+        let request = first_request(Location::S3(s3), &keys).await;
+        assert_request(&request, "https://", r#"encryption": "aws:kms""#);
+        assert_request(&request, "https://", r#"aws-kms-key-id": "alias/k""#);
     }
 
     #[test]

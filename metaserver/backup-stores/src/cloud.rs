@@ -29,12 +29,15 @@ const MAX_PAGES: usize = 100;
 pub struct Cloud {
     location: Location,
     connector: Arc<Mutex<Connector>>,
+    /// For an S3 store without `DeleteObjects`.
+    single_deleter: Arc<Mutex<Connector>>,
 }
 
 /// Builds a new client whenever the credentials or the CA change.
 struct Connector {
     location: Location,
     credentials: Option<PathBuf>,
+    deletes_singly: bool,
     current: Option<(Instant, Secrets, Arc<dyn Client>)>,
 }
 
@@ -46,8 +49,11 @@ impl Connector {
 
     fn refresh(&mut self) -> Result<Arc<dyn Client>, StoreError> {
         let environment = |name: &str| std::env::var(name).ok();
-        let secrets = Secrets::read(&self.location, self.credentials.as_deref(), &environment)
+        let mut secrets = Secrets::read(&self.location, self.credentials.as_deref(), &environment)
             .map_err(|message| StoreErrorKind::NoCredentials.error(message))?;
+        if self.deletes_singly {
+            secrets.options.push(("aws_disable_bulk_delete", "true".into()));
+        }
         let client = match self.current.take() {
             Some((_, before, client)) if before == secrets => client,
             _ => clients::build(
@@ -63,15 +69,22 @@ impl Connector {
 
 impl Cloud {
     pub fn new(location: Location, credentials: Option<PathBuf>) -> Self {
-        let connector = Connector { location: location.clone(), credentials, current: None };
-        Self { location, connector: Arc::new(Mutex::new(connector)) }
+        let [connector, single_deleter] = [false, true].map(|deletes_singly| {
+            let (location, credentials) = (location.clone(), credentials.clone());
+            Arc::new(Mutex::new(Connector { location, credentials, deletes_singly, current: None }))
+        });
+        Self { location, connector, single_deleter }
     }
 
     async fn client(&self) -> Result<Arc<dyn Client>, StoreError> {
-        if let Some(client) = self.connector.try_lock().and_then(|connector| connector.cached()) {
+        Self::client_of(&self.connector).await
+    }
+
+    async fn client_of(connector: &Arc<Mutex<Connector>>) -> Result<Arc<dyn Client>, StoreError> {
+        if let Some(client) = connector.try_lock().and_then(|connector| connector.cached()) {
             return Ok(client);
         }
-        let connector = self.connector.clone();
+        let connector = connector.clone();
         let refreshed = tokio::task::spawn_blocking(move || connector.lock().refresh()).await;
         refreshed.map_err(|error| StoreErrorKind::Server.error(error.to_string()))?
     }
@@ -84,6 +97,21 @@ impl Cloud {
             Meaning::Error(kind) => kind,
         };
         kind.error(format!("cannot {action} {self}: {message}")).into()
+    }
+
+    async fn delete_with(
+        &self,
+        connector: &Arc<Mutex<Connector>>,
+        names: Vec<String>,
+    ) -> Result<(), OperationError> {
+        let paths = futures::stream::iter(names).map(|name| Ok(Path::from(name)));
+        let mut results = Self::client_of(connector).await?.delete_stream(paths.boxed());
+        while let Some(result) = results.next().await {
+            if let Some(error) = result.err().filter(|error| !is_missing(error)) {
+                return Err(self.error("delete from", &error));
+            }
+        }
+        Ok(())
     }
 
     async fn page(
@@ -151,14 +179,16 @@ impl Objects for Cloud {
 
     fn delete(&self, names: Vec<String>) -> Reply<'_, ()> {
         Box::pin(async move {
-            let paths = futures::stream::iter(names).map(|name| Ok(Path::from(name)));
-            let mut results = self.client().await?.delete_stream(paths.boxed());
-            while let Some(result) = results.next().await {
-                if let Some(error) = result.err().filter(|error| !is_missing(error)) {
-                    return Err(self.error("delete from", &error));
+            match self.delete_with(&self.connector, names.clone()).await {
+                // Stores answer an unknown operation with 400, 403, 405 or 501.
+                Err(error)
+                    if matches!(self.location, Location::S3(_))
+                        && (error.is_refused() || error.is(StoreErrorKind::Server)) =>
+                {
+                    self.delete_with(&self.single_deleter, names).await
                 }
+                result => result,
             }
-            Ok(())
         })
     }
 }
@@ -189,5 +219,38 @@ impl fmt::Display for Cloud {
 impl fmt::Debug for Cloud {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Cloud").field("location", &self.location).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use metafs_namespace::settings::S3Location;
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_store_without_delete_objects_gets_single_deletions() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let keys = tempfile::tempdir().unwrap();
+        for name in ["accessKeyId", "accessKeySecret"] {
+            std::fs::write(keys.path().join(name), "x").unwrap();
+        }
+        let endpoint = Some(format!("http://{}", listener.local_addr().unwrap()));
+        let s3 = S3Location { bucket: "b".into(), endpoint, ..Default::default() };
+        let cloud = Cloud::new(Location::S3(s3), Some(keys.path().into()));
+        let serve = async {
+            for (expected, status) in [("POST /b?delete", 501), ("DELETE /b/o ", 200)] {
+                let (mut socket, _) = listener.accept().await.unwrap();
+                let mut request = vec![0; expected.len()];
+                socket.read_exact(&mut request).await.unwrap();
+                assert_eq!(String::from_utf8_lossy(&request), expected);
+                let headers = "content-length: 0\r\nconnection: close";
+                let answer = format!("HTTP/1.1 {status} X\r\n{headers}\r\n\r\n");
+                socket.write_all(answer.as_bytes()).await.unwrap();
+                socket.read_to_end(&mut request).await.ok();
+            }
+        };
+        tokio::join!(serve, async { cloud.delete(vec!["o".into()]).await.unwrap() });
     }
 }

@@ -78,6 +78,9 @@ pub const UNTIMED_MOVES: Feature =
 /// [`crate::backup::UploadProgress::behind_since_ms`].
 pub const BACKUP_LAG: Feature = Feature { format: Format::V5, name: "The lag of a backup" };
 
+/// [`crate::settings::S3Location::kms_key_id`].
+pub const KMS_KEY: Feature = Feature { format: Format::V5, name: "backup.s3.kmsKeyId" };
+
 /// [`crate::settings::BackupSettings`].
 pub const BACKUP_SETTINGS: Feature = Feature { format: Format::V4, name: "backup" };
 

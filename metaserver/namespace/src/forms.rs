@@ -12,14 +12,16 @@ use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::differences::Differences;
 use crate::features::{
     ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_FLOOR, DIFFERENCES,
-    EMPTY_TRASH, GIVE_UP_BLOCK, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE,
-    RUNNING_TIME, SETTINGS_IN_BACKUP, STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA,
-    UNDELETE, UNKNOWN_GROUPS,
+    EMPTY_TRASH, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE,
+    ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP, STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS,
+    TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
 use crate::reply::{FileStatus, Reply};
-use crate::settings::{BackupSettings, DatanodeSettings, ProxyUser, Settings, UndeleteSettings};
+use crate::settings::{
+    BackupSettings, DatanodeSettings, ProxyUser, S3Location, Settings, UndeleteSettings,
+};
 use crate::state::{Lease, State};
 use crate::storage_type::StoredTypeQuotas;
 use crate::time_jumps::TimeJumps;
@@ -51,7 +53,7 @@ form!(Inode {
 form!(FileStatus { 1 => storage_policy since STORAGE_POLICY });
 form!(Command { 1 => op });
 form!(AclEntry);
-form!(BackupSettings);
+form!(BackupSettings { 1 => s3 });
 form!(BlockOwner);
 form!(BlockPool);
 form!(DatanodeSettings);
@@ -65,6 +67,7 @@ form!(Keys);
 form!(Lease);
 form!(ProxyUser);
 form!(RestoreState);
+form!(S3Location { 1 => kms_key_id since KMS_KEY });
 form!(StoredToken);
 form!(StoredTypeQuotas);
 form!(TimeJumps);

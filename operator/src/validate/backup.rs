@@ -82,10 +82,19 @@ impl ValidatedBackup {
             tablestore: tablestore.map(|TablestoreInstance { instance, endpoint, region }| {
                 TablestoreLocation { endpoint: url(endpoint), instance, region }
             }),
-            s3: s3.map(|S3Bucket { bucket, region, endpoint, virtual_hosted_style }| {
-                let endpoint = endpoint.map(url);
-                S3Location { bucket, region, endpoint, virtual_hosted_style, identity }
-            }),
+            s3: s3.map(
+                |S3Bucket { bucket, region, endpoint, virtual_hosted_style, kms_key_id }| {
+                    let endpoint = endpoint.map(url);
+                    S3Location {
+                        bucket,
+                        region,
+                        endpoint,
+                        virtual_hosted_style,
+                        identity,
+                        kms_key_id,
+                    }
+                },
+            ),
             gcs: gcs.map(|GcsBucket { bucket, endpoint }| GcsLocation {
                 bucket,
                 endpoint: endpoint.map(url),

@@ -38,6 +38,9 @@ pub struct StoreOptions {
     /// Put the S3 bucket into the host name, not into the path.
     #[arg(long, global = true)]
     virtual_hosted_style: bool,
+    /// The KMS key for writes to the S3 bucket, if its policy demands SSE-KMS.
+    #[arg(long, global = true, value_name = "KEY")]
+    kms_key_id: Option<String>,
     /// Directory with the files accessKeyId and accessKeySecret (S3, Tablestore), serviceAccountKey
     /// (GCS) or accountKey (Azure), and ca.crt for a private CA. The default is that of the server.
     #[arg(long, global = true, value_name = "DIR")]
@@ -127,6 +130,7 @@ impl StoreOptions {
             }
             Location::S3(s3) => {
                 s3.region = self.region.clone().or(s3.region.take());
+                s3.kms_key_id = self.kms_key_id.clone().or(s3.kms_key_id.take());
                 s3.virtual_hosted_style |= self.virtual_hosted_style;
                 (&mut s3.endpoint, &mut s3.identity)
             }

@@ -1,5 +1,6 @@
 //! Where a backup is. Credentials are no settings: each server reads them from files.
 
+use metafs_format::tail::in_text_only;
 use serde::{Deserialize, Serialize};
 
 /// Limit of a prefix: table names have up to 255 bytes, and the backup adds less than 32.
@@ -40,6 +41,9 @@ pub struct S3Location {
     pub virtual_hosted_style: bool,
     #[serde(default)]
     pub identity: Identity,
+    /// The key of KMS that each write names (SSE-KMS); `None`: the default of the bucket.
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
+    pub kms_key_id: Option<String>,
 }
 
 /// A bucket of Google Cloud Storage.
@@ -102,9 +106,10 @@ impl Location {
                 }
                 Ok(())
             }
-            Self::S3(S3Location { bucket, region, endpoint, .. }) => {
+            Self::S3(S3Location { bucket, region, endpoint, kms_key_id, .. }) => {
                 check_name("s3.bucket", bucket)?;
                 region.iter().try_for_each(|region| check_name("s3.region", region))?;
+                kms_key_id.as_deref().map(check_kms_key).transpose()?;
                 check_url("s3.endpoint", endpoint.as_deref())
             }
             Self::Gcs(GcsLocation { bucket, endpoint, .. }) => {
@@ -172,6 +177,14 @@ fn check_name(field: &str, name: &str) -> Result<(), String> {
         return Ok(());
     }
     Err(format!("{field} is {name:?}: it must be a name of letters, digits, '_', '-' or '.'"))
+}
+
+fn check_kms_key(key: &str) -> Result<(), String> {
+    let is_valid = |c: char| c.is_ascii_alphanumeric() || "_-.:/".contains(c);
+    if (1..=2048).contains(&key.len()) && key.chars().all(is_valid) {
+        return Ok(());
+    }
+    Err(format!("s3.kmsKeyId is {key:?}: it must be the id, the ARN or the alias of a key"))
 }
 
 fn check_url(field: &str, url: Option<&str>) -> Result<(), String> {
