@@ -14,6 +14,8 @@ mod objects;
 mod scenarios;
 #[allow(dead_code, reason = "some of it is only for a store with faults of its own")]
 mod sim;
+#[path = "sim/store_faults/mod.rs"]
+mod store_faults;
 #[path = "sim/verification.rs"]
 mod verification;
 #[path = "sim/wishes.rs"]

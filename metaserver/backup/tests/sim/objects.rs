@@ -9,6 +9,7 @@ use bytes::Bytes;
 use metafs_backup::objects::{Entry, IfExists, Name, ObjectBackup, Objects, Reply, row_of};
 use metafs_backup::{Key, OperationError, Row, StoreErrorKind};
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use crate::sim::network::{Backend, Network, OnChange};
 use crate::sim::store::Rows;
@@ -21,6 +22,15 @@ pub struct Quirks {
     pub ignores_conditions: Option<u64>,
     pub refuses_deletions: bool,
     pub hangs_on_reads_of_bases: bool,
+    /// Reads of these objects fail, as those of archived ones do.
+    pub unreadable: BTreeMap<String, StoreErrorKind>,
+    /// It denies all writes without the condition "create if absent".
+    pub is_locked: bool,
+    pub denies_writes_of_bases: bool,
+    /// It refuses writes while it holds this many bytes.
+    pub quota: Option<usize>,
+    /// It allows one write a second for each name. This has the time of the last one.
+    pub throttles: Option<BTreeMap<String, Instant>>,
 }
 
 pub struct Bucket {
@@ -37,7 +47,30 @@ fn parse(name: &str) -> Option<Name> {
 }
 
 impl Bucket {
+    pub fn size(&self) -> usize {
+        self.objects.values().map(Bytes::len).sum()
+    }
+
+    fn admit(&mut self, name: &str, if_exists: IfExists) -> Result<(), OperationError> {
+        if (self.quirks.is_locked && if_exists == IfExists::Replace)
+            || (self.quirks.denies_writes_of_bases && name.contains("/base/"))
+        {
+            return Err(StoreErrorKind::NoPermission.error("denied").into());
+        }
+        if self.quirks.quota.is_some_and(|quota| self.size() >= quota) {
+            return Err(StoreErrorKind::Quota.error("full").into());
+        }
+        if let Some(written) = &mut self.quirks.throttles {
+            if written.get(name).is_some_and(|at| at.elapsed().as_secs() == 0) {
+                return Err(StoreErrorKind::Throttled.error("slow down").into());
+            }
+            written.insert(name.into(), Instant::now());
+        }
+        Ok(())
+    }
+
     fn put(&mut self, name: &str, value: Bytes, if_exists: IfExists) -> Result<(), OperationError> {
+        self.admit(name, if_exists)?;
         if if_exists == IfExists::Fail
             && self.objects.contains_key(name)
             && !self.quirks.ignores_conditions.is_some_and(|n| self.requests.is_multiple_of(n))
@@ -122,6 +155,9 @@ impl Objects for ObjectServer {
     fn get(&self, name: String) -> Reply<'_, Option<Bytes>> {
         if self.bucket.lock().quirks.hangs_on_reads_of_bases && name.contains("/base/") {
             return Box::pin(pending());
+        }
+        if let Some(kind) = self.bucket.lock().quirks.unreadable.get(&name) {
+            return Box::pin(ready(Err(kind.error("archived").into())));
         }
         self.send(&name.clone(), move |bucket| bucket.objects.get(&name).cloned())
     }
