@@ -1,6 +1,5 @@
 //! Counts and sizes do not show what the caller may not list.
 
-use metafs_frontend::Backend as _;
 use metafs_namespace::{ListCheck, Mutation, Op};
 use proptest::prelude::*;
 

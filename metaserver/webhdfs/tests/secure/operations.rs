@@ -5,7 +5,6 @@ use std::io;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use metafs_frontend::Backend as _;
 use metafs_frontend::security::Token;
 
 use super::{account, start};
