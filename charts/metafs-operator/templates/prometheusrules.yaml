@@ -300,6 +300,7 @@ spec:
       rules:
         {{- range list
           (list "RestoredFilesLost" "critical" "5m" "blocks" "Restored files have lost blocks")
+          (list "RestoredFilesSuspect" "critical" "5m" "blocks" "Restored files may have wrong bytes")
           (list "AuthenticationDiffers" "critical" "5m" "security-problem" "The members do not authenticate alike")
           (list "BackupUnusable" "critical" "1m" "not-synced" "The store holds no usable backup")
           (list "RecoveryHeldUp" "warning" "10m" "recovery-failed" "An error holds a restore up")

@@ -54,6 +54,7 @@ COUNTS = {
 }
 REASONS = {
     "RestoredFilesLost": 5,
+    "RestoredFilesSuspect": 5,
     "AuthenticationDiffers": 5,
     "BackupUnusable": 1,
     "RecoveryHeldUp": 10,

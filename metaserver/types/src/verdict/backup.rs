@@ -86,6 +86,11 @@ fn check_restore(restore: &RecoveryStatus, is_read_only: bool, found: &mut Found
         let text = format!("Blocks are lost in {lost} of the restored files.");
         found.add(Reason::RestoredFilesLost, text);
     }
+    let suspect = restore.blocks.map_or(0, |blocks| blocks.suspect_files);
+    if suspect > 0 {
+        let text = format!("{suspect} of the restored files may have wrong bytes.");
+        found.add(Reason::RestoredFilesSuspect, text);
+    }
 }
 
 fn check_verification(verification: &BackupVerification, now_ms: Option<i64>, found: &mut Found) {

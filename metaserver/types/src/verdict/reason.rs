@@ -64,6 +64,7 @@ reasons! {
     Critical NoLeader "no-leader" "No server leads.",
     Critical BlocksMissing "blocks" "Files cannot be read, because blocks have no live replica.",
     Critical RestoredFilesLost "blocks" "Restored files have blocks that no DataNode has.",
+    Critical RestoredFilesSuspect "blocks" "Restored files may have wrong bytes.",
     Critical AuthenticationDiffers "security-problem" "The members do not authenticate alike.",
     Critical RecoveryFailed "recovery-failed" "The restore has failed.",
     Critical BlocksFromFuture "unknown-blocks" "Blocks are newer than the namespace.",

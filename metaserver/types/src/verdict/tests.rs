@@ -107,6 +107,7 @@ fn a_former_leader_does_not_hide_what_its_successor_knows() {
 #[test]
 fn the_problems_of_a_follower_are_those_of_the_cluster() {
     let security = |reason| json!([{"reason": reason, "message": "why", "blocking": false}]);
+    let differs = security("AuthenticationDiffers");
     let skewed = json!({"clockAheadSeconds": 301, "securityProblems": security("ClockSkew")});
     for (changes, reason) in [
         (json!({"health": {"ready": false}}), ServerNotReady),
@@ -119,6 +120,7 @@ fn the_problems_of_a_follower_are_those_of_the_cluster() {
         (json!({"vitals": {"certificateSecondsLeft": 7 * 24 * 3600 - 1}}), CertificateExpiring),
         (json!({"vitals": {"securityProblems": security("KeytabInvalid")}}), SecurityProblem),
         (json!({"vitals": {"securityProblems": security("OfANewerServer")}}), SecurityProblem),
+        (json!({"vitals": {"securityProblems": differs}}), AuthenticationDiffers),
     ] {
         assert_eq!(with_follower(changes.clone()), [reason], "{changes}");
     }
@@ -185,6 +187,8 @@ fn a_restore_shows_its_state_and_its_lost_files() {
     assert_eq!(restore("Failed", error("Damaged", 0)), [RecoveryFailed]);
     let blocks = crate::RestoredBlocks { files_with_lost_blocks: 1, ..Default::default() };
     assert_eq!(restore("Finished", json!({"blocks": blocks})), [RestoredFilesLost, ReadOnly]);
+    let blocks = crate::RestoredBlocks { suspect_files: 1, ..Default::default() };
+    assert_eq!(restore("Finished", json!({"blocks": blocks})), [RestoredFilesSuspect, ReadOnly]);
 }
 
 #[test]
