@@ -3,7 +3,7 @@
 use metafs_namespace::command::{CreateOptions, QuotaChange, RenameMode};
 use metafs_namespace::storage_type::StorageType;
 use metafs_namespace::xattr::parse_name;
-use metafs_namespace::{ErrorKind, Failure, Mutation};
+use metafs_namespace::{ErrorKind, Failure, Format, Mutation, Settings};
 
 use crate::fs::*;
 
@@ -12,7 +12,7 @@ const HIDDEN: [&str; 4] =
     ["/top/secret-directory", FILE, "/top/secret-closed", "/top/secret-closed/secret-file"];
 
 fn with_top(mode: u16) -> Fs {
-    let mut fs = Fs::of_format_4();
+    let mut fs = Fs::formed(Some(Format::NEWEST), Settings::default());
     for mutation in [
         put(FILE, "text"),
         put(HIDDEN[3], "text"),
@@ -50,6 +50,7 @@ fn mutations(at: &str) -> Vec<Mutation> {
         Mutation::SetTimes { path: path(), mtime: Some(1), atime: None },
         Mutation::Truncate { path: path(), length: 99 },
         Mutation::RecoverLease { path: path(), holder: holder() },
+        Mutation::AppendNewBlock { path: path(), holder: holder() },
         Mutation::Append { path: path(), holder: holder(), create: None },
         Mutation::Concat { target: path(), sources: vec!["/own/f".into()] },
         Mutation::Concat { target: "/own/f".into(), sources: vec![path()] },
