@@ -469,7 +469,7 @@ spec:
                     type: object
                   mode:
                     default: Disabled
-                    description: 'What the store is used for. AsyncUpload: the leader keeps a backup of the namespace up to date, and no client waits for it. Recovery: a new cluster restores the backup, and is read-only until the mode changes. Disabled: neither. Recovery must be set when the resource is created; afterwards change it to AsyncUpload or Disabled.'
+                    description: 'What the store is used for. AsyncUpload: the leader keeps a backup of the namespace up to date, and no client waits for it. Recovery: a new cluster restores the backup, and is read-only until the mode changes. Disabled: neither. Recovery must be set when the resource is created; afterwards change it to AsyncUpload, which takes the backup over from its owner, or to Disabled.'
                     enum:
                     - Disabled
                     - AsyncUpload
@@ -524,7 +524,7 @@ spec:
                     minimum: 0
                     type: integer
                   retentionHours:
-                    description: 'Hours that a restore can go back in time. The contents of deleted files stay on DataNodes only for spec.undelete.retentionHours. Default: 0, which keeps no history.'
+                    description: 'Hours that a restore can go back in time. The contents of deleted files stay on DataNodes only for spec.undelete.retentionHours. 0 keeps no history. Default: the last value that was set for this backup, or else 0.'
                     format: double
                     maximum: 876000
                     minimum: 0
@@ -3026,7 +3026,7 @@ spec:
                     type: string
                   mode:
                     default: Disabled
-                    description: 'What Tablestore is used for. AsyncUpload: the leader keeps a backup of the namespace up to date, and no client waits for it. Recovery: a new cluster restores the backup, and is read-only until the mode changes. Disabled: neither. Recovery must be set when the resource is created; afterwards change it to AsyncUpload or Disabled.'
+                    description: 'What Tablestore is used for. AsyncUpload: the leader keeps a backup of the namespace up to date, and no client waits for it. Recovery: a new cluster restores the backup, and is read-only until the mode changes. Disabled: neither. Recovery must be set when the resource is created; afterwards change it to AsyncUpload, which takes the backup over from its owner, or to Disabled.'
                     enum:
                     - Disabled
                     - AsyncUpload
@@ -3059,7 +3059,7 @@ spec:
                     minimum: 0
                     type: integer
                   retentionHours:
-                    description: 'Hours that a restore can go back in time. The contents of deleted files stay on DataNodes only for spec.undelete.retentionHours. Default: 0, which keeps no history.'
+                    description: 'Hours that a restore can go back in time. The contents of deleted files stay on DataNodes only for spec.undelete.retentionHours. 0 keeps no history. Default: the last value that was set for this backup, or else 0.'
                     format: double
                     maximum: 876000
                     minimum: 0

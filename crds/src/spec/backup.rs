@@ -57,7 +57,8 @@ pub struct Backup {
     /// What the store is used for. AsyncUpload: the leader keeps a backup of the namespace up to
     /// date, and no client waits for it. Recovery: a new cluster restores the backup, and is
     /// read-only until the mode changes. Disabled: neither. Recovery must be set when the resource
-    /// is created; afterwards change it to AsyncUpload or Disabled.
+    /// is created; afterwards change it to AsyncUpload, which takes the backup over from its owner,
+    /// or to Disabled.
     #[serde(default)]
     pub mode: TablestoreMode,
 
@@ -143,7 +144,8 @@ pub struct Backup {
 #[serde(rename_all = "camelCase")]
 pub struct BackupTimes {
     /// Hours that a restore can go back in time. The contents of deleted files stay on DataNodes
-    /// only for spec.undelete.retentionHours. Default: 0, which keeps no history.
+    /// only for spec.undelete.retentionHours. 0 keeps no history. Default: the last value that was
+    /// set for this backup, or else 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 876000))]
     pub retention_hours: Option<f64>,

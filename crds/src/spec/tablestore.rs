@@ -56,7 +56,8 @@ pub struct Tablestore {
     /// What Tablestore is used for. AsyncUpload: the leader keeps a backup of the namespace up to
     /// date, and no client waits for it. Recovery: a new cluster restores the backup, and is
     /// read-only until the mode changes. Disabled: neither. Recovery must be set when the resource
-    /// is created; afterwards change it to AsyncUpload or Disabled.
+    /// is created; afterwards change it to AsyncUpload, which takes the backup over from its owner,
+    /// or to Disabled.
     #[serde(default)]
     pub mode: TablestoreMode,
 
