@@ -43,6 +43,8 @@ pub struct Entry<'a> {
     pub status: Option<&'a FileStatus>,
     /// The frontend: `rpc`, `webhdfs` or `admin`.
     pub proto: &'a str,
+    /// The job that the client has named.
+    pub caller_context: Option<&'a str>,
 }
 
 /// Returns whether the log filter lets audit lines pass.
@@ -89,6 +91,7 @@ impl<'a> Entry<'a> {
             dst: None,
             status: None,
             proto,
+            caller_context: None,
         }
     }
 
@@ -129,6 +132,10 @@ impl<'a> Entry<'a> {
             None => line.push_str("null"),
         }
         line.extend(["\tproto=", self.proto]);
+        if let Some(context) = self.caller_context {
+            line.push_str("\tcallerContext=");
+            escape(line, context, None);
+        }
     }
 }
 
@@ -216,6 +223,7 @@ mod tests {
             dst: None,
             status: Some(&status),
             proto: "webhdfs",
+            caller_context: None,
         };
         let mut line = String::new();
         entry.write(&mut line);
@@ -260,13 +268,17 @@ mod tests {
             dst: Some(forged),
             status: Some(&status),
             proto: "rpc",
+            caller_context: Some(forged),
         };
         let mut line = String::new();
         entry.write(&mut line);
         let fields: Vec<&str> = line.split('\t').collect();
         let names: Vec<&str> =
             fields.iter().map(|field| &field[..field.find('=').unwrap()]).collect();
-        assert_eq!(names, ["allowed", "ugi", "ip", "cmd", "src", "dst", "perm", "proto"]);
+        assert_eq!(
+            names,
+            ["allowed", "ugi", "ip", "cmd", "src", "dst", "perm", "proto", "callerContext"]
+        );
         assert!(!line.contains(|c: char| c.is_control() && c != '\t' || is_invisible(c)), "{line}");
         assert!(line.contains("allowed=true\\u2028\\u202E\\uDB40\\uDC41"), "{line}");
         assert_eq!(fields[1].matches('(').count(), 2, "one authentication method for each user");

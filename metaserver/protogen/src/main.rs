@@ -27,6 +27,7 @@ const CRATES: [ProtocolCrate; 2] = [
             ".hadoop.hdfs.datanode.StorageBlockReportProto.blocksBuffers",
         ],
         boxed: &[
+            ".hadoop.common.RpcRequestHeaderProto.callerContext",
             ".hadoop.hdfs.HdfsFileStatusProto.locations",
             ".hadoop.hdfs.HdfsFileStatusProto.fileEncryptionInfo",
             ".hadoop.hdfs.HdfsFileStatusProto.ecPolicy",

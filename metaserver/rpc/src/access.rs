@@ -60,13 +60,12 @@ fn callers(protocol: Protocol, method: &str) -> Option<Callers> {
             | "blockReceivedAndDeleted" | "cacheReport" | "errorReport" | "reportBadBlocks"
             | "commitBlockSynchronization"
         ) => Datanodes,
+        (Namenode, "versionRequest") | (HaService, "getServiceStatus") => Users,
         (Namenode,
-            "versionRequest" | "getBlocks" | "getBlockKeys" | "isUpgradeFinalized"
-            | "isRollingUpgrade"
+            "getBlocks" | "getBlockKeys" | "isUpgradeFinalized" | "isRollingUpgrade"
         ) => Superusers,
         (HaService,
-            "monitorHealth" | "getServiceStatus" | "transitionToActive" | "transitionToStandby"
-            | "transitionToObserver"
+            "monitorHealth" | "transitionToActive" | "transitionToStandby" | "transitionToObserver"
         ) => Superusers,
         (RefreshUserMappings,
             "refreshUserToGroupsMappings" | "refreshSuperUserGroupsConfiguration"

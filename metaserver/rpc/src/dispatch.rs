@@ -12,7 +12,7 @@ use crate::peer::Peer;
 use crate::proto::common::{RequestHeaderProto, RpcRequestHeaderProto};
 use crate::protocols::Protocol;
 use crate::server::RpcServer;
-use crate::{access, go_client, wire};
+use crate::{access, caller_context, go_client, wire};
 
 /// A finished call.
 pub(crate) struct Response {
@@ -49,7 +49,7 @@ pub(crate) async fn answer(
     let is_denied = || context.peer != Peer::Any && result.as_ref().is_err_and(RpcError::is_denial);
     let command = method.audit.or_else(|| is_denied().then_some(method.name));
     if let Some(command) = command.filter(|_| call.is_audited() && audit::enabled()) {
-        log(server, context, command, &call.audit, &result);
+        log(&call, command, &result);
     }
     let outcome = match &result {
         Ok(_) => "ok",
@@ -88,13 +88,8 @@ async fn handle(call: &mut Call<'_>, mut frame: &[u8]) -> CallResult {
 ///
 /// A call that permissions denied is logged as not allowed. Other failed calls are not logged. The
 /// status of a missing file is logged, because its response is empty and not an error.
-fn log(
-    server: &RpcServer,
-    context: &ConnectionContext,
-    command: &str,
-    details: &AuditDetails,
-    result: &CallResult,
-) {
+fn log(call: &Call<'_>, command: &str, result: &CallResult) {
+    let Call { server, context, header, audit: details, .. } = call;
     let allowed = match result {
         Ok(_) => !details.denied,
         Err(error) if error.is_denial() => false,
@@ -113,6 +108,7 @@ fn log(
         src: src.as_deref().unwrap_or("null"),
         dst: dst.as_deref(),
         status: status.as_ref(),
+        caller_context: header.caller_context.as_deref().and_then(caller_context::text).as_deref(),
         ..audit::Entry::of(&context.identity, context.ip, command, "rpc")
     });
 }

@@ -39,7 +39,6 @@ async fn monitor_health(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
 }
 
 async fn service_status(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
-    call.require_superuser()?;
     let reason = call.backend().not_ready_reason();
     encode(&GetServiceStatusResponseProto {
         state: role_to_proto(call.backend().ha_state()).into(),

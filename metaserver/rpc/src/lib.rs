@@ -21,6 +21,7 @@
 mod access;
 mod admin_protocols;
 mod call;
+mod caller_context;
 mod client_protocol;
 mod clock;
 mod connection;

@@ -36,7 +36,6 @@ method_table! {
 }
 
 async fn version(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
-    call.require_superuser()?;
     encode(&VersionResponseProto { info: namespace_info(call.backend()).await? })
 }
 

@@ -195,6 +195,14 @@ pub struct ProtocolSignatureProto {
     pub methods: ::prost::alloc::vec::Vec<u32>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RpcCallerContextProto {
+    /// A string in Hadoop, which accepts text that is not UTF-8 too.
+    #[prost(bytes = "vec", required, tag = "1")]
+    pub context: ::prost::alloc::vec::Vec<u8>,
+    #[prost(bytes = "vec", optional, tag = "2")]
+    pub signature: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RpcRequestHeaderProto {
     #[prost(enumeration = "RpcKindProto", optional, tag = "1")]
     pub rpc_kind: ::core::option::Option<i32>,
@@ -210,6 +218,10 @@ pub struct RpcRequestHeaderProto {
     pub client_id: ::prost::bytes::Bytes,
     #[prost(sint32, optional, tag = "5", default = "-1")]
     pub retry_count: ::core::option::Option<i32>,
+    #[prost(message, optional, boxed, tag = "7")]
+    pub caller_context: ::core::option::Option<
+        ::prost::alloc::boxed::Box<RpcCallerContextProto>,
+    >,
     #[prost(int64, optional, tag = "8")]
     pub state_id: ::core::option::Option<i64>,
 }

@@ -137,7 +137,7 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
     let placement = placement::Request {
         replicas: file.replication.into(),
         block_size: file.block_size,
-        writer: (!has_flag(AddBlockFlagProto::IgnoreClientLocality)).then_some(call.context.ip),
+        writer: (!has_flag(AddBlockFlagProto::IgnoreClientLocality)).then_some(call.client_ip()),
         avoid_writer: has_flag(AddBlockFlagProto::NoLocalWrite),
         existing: Vec::new(),
         excluded: excluded(call, &request.exclude_nodes),
@@ -231,7 +231,7 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
     let placement = placement::Request {
         replicas: usize::try_from(num_additional_nodes).unwrap_or(usize::MAX),
         block_size: file.block_size,
-        writer: Some(call.context.ip),
+        writer: Some(call.client_ip()),
         avoid_writer: false,
         existing: uuids(&existings),
         excluded: excluded(call, &excludes),

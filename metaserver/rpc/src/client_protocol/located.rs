@@ -26,7 +26,7 @@ impl<'a> Locator<'a> {
     /// Creates a locator for the blocks in `view`. Without a block pool there are none.
     pub(super) fn in_view(call: &'a Call<'_>, view: &CommittedView<'_>) -> Result<Self, RowsError> {
         let pool = view.block_pool()?.map(|pool| pool.pool_id).unwrap_or_default();
-        let (datanodes, client) = (call.backend().datanodes(), call.context.ip);
+        let (datanodes, client) = (call.backend().datanodes(), call.client_ip());
         Ok(Self { datanodes, pool, client, now: Instant::now() })
     }
 

@@ -38,6 +38,9 @@ pub(super) fn parse_header(mut frame: Bytes) -> Result<ParsedRequest, InvalidHea
         }
     };
     frame.advance(frame.len() - rest.len());
+    if let Some(context) = &mut header.caller_context {
+        crate::caller_context::shorten(context);
+    }
     if header.client_id.len() > MAX_CLIENT_ID_LEN {
         header.client_id.clear();
         let message = format!("a client id has at most {MAX_CLIENT_ID_LEN} bytes");

@@ -8,5 +8,6 @@ mod handshake;
 mod hostile;
 mod inline;
 mod limits;
+mod router;
 mod secure;
 mod states;

@@ -49,6 +49,7 @@ pub async fn record(request: Request, next: Next) -> Response {
             dst: None,
             status: None,
             proto: "admin",
+            caller_context: None,
         });
     }
     response

@@ -76,6 +76,7 @@ async fn change(
         dst,
         status: None,
         proto: "admin",
+        caller_context: None,
     });
     let settings = admin.node()?.settings().unwrap_or_default();
     let op = Op::Client(settings.caller(&settings.superuser), mutation);

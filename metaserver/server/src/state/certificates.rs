@@ -144,5 +144,6 @@ pub(crate) fn audit_rejection(ip: IpAddr, credential: &str, proto: &str) {
         dst: None,
         status: None,
         proto,
+        caller_context: None,
     });
 }

@@ -46,7 +46,8 @@ fn a_user_cannot_call_what_is_for_superusers_or_datanodes() {
     let before = server.backend.state_id();
     let for_users = [".ClientProtocol", ".GetUserMappingsProtocol", ".ProtocolMetaInfoPB"];
     let administrative = assert_denied(&mut user, "Superuser privilege", |protocol, method| {
-        let is_for_users = for_users.iter().any(|name| protocol.ends_with(name));
+        let is_for_users = for_users.iter().any(|name| protocol.ends_with(name))
+            || ["getServiceStatus", "versionRequest"].contains(&method);
         ["saveNamespace", "rollingUpgrade", "listOpenFiles", "getEditsFromTxid"].contains(&method)
             || !is_for_users && !is_for_datanodes(protocol, method)
     });
@@ -54,6 +55,7 @@ fn a_user_cannot_call_what_is_for_superusers_or_datanodes() {
     assert_denied(&mut superuser, "port for DataNodes", is_for_datanodes);
     assert_eq!(server.backend.state_id(), before);
     await_denials("plain (auth:TOKEN)", administrative + of_datanodes);
+    user.call_protocol(crate::common::HA, "getServiceStatus", &()).message::<()>();
     superuser.call("refreshNodes", &()).message::<()>();
     assert_eq!(user.call("newerMethod", &()).exception().0, "RpcNoSuchMethodException");
 }

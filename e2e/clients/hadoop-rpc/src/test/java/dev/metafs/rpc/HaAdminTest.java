@@ -155,6 +155,7 @@ public class HaAdminTest {
         () ->
             haadmin("-transitionToObserver", standby)
                 .refuses("Access denied for user mallory. Superuser privilege is required"));
-    Servers.as("super", () -> haadmin("-getServiceState", standby).succeeds());
+    Servers.as("super", () -> haadmin("-checkHealth", standby).succeeds());
+    Servers.as("mallory", () -> haadmin("-getServiceState", standby).succeeds());
   }
 }
