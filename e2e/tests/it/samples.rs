@@ -50,7 +50,7 @@ macro_rules! samples {
     };
 }
 
-samples!(format_1 = 1, format_2 = 2, format_3 = 3, format_4 = 4);
+samples!(format_1 = 1, format_2 = 2, format_3 = 3, format_4 = 4, format_5 = 5);
 
 #[test]
 fn the_sample_of_format_4_has_jumps_and_blocks_that_were_cut_back() {

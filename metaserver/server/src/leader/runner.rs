@@ -17,7 +17,7 @@ pub(super) const IDLE_PAUSE: Duration = Duration::from_secs(1);
 /// The result of a step: the pause until the next one. A change of the role ends the pause.
 pub(super) type Step = anyhow::Result<Duration>;
 
-/// A task of the leader. It is created anew when a leadership begins or ends, so it remembers
+/// A task of the leader. It is created again when a leadership begins or ends, so it remembers
 /// nothing from another term.
 pub(super) trait Duty: Send + 'static {
     /// For the log.
