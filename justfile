@@ -21,6 +21,10 @@ check: _rocksdb
 test *arguments: _rocksdb
     RUSTC_WRAPPER="${RUSTC_WRAPPER:-$PWD/e2e/cluster/rustc-for-tests}" cargo test --locked {{ arguments }}
 
+# The same without optimisation, for the edit loop: `just quick -p metafs-rpc --test rpc calls`
+quick +arguments: _rocksdb
+    cargo test --locked --profile fast {{ arguments }}
+
 # Start metafs on this machine, with its data in target/dev; Ctrl-C stops it
 dev *options:
     e2e/dev --data-dir target/dev {{ options }}

@@ -22,7 +22,7 @@ sources() { find Cargo.toml crds metaserver operator e2e/{src,tests,bench} -type
 # builds_digest: changes whenever Cargo compiles a part of the project.
 builds_digest() {
   mkdir -p "$CARGO_TARGET_DIR/debug/.fingerprint"
-  find "$CARGO_TARGET_DIR/debug/.fingerprint" -path '*/metafs-*/invoked.timestamp' \
+  find "$CARGO_TARGET_DIR"/*/.fingerprint -path '*/metafs-*/invoked.timestamp' \
     -printf '%T@ %p\n' | sort | sha256sum
 }
 
