@@ -1,16 +1,18 @@
-# Runs all checks, and all tests that need no Kubernetes nodes.
+# Runs all checks, and all tests that need no Kubernetes nodes. Each week it runs the campaigns.
 name: Tests
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 2 * * 0'
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
@@ -37,6 +39,9 @@ jobs:
       - name: Free disk space
         run: find /unused/android -mindepth 1 -delete
       - uses: actions/checkout@v6
+        with:
+          # The campaign of upgrades builds the last release.
+          fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
           go-version: stable
@@ -52,3 +57,8 @@ jobs:
       # The checkout belongs to another user than the one in the container.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: e2e/test --unit
+      # For rclone.
+      - if: github.event_name == 'schedule'
+        uses: mamba-org/setup-micromamba@v2
+      - if: github.event_name == 'schedule'
+        run: METAFS_TOOLS_FROM=go e2e/soak all --no-kubernetes
