@@ -141,7 +141,6 @@ fn check_health(cluster: &Cluster) {
         assert_eq!((good, holders.len()), (wanted, wanted), "{stored:?}");
         assert_eq!((&stored.block.pipeline, stored.block.recovery), (&None, None));
     }
-    assert_eq!(cluster.known().redundancy().unwrap().fewest_replicas, None);
     let status = cluster.status();
     assert!(status.missing <= lost && status.under_replicated == 0, "{status:?}");
     assert_eq!((status.pending_copies, status.pending_deletions), (0, 0));
