@@ -16,6 +16,12 @@ delete_datanode_volumes() {
   in_namespace delete pvc -l "metafs.dev/datanodes=$NAME" --timeout=120s
 }
 
+# evict POD [QUERY]: asks the eviction API once, as a drain does.
+evict() {
+  kubectl create --raw "/api/v1/namespaces/$NAMESPACE/pods/$1/eviction${2:-}" -f - \
+    <<<'{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "'"$1"'"}}'
+}
+
 # A command that prints 31 MB.
 LARGE_CONTENT='seq 4000000'
 

@@ -2,7 +2,7 @@
 # Keeps a large file while DataNodes leave and restart, and servers come and go. The file is deleted
 # and undeleted, and the cluster is restored from S3: to the second before a mistake, and by the
 # same manifest. Each block has one replica, so the loss of any volume shows. At the end, with two
-# replicas, a DataNode loses its disks.
+# replicas, a DataNode loses its disks, and the other one is evicted without its disks.
 set -euo pipefail
 export METAFS_NAME=blocks
 # shellcheck source=SCRIPTDIR/../cluster/metafs.sh
@@ -68,6 +68,18 @@ lose_disks() {
 is_ready_without() {
   [[ $(of_datanodes pvc .metadata.uid) != "$1" ]]
   prints True condition_field Ready status
+}
+# evict_without_disks POD OTHER: OTHER can be evicted only when POD has its replicas again.
+evict_without_disks() {
+  local claims
+  claims=$(of_datanodes pvc .metadata.uid)
+  in_namespace delete pvc {disk0,disk1}-"$1" --wait=false
+  wait_reason StorageReady ClaimDeleted 60
+  wait_for 180 "the eviction" evict "$1"
+  fails_with 'disruption budget' evict "$2" '?dryRun=All'
+  wait_for 300 "the next eviction" evict "$2" '?dryRun=All'
+  [[ $(of_datanodes pvc .metadata.uid) != "$claims" ]]
+  at_least "$(in_namespace exec "$1" -- ls -R /disks/{0,1}/hdfs | grep -c '\.meta$')" 30
 }
 delete_cluster_and_pods() {
   delete_cluster
@@ -135,5 +147,7 @@ must "the Hadoop client starts again" start_client
 check "the restored file has the same SHA-256" large_file_is_intact /later/large
 must "each block gets a second replica" in_client timeout 240 hadoop fs -setrep -w 2 /later/large
 check "a DataNode that loses its disks is replaced" lose_disks "$NAME-datanode-1"
+check "an eviction that costs disks holds up the next one" \
+  evict_without_disks "$NAME"-datanode-{0,1}
 check "the file outlasts these disks" large_file_is_intact /later/large
 check "another DataNode joins with the discovery ConfigMap alone" datanode_joins_from_elsewhere
