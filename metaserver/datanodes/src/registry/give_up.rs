@@ -1,5 +1,7 @@
 //! Decides whether the last block of a file may be given up.
 
+use std::time::Instant;
+
 use metafs_namespace::blocks::Block;
 use metafs_namespace::features::GIVE_UP_BLOCK;
 use metafs_namespace::{ErrorKind, Failure, FsError, Rows, View, path};
@@ -25,6 +27,7 @@ impl Datanodes {
         &self,
         view: &View<'_, R>,
         path: &str,
+        now: Instant,
     ) -> Result<(u64, Block), Failure> {
         view.format().require(Some(GIVE_UP_BLOCK)).map_err(FsError::from)?;
         let (path, settings) = (path::normalize(path)?, view.settings().unwrap_or_default());
@@ -35,7 +38,11 @@ impl Datanodes {
                 "the cluster is read-only, or the leader has not checked all blocks yet"
             }
             Some((offset, last)) if self.is_recent_block_missing(last.block.id) => {
-                return Ok((offset, last.block));
+                if !self.may_return(&last.block, u16::MAX, now) {
+                    return Ok((offset, last.block));
+                }
+                "a DataNode may still bring it. One is in maintenance, or this server has run for \
+                 less than the dead-after time"
             }
             Some((_, last)) if last.recovery.is_none() => {
                 "a writer has its lease. If that writer is gone, run hdfs debug recoverLease first"

@@ -78,7 +78,9 @@ fn after_a_restart_a_request_makes_an_empty_block_an_orphan_when_its_datanode_co
 fn an_administrator_can_give_up_only_an_unfinished_block_that_is_missing() {
     let mut cluster = Cluster::new(2);
     let id = reopened(&mut cluster);
-    let plan = |cluster: &Cluster| cluster.known().block_to_give_up(&cluster.view(), &path(id));
+    let plan = |cluster: &Cluster| {
+        cluster.known().block_to_give_up(&cluster.view(), &path(id), cluster.now)
+    };
     let assert_refused = |cluster: &mut Cluster, reason: &str| {
         cluster.run(2);
         let result = plan(cluster);
@@ -96,4 +98,20 @@ fn an_administrator_can_give_up_only_an_unfinished_block_that_is_missing() {
     cluster.manage(BlockOp::GiveUp(plan(&cluster).unwrap().1));
     assert_refused(&mut cluster, "no unfinished block");
     assert_eq!((cluster.status().missing, cluster.view().open_files(0).unwrap()), (0, vec![]));
+}
+
+#[test]
+fn after_a_restart_no_block_is_given_up_while_its_datanode_may_still_register() {
+    let mut cluster = Cluster::new(2);
+    let id = reopened(&mut cluster);
+    cluster.datanodes[0].kill();
+    cluster.reset(cluster.rows.clone());
+    let plan = |cluster: &Cluster| {
+        cluster.known().block_to_give_up(&cluster.view(), &path(id), cluster.now)
+    };
+    cluster.run(DEAD_AFTER - 1);
+    let early = plan(&cluster);
+    assert!(matches!(&early, Err(Failure::Fs(e)) if e.message.contains("may still")), "{early:?}");
+    cluster.run(5);
+    plan(&cluster).unwrap();
 }

@@ -1,5 +1,7 @@
 //! Closes a file whose unfinished last block is lost, so that its other blocks can be read.
 
+use std::time::Instant;
+
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
@@ -17,7 +19,8 @@ pub async fn post(
 ) -> Result<Json<GivenUp>, AdminError> {
     let GiveUpRequest { path } = parse(&body)?;
     let known = admin.server.datanodes();
-    let (kept_bytes, block) = read(&admin, |view| known.block_to_give_up(view, &path)).await?;
+    let (kept_bytes, block) =
+        read(&admin, |view| known.block_to_give_up(view, &path, Instant::now())).await?;
     tracing::warn!(path, %block, "an administrator gives up the last block of a file");
     let _ = admin.propose(Op::Blocks(BlockOp::GiveUp(block))).await?;
     Ok(Json(GivenUp { block: block.to_string(), lost_bytes: block.length, kept_bytes }))
