@@ -219,6 +219,15 @@ async fn working_keys_outlast_a_wrong_keytab_but_not_a_newer_one() {
             assert_eq!(acceptor.lockout(), Lockout::Nobody);
             acceptor.accept_http(ticket(HTTP).1).await.expect(wrong);
         }
+
+        let (_, before_outage) = ticket(RPC);
+        fs::copy("older.keytab", "server.keytab").unwrap();
+        fs::write("krb5.conf", "[libdefaults]\ndns_lookup_kdc = false\n").unwrap();
+        let is_unjudged =
+            async || Ok(acceptor.check_with_kdc().err().filter(|error| !error.concerns_server()));
+        let timeout = metafs_e2e::cluster::TIMEOUT;
+        metafs_e2e::wait::eventually("a check without a KDC", timeout, is_unjudged).await.unwrap();
+        acceptor.accept(before_outage).await.unwrap();
     })
     .await;
 }

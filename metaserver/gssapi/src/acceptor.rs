@@ -108,6 +108,10 @@ impl Acceptor {
             Ok(keys) => self.judge(keys),
             Err(error) => verdict(Lockout::Rpc, Err(error.clone())),
         };
+        if result.as_ref().is_err_and(|error| !error.concerns_server()) {
+            // The KDC has not judged these keys, so they must not replace those that have worked.
+            return result;
+        }
         let mut kept = present.ok().map(Arc::new);
         let former = self.0.state.lock().kept.clone();
         if let Some(former) = former.filter(|_| lockout > Lockout::Nobody) {
