@@ -27,7 +27,8 @@ pub(crate) async fn watch(server: Arc<ServerState>, node: Arc<Replica>) {
     loop {
         ask(&server, &node).await;
         let problem = server.member_authentication().read(|known| known.problem());
-        let is_alike = problem.is_none();
+        let is_alike =
+            problem.is_none() && server.member_authentication().closed_reason().is_none();
         let finding = problem.map(|message| (SecurityReason::AuthenticationDiffers, message));
         server.security_problems().set(Check::Members, finding, false);
         tokio::time::sleep(SHORT_PAUSE).await;
@@ -42,14 +43,16 @@ async fn ask(server: &ServerState, node: &Replica) {
     let (mut members, leader) = (status.members, status.leader.map(|(id, _)| id));
     // There can be many read replicas, so only the leader asks them.
     members.retain(|id, member| member.voter || *id == node.id() || leader == Some(node.id()));
+    let was_secure = !matches!(node.view(|view| view.keys_version()), Ok(0));
     shared.update(|known| {
+        known.was_secure = was_secure;
         (known.own, known.leader) = (shared.own(&server.config().security), leader);
         known.members.retain(|id, _| members.contains_key(id));
         for (id, member) in &members {
             let entry = known.members.entry(*id).or_default();
             (entry.name, entry.is_voter) = (member.peer.name.clone(), member.voter);
             if *id == node.id() {
-                entry.authentication = Some(known.own);
+                (entry.authentication, entry.is_known) = (Some(known.own), true);
             }
         }
     });
@@ -61,6 +64,7 @@ async fn ask(server: &ServerState, node: &Replica) {
         shared.update(|known| {
             let entry = known.members.entry(id).or_default();
             entry.is_silent = answer.is_none();
+            entry.is_known |= answer.is_some();
             entry.authentication = answer.map_or(entry.authentication, |new| new.authentication);
         });
     }))

@@ -61,12 +61,16 @@ pub(crate) struct Member {
     /// From its last answer; `None`: there was none, or its version does not report this.
     pub(crate) authentication: Option<Authentication>,
     pub(crate) is_silent: bool,
+    /// It has answered since this server started.
+    pub(crate) is_known: bool,
 }
 
 /// All members by node id, with this server.
 #[derive(Debug, Default)]
 pub(crate) struct Comparison {
     pub(crate) own: Authentication,
+    /// The namespace has keys for tokens, so the cluster has required authentication at some time.
+    pub(crate) was_secure: bool,
     pub(crate) leader: Option<u64>,
     pub(crate) members: BTreeMap<u64, Member>,
 }
@@ -80,14 +84,21 @@ impl Member {
 impl Comparison {
     /// A minority does not count, so the first step of a rollout leaves an open cluster usable.
     fn most_voters_authenticate(&self) -> bool {
+        self.most_voters(Member::authenticates)
+    }
+
+    fn most_voters(&self, holds: fn(&Member) -> bool) -> bool {
         let voters = || self.members.values().filter(|member| member.is_voter);
-        voters().filter(|voter| voter.authenticates()).count() * 2 > voters().count()
+        voters().filter(|voter| holds(voter)).count() * 2 > voters().count()
     }
 
     fn refuses_clients(&self) -> bool {
         let leader = self.leader.and_then(|id| self.members.get(&id));
+        let is_in_doubt = self.was_secure && !self.most_voters(|voter| voter.is_known);
         self.own.is_open()
-            && (leader.is_some_and(Member::authenticates) || self.most_voters_authenticate())
+            && (is_in_doubt
+                || leader.is_some_and(Member::authenticates)
+                || self.most_voters_authenticate())
     }
 
     /// Greater: the member would be a better leader for clients than this server.
@@ -146,12 +157,18 @@ mod tests {
             });
             (
                 id,
-                Member { name: format!("m{id}"), is_voter: true, authentication, is_silent: false },
+                Member {
+                    name: format!("m{id}"),
+                    is_voter: true,
+                    authentication,
+                    is_silent: false,
+                    is_known: true,
+                },
             )
         };
         let members = BTreeMap::from_iter((0..).zip(letters.chars()).map(member));
         let leader = letters.find(char::is_uppercase).map(|id| id as u64);
-        Comparison { own: members[&0].authentication.unwrap(), leader, members }
+        Comparison { own: members[&0].authentication.unwrap(), was_secure: false, leader, members }
     }
 
     #[test]
@@ -161,6 +178,18 @@ mod tests {
         }
         for letters in ["O", "Ook", "oOk", "Ok", "oUu", "kOo", "Kko"] {
             assert!(!of(letters).refuses_clients(), "{letters}");
+        }
+    }
+
+    #[test]
+    fn an_open_member_of_a_once_secure_cluster_refuses_clients_until_the_others_answer() {
+        let mut alone = of("oUu");
+        alone.members.values_mut().skip(1).for_each(|member| member.is_known = false);
+        assert!(!alone.refuses_clients());
+        alone.was_secure = true;
+        assert!(alone.refuses_clients());
+        for letters in ["O", "oOo", "oUu"] {
+            assert!(!Comparison { was_secure: true, ..of(letters) }.refuses_clients(), "{letters}");
         }
     }
 
