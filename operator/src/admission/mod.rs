@@ -43,12 +43,22 @@ pub async fn rejection(
     else {
         return Ok(None);
     };
+    read_failure(error, old)
+}
+
+/// Turns the error of a dry run into the result of [`rejection`].
+///
+/// # Errors
+/// `error`, if it is no decision about the pod.
+pub fn read_failure(error: Error, old: &Pod) -> Result<Option<String>, Error> {
     match error.api_status() {
         // The API server looks for the name only after it has admitted the pod.
         Some(status) if status.is_already_exists() => Ok(None),
         Some(status) if quota::fits_without(old, &status.message) => Ok(None),
         // The operator's own permissions say nothing about the pod.
         Some(status) if status.message.contains("cannot create resource") => Ok(None),
+        // A webhook that is down fails good and bad pods alike.
+        Some(status) if status.code >= 500 => Err(error),
         Some(status) if error.is_permanent() => Ok(Some(status.message.clone())),
         _ => Err(error),
     }

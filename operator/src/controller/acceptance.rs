@@ -94,18 +94,67 @@ async fn try_pods(client: &Client, cluster: &ValidatedCluster) -> Result<Option<
     for (live, wanted) in sets.into_iter().flatten() {
         let mut pods = fetched.pods.iter().chain(&fetched.datanodes.pods);
         let Some(pod) = pods.find(|pod| admission::is_pod_of(live, pod)) else { continue };
-        let Some(why) = Box::pin(admission::rejection(client, &wanted, pod)).await? else {
+        let Some(new) = Box::pin(admission::rejection(client, &wanted, pod)).await.transpose()
+        else {
             continue;
         };
-        // If the present template is refused too, the new spec is not the cause.
-        if Box::pin(admission::rejection(client, live, pod)).await?.is_none() {
+        let present = Box::pin(admission::rejection(client, live, pod)).await.ok().flatten();
+        if let Some(rejection) = judge(new, present.as_deref()) {
+            return Ok(Some(rejection));
+        }
+    }
+    Ok(None)
+}
+
+/// Judges a spec whose pod was not admitted. `new` is the rejection, or the error of a dry run that
+/// decided nothing. `present` is the rejection of the present template.
+fn judge(new: Result<String, Error>, present: Option<&str>) -> Option<Rejection> {
+    match new {
+        // The new spec is not the cause, and may be the cure, as fewer pods are for a quota.
+        Ok(why) if present == Some(why.as_str()) => None,
+        Ok(why) => {
             let reason = match why.contains(" is invalid: ") {
                 true => status::OBJECT_REFUSED,
                 false => Reason::PodRefused.as_str(),
             };
             let message = format!("Kubernetes refuses the pods of this spec in a dry run: {why}");
-            return Ok(Some(Rejection { reason, message }));
+            Some(Rejection { reason, message })
+        }
+        Err(error) => {
+            let why = error.user_message();
+            let message = format!("The dry run of this spec's pods fails, and is retried. {why}");
+            Some(Rejection { reason: Reason::PodRefused.as_str(), message })
         }
     }
-    Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use k8s_openapi::api::core::v1::Pod;
+    use serde_json::json;
+
+    fn answer(code: u16, message: &str) -> Result<String, Error> {
+        let reason = if code == 403 { "Forbidden" } else { "InternalError" };
+        let status = json!({ "reason": reason, "code": code, "message": message });
+        let source = Box::new(kube::Error::Api(serde_json::from_value(status).unwrap()));
+        let error = Error::Kubernetes { request: "trying a pod".into(), source };
+        admission::read_failure(error, &Pod::default()).map(Option::unwrap)
+    }
+
+    #[test]
+    fn a_dry_run_that_decides_nothing_keeps_the_last_accepted_spec() {
+        for why in ["failed calling webhook policy", "admission webhook denied the request"] {
+            let rejection = judge(answer(500, why), Some(why)).unwrap();
+            assert_eq!(rejection.reason, "PodRefused");
+            assert!(rejection.message.contains(why), "{}", rejection.message);
+        }
+    }
+
+    #[test]
+    fn only_the_same_rejection_of_the_present_template_excuses_a_spec() {
+        let accepts = |present| judge(answer(403, "no PriorityClass"), present).is_none();
+        let present = [None, Some("exceeded quota"), Some("no PriorityClass")];
+        assert_eq!(present.map(accepts), [false, false, true]);
+    }
 }

@@ -52,7 +52,7 @@ pub async fn observe(
         let Some(pod) = pods.last().filter(|_| cluster.tries_pods()) else { continue };
         // Without an answer the rollout waits, and the rest of the reconcile goes on.
         let rejection = admission::rejection(client, set, pod).await;
-        if let Some(why) = rejection.unwrap_or_else(|error| Some(error.to_string())) {
+        if let Some(why) = rejection.unwrap_or_else(|error| Some(error.user_message())) {
             view.refused_replacements.extend(pods.iter().map(|pod| (pod.name_any(), why.clone())));
         }
     }
