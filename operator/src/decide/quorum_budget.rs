@@ -7,9 +7,15 @@ use crate::view::View;
 /// Kubernetes counts ready pods, and a new member is ready before it votes. So the number follows
 /// the smaller of the present and the declared quorum, less the voters whose pods have no intact
 /// volume. A single server can be evicted too; its volume moves with it.
+///
+/// No voter may go while Kubernetes would refuse the next pod of one of them.
 pub fn max_unavailable(view: &View) -> usize {
     let members = view.latest_status().into_iter().flat_map(|status| &status.members);
     let voters = members.filter(|(_, progress)| progress.voter);
+    let refused = &view.scheduling.refused_replacements;
+    if voters.clone().any(|(_, progress)| refused.contains_key(&progress.member.name)) {
+        return 0;
+    }
     let count = voters.clone().count();
     if count <= 1 {
         return 1;

@@ -94,6 +94,10 @@ pub async fn observe(
             .collect(),
         settled_servers,
         servers_annotation: format!("{}+{}", view.voter_pods, view.read_replica_pods),
+        replacement_refused: fetched
+            .pods
+            .iter()
+            .any(|pod| view.scheduling.refused_replacements.contains_key(&pod.name_any())),
         authoritative: leader.is_some_and(|leader| {
             let backup = leader.status.backup.as_ref();
             leader.is_followed() && backup.is_none_or(|backup| !backup.closed && !backup.read_only)

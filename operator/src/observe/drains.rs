@@ -10,7 +10,7 @@ use crate::fetch::datanodes::FetchedDataNodes;
 use crate::view::datanodes::DataNodesView;
 
 /// Sets `cordoned` and `local_to`. This needs no request while all DataNodes are ready, and none
-/// has the last replica of a block.
+/// may have the last replica of a block.
 ///
 /// # Errors
 /// Nodes or volumes cannot be read.
@@ -32,7 +32,10 @@ pub async fn observe(
         let place = pod.and_then(|pod| pod.spec.as_ref()?.node_name.as_ref());
         node.cordoned = place.is_some_and(|place| cordoned.contains(place));
         let matters = leader.is_some_and(|leader| {
-            is_unready || node.cordoned || node.last_replica(leader).is_some()
+            is_unready
+                || node.cordoned
+                || node.last_replica(leader).is_some()
+                || node.has_unchecked_replicas(leader)
         });
         // The volumes of a pod come from one storage class, so one stands for all.
         if matters && let Some(claim) = fetched.claims_of(&node.name).first() {

@@ -41,6 +41,8 @@ pub struct DataNodesView {
     /// A majority follows the leader, and its namespace accepts writes. Otherwise the leader may
     /// not know all files, for example before a restore.
     pub authoritative: bool,
+    /// A DataNode's pod would not come back, because the dry run of its replacement fails.
+    pub replacement_refused: bool,
 }
 
 /// The observed state of one ordinal.
@@ -76,7 +78,7 @@ pub struct DataNodeView {
     /// The pod's node is cordoned. Observed only while some DataNode is not ready.
     pub cordoned: bool,
     /// The only node that can use the volumes. Observed only if the DataNode is not ready, is
-    /// cordoned, or has the last replica of a block.
+    /// cordoned, or may have the last replica of a block.
     pub local_to: Option<String>,
 }
 
@@ -156,6 +158,12 @@ impl DataNodeView {
     pub fn last_replica(&self, leader: &DatanodesStatus) -> Option<u64> {
         let latest = self.registrations(leader).min_by_key(|known| known.registered_ms)?;
         leader.redundancy.as_ref()?.last_replicas.get(&latest.uuid).copied()
+    }
+
+    /// Whether it has replicas, and the leader is too old to say if one of them is the last.
+    pub fn has_unchecked_replicas(&self, leader: &DatanodesStatus) -> bool {
+        leader.redundancy.is_none()
+            && self.registrations(leader).any(|known| known.live && known.replicas > 0)
     }
 
     /// Whether the present pod has reported its blocks to a server.

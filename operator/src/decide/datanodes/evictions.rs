@@ -38,9 +38,13 @@ impl Evictions {
     }
 
     fn by_needs(view: &DataNodesView, needs: Needs<'_>) -> Result<Self, Hold> {
+        if view.replacement_refused {
+            let message = "Kubernetes refuses the new pod of a DataNode in a dry run.";
+            return Err(Cause::PodRefused.hold(message));
+        }
         let down = needs.down();
         let check = |node: &DataNodeView| {
-            if node.disruption_allowed { Ok(()) } else { needs.check_volumes(node) }
+            if node.disruption_allowed { Ok(()) } else { needs.check_eviction(node) }
         };
         let is_next = |node: &&DataNodeView| {
             (node.cordoned || node.disruption_allowed)

@@ -21,6 +21,7 @@ pub enum Cause {
     DataNodeDown,
     /// The DataNode's own volumes are needed. Waiting does not end this.
     NeededReplicas,
+    PodRefused,
 }
 
 impl Cause {
@@ -30,6 +31,7 @@ impl Cause {
             Cause::UnderReplicated => "UnderReplicated",
             Cause::DataNodeDown => "DataNodeDown",
             Cause::NeededReplicas => "NeededReplicas",
+            Cause::PodRefused => "PodRefused",
         }
     }
 
@@ -195,6 +197,20 @@ impl<'a> Needs<'a> {
             None => return Ok(()),
         };
         Err(Cause::NeededReplicas.hold(message))
+    }
+
+    /// Like [`Self::check_volumes`], but also fails if the leader cannot tell. A restart needs no
+    /// such caution, because its volumes stay or are retained.
+    pub fn check_eviction(self, node: &DataNodeView) -> Result<(), Hold> {
+        self.check_volumes(node)?;
+        if node.local_to.is_some() && node.has_unchecked_replicas(self.leader) {
+            return Err(Cause::NeededReplicas.hold(format!(
+                "{} may have the last replica of blocks. Upgrade the servers, because a leader \
+                 before 0.3.0 cannot tell.",
+                node.name
+            )));
+        }
+        Ok(())
     }
 
     /// Names the blocks that no waiting helps, once [`Self::check_copies`] has passed.

@@ -18,3 +18,14 @@ fn a_pod_with_a_new_volume_counts_as_missing_until_it_votes() {
         assert_eq!(max_unavailable(&view), missing);
     }
 }
+
+#[test]
+fn no_voter_is_evicted_while_the_next_pod_of_a_voter_is_refused() {
+    for voters in [1, 3] {
+        let mut view = formed(voters).view();
+        for (pod, missing) in [("demo-datanode-0".into(), 1), (view.members[0].name.clone(), 0)] {
+            view.scheduling.refused_replacements.insert(pod, "exceeded quota".into());
+            assert_eq!(max_unavailable(&view), missing);
+        }
+    }
+}

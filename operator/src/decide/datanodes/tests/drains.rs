@@ -49,8 +49,34 @@ fn the_next_eviction_waits_for_the_copies_with_and_without_an_operator() {
         world.run_without_copies();
         assert_eq!(world.evictable(), NONE);
         world.settle();
+        assert_eq!(world.evictable().is_empty(), is_old);
+        world.is_old = false;
+        world.reconcile();
         assert_eq!(world.evictable(), [0, 1, 2]);
     }
+}
+
+#[test]
+fn an_old_leader_holds_the_eviction_of_local_replicas_but_no_rollout() {
+    let mut world = World::new(&APART, &[1, 1]);
+    (world.is_old, world.template) = (true, 1);
+    world.settle();
+    assert_eq!((restarted(&world), world.evictable()), (3, vec![2]));
+    let mut view = world.view();
+    assert!(Evictions::new(&view).hold.unwrap().message.contains("before 0.3.0"));
+    view.nodes[1].local_to = None;
+    assert_eq!(Evictions::new(&view).candidates, [1, 2].into());
+    release(&mut world, 0);
+    assert_eq!(world.evictable(), [0, 2]);
+}
+
+#[test]
+fn only_a_released_datanode_is_evicted_while_its_next_pod_is_refused() {
+    let mut view = World::new(&APART, &[3]).view();
+    view.replacement_refused = true;
+    assert_eq!(Evictions::new(&view).candidates, [].into());
+    view.nodes[1].disruption_allowed = true;
+    assert_eq!(Evictions::new(&view).candidates, [1].into());
 }
 
 #[test]

@@ -143,6 +143,7 @@ impl Simulator {
             settled_servers: (0..3).map(|server| format!("demo-{server}")).collect(),
             servers_annotation: "3+0".into(),
             authoritative: true,
+            replacement_refused: false,
         }
     }
 
