@@ -7,18 +7,41 @@ use crate::backup::{self, RestorePhase};
 use crate::batch::Batch;
 use crate::error::RowsError;
 use crate::features::SETTINGS_IN_BACKUP;
+use crate::kept_trees;
 use crate::keys::{self, BACKED_UP_SETTINGS_KEY, RESTORED_SETTINGS_KEY};
 use crate::resolve::Tree as _;
 use crate::rows::Rows;
-use crate::settings::{BackupMode, MAX_INLINE_LIMIT};
+use crate::settings::{BackupMode, MAX_INLINE_LIMIT, Settings};
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Copies the settings of a backup that is loaded, before the cluster's own replace them.
     pub(super) fn keep_restored_settings(&mut self) -> Result<(), RowsError> {
+        // A resumed restore may bring trees that are newer than the retention it has inherited.
+        let earlier: Option<Settings> = self.row(RESTORED_SETTINGS_KEY)?;
+        if let (Some(earlier), Some(present)) = (earlier, self.settings.clone())
+            && earlier.undelete == present.undelete
+        {
+            let mut settings = Settings::clone(&present);
+            self.raise_retention(&mut settings)?;
+            (self.settings, self.settings_changed) = (Some(Arc::new(settings)), true);
+        }
         match self.overlay.raw(BACKED_UP_SETTINGS_KEY)? {
             None => Ok(()),
             restored => self.overlay.set_raw(RESTORED_SETTINGS_KEY, restored),
         }
+    }
+
+    /// Raises an inherited retention to that of the kept trees. Only a stated one may shorten it.
+    fn raise_retention(&mut self, settings: &mut Settings) -> Result<(), RowsError> {
+        let totals = kept_trees::totals(self)?;
+        if totals.deletions > 0
+            && settings.undelete_retention().is_some()
+            && let Some(undelete) = &mut settings.undelete
+        {
+            let kept_ms = totals.last_retention_ms.try_into().unwrap_or(0);
+            undelete.retention_hours = undelete.retention_hours.at_least_ms(kept_ms);
+        }
+        Ok(())
     }
 
     /// Fills in the inherited settings, and updates the row for the backup. It does nothing as long
@@ -35,7 +58,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let awaits_restore = admission == Admission::Closed || (is_recovery && !is_restored);
         let restored = self.row(RESTORED_SETTINGS_KEY)?;
         if !settings.inherit.is_empty() && (restored.is_some() || !awaits_restore) {
-            settings = Arc::new(settings.completed_by(restored.as_ref()));
+            let mut complete = settings.completed_by(restored.as_ref());
+            if settings.inherits("undelete") {
+                self.raise_retention(&mut complete)?;
+            }
+            settings = Arc::new(complete);
             (self.settings, self.settings_changed) = (Some(settings.clone()), true);
         }
         if is_recovery || awaits_restore {

@@ -17,6 +17,10 @@ impl Hours {
     /// The largest valid number: 100 years.
     pub const MAX: u32 = 876_000;
 
+    pub(crate) fn at_least_ms(self, ms: u64) -> Self {
+        Self { ms: self.ms.max(ms) }
+    }
+
     pub const fn whole(hours: u16) -> Self {
         Self { ms: hours as u64 * HOUR_MS }
     }

@@ -157,3 +157,36 @@ fn a_resumed_restore_takes_no_write_before_it_has_the_later_changes() {
     fs.must(mkdirs("/own"));
     assert!(step(&mut fs, 6, resume()).is_err(), "a writable cluster never resumes");
 }
+
+fn keeping_for(hours: u16) -> Settings {
+    let undelete = Some(UndeleteSettings { retention_hours: Hours::whole(hours) });
+    Settings { undelete, ..in_mode(Disabled) }
+}
+
+#[test]
+fn an_inherited_retention_does_not_shorten_one_that_was_stated_since() {
+    let mut fs = Fs::formed(Some(Format::V5), inheriting(in_mode(Recovery), &[]));
+    load(&mut fs, &source(Format::V5));
+    set(&mut fs, keeping_for(168));
+    set(&mut fs, keeping_for(0));
+    set(&mut fs, inheriting(in_mode(Disabled), &[]));
+    assert!(is_kept_after(&mut fs, 100));
+    set(&mut fs, keeping_for(3));
+    assert!(!is_kept_after(&mut fs, 0));
+}
+
+#[test]
+fn a_resumed_restore_keeps_trees_as_long_as_their_owner_last_wished() {
+    let mut source = source(Format::V5);
+    let mut fs = Fs::formed(Some(Format::V5), inheriting(in_mode(Recovery), &[]));
+    load(&mut fs, &source);
+    set(&mut source, keeping_for(168));
+    step(&mut fs, 3, RestoreAction::Begin { afresh: false }).unwrap();
+    set(&mut fs, inheriting(in_mode(AsyncUpload), &[]));
+    let (rows, totals) = backup(&source);
+    let changes = rows.into_iter().map(|(key, row)| (key, Some(row))).collect();
+    step(&mut fs, 4, RestoreAction::Changed(changes)).unwrap();
+    step(&mut fs, 5, RestoreAction::Complete(totals)).unwrap();
+    assert!(is_kept_after(&mut fs, 167));
+    assert!(!is_kept_after(&mut fs, 2));
+}
