@@ -3,8 +3,11 @@
 //! An owner writes the row twice before it deletes anything, so the revision before the newest
 //! lists a whole backup. The runs that have started since are found in the journal.
 
+use metafs_format::Format;
+use metafs_types::moment;
+
 use crate::frame::{DamagedRow, Position, TAG_SEAL};
-use crate::meta::{Meta, Run};
+use crate::meta::{Activity, Meta, Run};
 use crate::objects::Name;
 use crate::restore::read::commit;
 use crate::retry::Retrier;
@@ -36,6 +39,17 @@ pub async fn read<S: Store>(
         let Some(row) = retrier.retry(|| store.revision(tag)).await else { break };
         if let Ok(earlier) = Meta::decode(&row) {
             let what = format!("(object {}) {}", Name::Revision(newest), damage.what);
+            if may_precede_another_backup(&earlier) {
+                let former = earlier.backup().map_or("no complete backup".into(), |(_, chain)| {
+                    let time = moment::show(chain.time_ms);
+                    format!("the backup of {} from about {time}", chain.cluster.name)
+                });
+                let what = format!(
+                    "{what}, and may have named another backup. The revision before it has \
+                     {former}. To use that revision, move the damaged object out of the store"
+                );
+                return Err(DamagedRow::new(Key::META, what));
+            }
             let damage = DamagedRow::new(Key::META, what);
             tracing::warn!(%damage, "using an earlier revision of the backup's metadata");
             return match Box::pin(catch_up(store, retrier, earlier, newest.abs_diff(tag))).await {
@@ -45,6 +59,14 @@ pub async fn read<S: Store>(
         }
     }
     Err(damage)
+}
+
+/// Whether the next revision may be the only one that has completed a new chain or reinstated a
+/// backup. Version 0.2.0 writes those changes once, and can own any backup below format 5.
+fn may_precede_another_backup(meta: &Meta) -> bool {
+    let has_new_chain = meta.chains.len() > usize::from(meta.base.is_some());
+    let may_reinstate = meta.owner.activity == Activity::Released && !meta.replaced.is_empty();
+    meta.format < Format::V5 && (has_new_chain || may_reinstate)
 }
 
 /// Adds what the `lost` revisions after `meta` may have recorded.

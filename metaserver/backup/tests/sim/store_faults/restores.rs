@@ -146,3 +146,33 @@ async fn a_time_in_an_outage_is_refused_with_the_last_good_time() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_damaged_revision_that_alone_has_reinstated_a_backup_is_not_skipped() {
+    let mut site = Site::new(1, None);
+    site.replica.history.lock().format = Format::V4;
+    site.lead();
+    site.write_for(2).await;
+    let former = site.config.cluster.id.clone();
+    let next = History { format: Format::V4, ..History::new("b", State::new()) };
+    site.config.cluster = next.cluster.clone();
+    (site.config.takeover, site.config.replace_backup_of) = (true, Some(former.clone()));
+    site.config.heartbeat = HOUR;
+    site.replica = leader_replica(&Arc::new(Mutex::new(next)));
+    site.lead();
+    site.write_for(2).await;
+    site.until_synced().await;
+    site.leader = None;
+    site.bucket().quirks.refuses_deletions = true;
+    let retrier = Retrier::new(site.rng.random(), |_| ());
+    metafs_backup::reinstate(&*site.server.client(), &retrier, &former).await.unwrap();
+    // Version 0.2.0 does not write the second revision.
+    let names = site.names("p/meta/f");
+    site.bucket().objects.remove(&names[0]);
+    flip(&site.server, &names[1], 30, 0);
+    let store = site.copy().client();
+    let reason = metafs_backup::inspect(&*store, &retrier).await.unwrap_err().to_string();
+    assert!(reason.contains("another backup") && reason.contains("from about"), "{reason}");
+    site.bucket().objects.remove(&names[1]);
+    site.assert_restores(&site.copy()).await;
+}
