@@ -109,7 +109,7 @@ async fn record_gap<R: Source, S: Store>(
 ) -> Result<(), OwnershipError> {
     let (to_ms, lag_ms) = (built.journal_end.time_ms, session.status.borrow().lag_ms);
     let waited_ms = paused_ms.map_or(lag_ms, |paused_ms| to_ms.abs_diff(paused_ms));
-    let first_ms = paused_ms.unwrap_or((session.config.now_ms)().saturating_sub_unsigned(lag_ms));
+    let first_ms = paused_ms.unwrap_or(first_change_ms((session.config.now_ms)(), lag_ms, to_ms));
     let from_ms = first_ms.max(before_ms);
     if built.changes > 0
         && waited_ms > millis(session.config.max_gap)
@@ -118,6 +118,14 @@ async fn record_gap<R: Source, S: Store>(
         session.update(|meta| meta.add_gap(Gap { from_ms, to_ms })).await?;
     }
     Ok(())
+}
+
+/// The time of the first change of a batch, which has waited for `lag_ms`. The last is of `to_ms`.
+fn first_change_ms(now_ms: i64, lag_ms: u64, to_ms: i64) -> i64 {
+    let first_ms = now_ms.saturating_sub_unsigned(lag_ms);
+    // The first change cannot follow the last, unless this clock is ahead of the cluster's time.
+    let is_ahead = first_ms > to_ms.saturating_add_unsigned(SYNCED_MS);
+    if is_ahead { to_ms.saturating_sub_unsigned(lag_ms) } else { first_ms }
 }
 
 impl BatchBuilder {
@@ -332,5 +340,16 @@ async fn fenced<R, S: Store>(session: &Session<'_, R, S>) -> SessionEnd {
         Err(error) => error.into(),
         // A seal of this epoch without a new owner should not exist. The session must not continue.
         Ok(meta) => SessionEnd::Fenced(Owner { ..meta.owner }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clock_that_is_far_ahead_hides_no_gap() {
+        assert_eq!(first_change_ms(900_000, 600_000, 800_000), 300_000);
+        assert_eq!(first_change_ms(90_000_000, 600_000, 800_000), 200_000);
     }
 }
