@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use metafs_admin_api::{Backup, UploadPhase};
-use metafs_backup::{Outage, Random, Retrier, StoreErrorKind, foreign_table, inspect};
+use metafs_backup::{Outage, Random, Retrier, StoreErrorKind, foreign_table, inspect, outline};
 use metafs_backup_stores::AnyStore;
 use metafs_namespace::Op;
 use metafs_namespace::admission::Admission;
@@ -34,6 +34,12 @@ fn decide(found: Option<&Backup>, settings: &BackupSettings) -> Admission {
     }
 }
 
+/// Whether the settings say what to do with a damaged backup. If not, the user is shown the damage,
+/// because the outline has no totals and would look like an empty backup.
+fn is_decided_despite_damage(outlined: Option<&Backup>, settings: &BackupSettings) -> bool {
+    outlined.is_some() && decide(outlined, settings) != Admission::Closed
+}
+
 /// Searches until the caller cancels it, which happens when the decision is replicated.
 pub(super) async fn run(
     replica: &LeaderReplica,
@@ -47,8 +53,18 @@ pub(super) async fn run(
         publish.send_modify(|status| status.outage = outage);
     });
     loop {
+        let search = async {
+            let inspected = inspect(store, &retrier).await;
+            if inspected.is_err()
+                && let Ok(Some(contents)) = outline(store, &retrier).await
+                && is_decided_despite_damage(contents.backup.as_ref().map(|b| &b.summary), settings)
+            {
+                return Ok(Some(contents));
+            }
+            inspected
+        };
         let found = tokio::select! {
-            found = inspect(store, &retrier) => found,
+            found = search => found,
             () = retrier.table_gone() => continue,
         };
         let (phase, backup, error) = match found {
@@ -159,6 +175,9 @@ mod tests {
             let settings = settings(existing, replace);
             assert_eq!(decide(Some(&backup), &settings), expected, "{existing:?} {replace:?}");
             assert_eq!(decide(None, &settings), Admission::Open);
+            let is_decided = is_decided_despite_damage(Some(&backup), &settings);
+            assert_eq!(is_decided, expected != Admission::Closed);
+            assert!(!is_decided_despite_damage(None, &settings));
             let lost = BackupSettings { stands_in_for: Some("a".into()), ..settings };
             assert_eq!(decide(None, &lost), Admission::Closed, "all its volumes are lost");
             assert_eq!(decide(Some(&backup), &lost), expected);
