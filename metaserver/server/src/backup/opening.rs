@@ -43,6 +43,13 @@ pub async fn prepare_opening(
     let resumes = stored
         .map_err(|error| format!("the backup cannot be read: {error}"))
         .and_then(|stored| must_resume(&plan, stored.as_ref(), &wanted, node.format()))
+        .and_then(|resumes| {
+            let present = node.settings().and_then(|present| present.backup());
+            match present.filter(|_| resumes) {
+                Some(present) => check_same_place(&present, &wanted).map(|()| true),
+                None => Ok(resumes),
+            }
+        })
         .map_err(|reason| {
             anyhow::anyhow!(
                 "The restored cluster stays read-only, because {reason}. To make it writable as it \
@@ -52,6 +59,16 @@ pub async fn prepare_opening(
     let action = RestoreAction::Begin { afresh: false };
     let step = RestoreStep { number: restore.next_step, cursor: restore.cursor, action };
     Ok(resumes.then_some(Op::Restore(step)))
+}
+
+/// A restore resumes under the present settings, so it fences the owner of the backup they name.
+fn check_same_place(present: &BackupSettings, wanted: &BackupSettings) -> Result<(), String> {
+    if present.prefix == wanted.prefix && present.location() == wanted.location() {
+        return Ok(());
+    }
+    Err("it cannot take a backup over in the step that changes the location or the prefix. \
+         Change those first, and the mode afterwards"
+        .into())
 }
 
 /// Decides whether the restore of `plan` resumes. An error says why the settings are refused.
@@ -81,6 +98,19 @@ mod tests {
     use metafs_namespace::settings::Location;
 
     use super::*;
+
+    #[test]
+    fn a_restore_resumes_only_in_the_place_that_it_reads() {
+        let s3 = || Location::S3(Default::default());
+        let present = BackupSettings::new(BackupMode::Recovery, s3(), "p".into());
+        let gcs = Location::Gcs(Default::default());
+        for (location, prefix, resumes) in
+            [(s3(), "p", true), (s3(), "q", false), (gcs, "p", false)]
+        {
+            let wanted = BackupSettings::new(BackupMode::AsyncUpload, location, prefix.into());
+            assert_eq!(check_same_place(&present, &wanted).is_ok(), resumes, "{wanted:?}");
+        }
+    }
 
     #[test]
     fn newer_changes_are_loaded_or_prevent_the_opening() {
