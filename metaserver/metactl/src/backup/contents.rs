@@ -56,7 +56,7 @@ pub mod tests {
             bytes: 3,
             last_write_ms: 0,
         };
-        Backup { summary, stored: 1 << 20, index: 1 }
+        Backup { summary, stored: 1 << 20, index: 1, checksum: 0 }
     }
 
     pub fn contents(of: Option<&str>, replaced: &[&str]) -> Contents {
