@@ -200,6 +200,12 @@
           <artifactId>hadoop-federation-balance</artifactId>
           <version>3.4.1</version>
         </dependency>
+        <!-- Maven would choose Avro's version, which is too old for jackson-databind. -->
+        <dependency>
+          <groupId>com.fasterxml.jackson.core</groupId>
+          <artifactId>jackson-core</artifactId>
+          <version>2.12.7</version>
+        </dependency>
       </dependencies>
     </profile>
     <!-- The official SDK. -->
