@@ -69,6 +69,8 @@ start_scheduler() {
 }
 
 start_control_plane() {
+  # The operator's tests wait mostly for the CPU. Fewer garbage collections trade memory for it.
+  if [[ $CLUSTER == api ]]; then local -x GOGC=400 GOMEMLIMIT=1GiB; fi
   start_etcd
   start_apiserver
   start_controller_manager

@@ -36,6 +36,7 @@ use tokio::task::JoinHandle;
 
 use crate::kubelet::Kubelet;
 use crate::servers::Servers;
+use crate::watched::Watched;
 
 /// The number of tests that may run at the same time. More would overload the API server.
 const PARALLEL_TESTS: u32 = 4;
@@ -53,6 +54,7 @@ pub struct Harness {
     pub namespace: String,
     pub nodes: Vec<String>,
     pub kubelet: Kubelet,
+    clusters: Watched<MetadataCluster>,
     config: Config,
     forbidden: Arc<std::sync::Mutex<Vec<String>>>,
     /// Options that keep the operators of this test apart from those of other tests.
@@ -143,6 +145,7 @@ impl Harness {
         let nodes: Vec<String> = (0..6).map(|n| format!("{namespace}-node{n}")).collect();
         let kubelet = Kubelet::start(admin.clone(), &namespace, &nodes).await;
         Self {
+            clusters: Watched::start(Api::namespaced(admin.clone(), &namespace)),
             admin,
             namespace,
             nodes,
@@ -216,7 +219,10 @@ impl Harness {
             // An operator stops if a busy machine delays the renewal of its Lease.
             common.push("--lease-seconds=60");
         }
-        let scope = self.scope.iter().map(String::as_str);
+        let is_given = |own: &str| {
+            options.iter().any(|given| given.split('=').next() == own.split('=').next())
+        };
+        let scope = self.scope.iter().map(String::as_str).filter(|own| !is_given(own));
         let options = Options::parse_from(common.iter().chain(options).copied().chain(scope));
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(2)
@@ -304,8 +310,13 @@ impl Harness {
         predicate: impl Fn(&MetadataCluster) -> bool,
     ) -> MetadataCluster {
         until(description, || async {
+            let seen = self.clusters.all().into_iter().find(|seen| seen.name_any() == name);
+            if let Some(seen) = seen.filter(|seen| !predicate(seen)) {
+                return Err(seen.status.clone());
+            }
+            // The watch may not have the test's last change yet.
             let cluster = self.get(name).await;
-            if predicate(&cluster) { Ok(cluster) } else { Err(format!("{:#?}", cluster.status)) }
+            if predicate(&cluster) { Ok(cluster) } else { Err(cluster.status) }
         })
         .await
     }

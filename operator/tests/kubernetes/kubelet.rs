@@ -7,21 +7,22 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{
     ConfigMap, Node, PersistentVolume, PersistentVolumeClaim, Pod, Secret,
 };
 use k8s_openapi::jiff::Timestamp;
-use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Client, ResourceExt};
 use metafs_operator::names::files;
 use metafs_tls::{Mode, Tls};
 use serde_json::json;
-use tokio::task::JoinHandle;
+use tokio::task::JoinSet;
 
 use crate::harness::ensure_deleted;
 use crate::servers::{OLD_IMAGE, Servers, build_of};
+use crate::watched::Watched;
 
 /// An image that no pod can pull.
 pub const MISSING: &str = "missing:1";
@@ -53,13 +54,7 @@ struct Faults {
 pub struct Kubelet {
     pub servers: Servers,
     faults: Arc<Mutex<Faults>>,
-    task: JoinHandle<()>,
-}
-
-impl Drop for Kubelet {
-    fn drop(&mut self) {
-        self.task.abort();
-    }
+    _tasks: JoinSet<()>,
 }
 
 struct Running {
@@ -77,7 +72,8 @@ struct Loop {
     faults: Arc<Mutex<Faults>>,
     nodes: Vec<String>,
     running: HashMap<String, Running>,
-    heartbeat: Option<Instant>,
+    pods: Watched<Pod>,
+    secrets: Watched<Secret>,
 }
 
 impl Kubelet {
@@ -93,16 +89,21 @@ impl Kubelet {
             api.create(&PostParams::default(), &object).await.unwrap();
         }
         let (servers, faults) = (Servers::default(), Arc::<Mutex<Faults>>::default());
+        let mut tasks = JoinSet::new();
+        for node in nodes {
+            tasks.spawn(heartbeats(api.clone(), node.clone(), faults.clone()));
+        }
         let mut kubelet_loop = Loop {
+            pods: Watched::start(Api::namespaced(client.clone(), namespace)),
+            secrets: Watched::start(Api::namespaced(client.clone(), namespace)),
             client,
             namespace: namespace.to_owned(),
             servers: servers.clone(),
             faults: faults.clone(),
             nodes: nodes.to_vec(),
             running: HashMap::new(),
-            heartbeat: None,
         };
-        let task = tokio::spawn(async move {
+        tasks.spawn(async move {
             loop {
                 if let Err(error) = kubelet_loop.synchronize().await {
                     // The object was deleted or changed; the next iteration reads it again.
@@ -113,7 +114,7 @@ impl Kubelet {
                 tokio::time::sleep(Duration::from_millis(200)).await;
             }
         });
-        Self { servers, faults, task }
+        Self { servers, faults, _tasks: tasks }
     }
 
     /// Reconnects a node that was disconnected, with its pods.
@@ -135,9 +136,8 @@ impl Kubelet {
 impl Loop {
     async fn synchronize(&mut self) -> Result<(), kube::Error> {
         let lost = self.faults.lock().unwrap().lost_nodes.clone();
-        self.heartbeats(&lost).await?;
         let pods: Api<Pod> = Api::namespaced(self.client.clone(), &self.namespace);
-        let list = pods.list(&ListParams::default()).await?.items;
+        let list = self.pods.all();
         let uids: BTreeMap<String, String> =
             list.iter().map(|pod| (pod.name_any(), pod.uid().unwrap_or_default())).collect();
         let deleted: Vec<String> = self
@@ -150,7 +150,7 @@ impl Loop {
             self.running.remove(&name);
             self.servers.stop(&name);
         }
-        self.refresh_keys().await?;
+        self.refresh_keys();
         for pod in list {
             let node = pod.spec.as_ref().and_then(|spec| spec.node_name.clone());
             match node {
@@ -169,34 +169,14 @@ impl Loop {
     }
 
     /// Updates the cluster keys that the servers read from their mounted Secrets.
-    async fn refresh_keys(&self) -> Result<(), kube::Error> {
-        let secrets: Api<Secret> = Api::namespaced(self.client.clone(), &self.namespace);
-        for secret in secrets.list(&ListParams::default()).await? {
+    fn refresh_keys(&self) {
+        for secret in self.secrets.all() {
             let key =
                 secret.data.as_ref().and_then(|data| str::from_utf8(&data.get("key")?.0).ok());
             if let (Some(key), Some(cluster)) = (key, secret.name_any().strip_suffix("-cluster")) {
                 self.servers.set_key(cluster, key);
             }
         }
-        Ok(())
-    }
-
-    /// Reports every connected node as ready.
-    async fn heartbeats(&mut self, lost: &BTreeSet<String>) -> Result<(), kube::Error> {
-        if self.heartbeat.is_some_and(|last| last.elapsed() < Duration::from_secs(2)) {
-            return Ok(());
-        }
-        let api: Api<Node> = Api::all(self.client.clone());
-        for node in self.nodes.iter().filter(|node| !lost.contains(*node)) {
-            let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap();
-            let status = json!({ "status": { "conditions": [{
-                "type": "Ready", "status": "True", "reason": "KubeletReady", "message": "",
-                "lastHeartbeatTime": now.to_string(),
-            }]}});
-            api.patch_status(node, &PatchParams::default(), &Patch::Strategic(status)).await?;
-        }
-        self.heartbeat = Some(Instant::now());
-        Ok(())
     }
 
     /// Binds a pod to the node of its ordinal, or to another one if that node is disconnected.
@@ -382,6 +362,27 @@ impl Loop {
         self.running
             .insert(name, Running { uid: pod.uid().unwrap_or_default(), ip, ready: None, crashed });
         Ok(true)
+    }
+}
+
+/// Reports a node as ready while it is connected. Kubernetes gives a node up after 12 seconds, so
+/// this must not wait for the work on pods or for other nodes.
+async fn heartbeats(api: Api<Node>, node: String, faults: Arc<Mutex<Faults>>) {
+    let mut ticks = tokio::time::interval(Duration::from_secs(4));
+    loop {
+        ticks.tick().await;
+        if faults.lock().unwrap().lost_nodes.contains(&node) {
+            continue;
+        }
+        let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap();
+        let status = json!({ "status": { "conditions": [{
+            "type": "Ready", "status": "True", "reason": "KubeletReady", "message": "",
+            "lastHeartbeatTime": now.to_string(),
+        }]}});
+        match api.patch_status(&node, &PatchParams::default(), &Patch::Strategic(status)).await {
+            Err(kube::Error::Api(status)) if status.code == 404 => {}
+            result => drop(result.unwrap()),
+        }
     }
 }
 

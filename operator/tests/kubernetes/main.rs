@@ -26,3 +26,4 @@ mod servers;
 mod tablestore;
 mod upgrades;
 mod volumes;
+mod watched;

@@ -43,7 +43,7 @@ async fn second_operator_takes_over_when_the_first_stops() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs an API server"]
 async fn only_one_installation_manages_a_cluster() {
-    let harness = Harness::alone().await;
+    let harness = Harness::new().await;
     let first = harness.operator("first").await;
     harness.create("demo", spec(3)).await;
     harness.ready("demo").await;
@@ -58,7 +58,7 @@ async fn only_one_installation_manages_a_cluster() {
     harness.ready("demo").await;
     assert_eq!(pod_uids(&harness, "demo").await, pods);
     let manager = harness.get("demo").await.annotations()[OPERATOR_ANNOTATION].clone();
-    assert_eq!(manager, "metafs-system/metafs-operator");
+    assert_eq!(manager, format!("metafs-system/{}", harness.namespace));
 
     // The first operator stops. Nothing changes until an administrator changes the annotation.
     assert_eq!(first.stop().await, ExitReason::Shutdown);
@@ -118,7 +118,7 @@ async fn resource_without_annotations_keeps_its_operator() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs an API server"]
 async fn operator_ignores_namespaces_that_it_does_not_watch() {
-    let harness = Harness::alone().await;
+    let harness = Harness::new().await;
     let elsewhere = ["--lease-name=elsewhere", "--image=metafs:2", "--watch-namespaces=default"];
     let other = harness.operator_with("other", &elsewhere).await;
     until_leader(&other).await;
