@@ -107,9 +107,10 @@ impl Error {
     /// Whether a retry fails too until a person changes something.
     pub fn is_permanent(&self) -> bool {
         let rejected = self.api_status().is_some_and(|status| {
+            // An admission webhook may give any reason, or none.
             status.is_invalid()
                 || status.is_forbidden()
-                || matches!(status.code, 400 | 404 | 405 | 413 | 415)
+                || matches!(status.code, 400 | 403 | 404 | 405 | 413 | 415 | 422)
                 // An admission webhook that does not answer has no status code of its own.
                 || (status.code == 500 && status.message.contains("failed calling webhook"))
         });
@@ -138,5 +139,15 @@ mod tests {
         assert!(error(500, webhook).is_permanent());
         assert!(!error(500, "Internal error occurred: etcd").is_permanent());
         assert!(!error(409, "the object has been modified").is_permanent());
+    }
+
+    #[test]
+    fn the_code_of_a_rejection_decides_whatever_its_reason() {
+        for (code, reason) in [(403, ""), (422, ""), (403, "NoLabel"), (422, "NoLabel")] {
+            let status = serde_json::json!({ "code": code, "reason": reason });
+            let source = Box::new(kube::Error::Api(serde_json::from_value(status).unwrap()));
+            let error = Error::Kubernetes { request: "trying a pod".into(), source };
+            assert!(error.is_permanent(), "{code} {reason}");
+        }
     }
 }
