@@ -20,7 +20,9 @@ use crate::apply::{self, AppliedObjects, resize};
 use crate::build::PodCounts;
 use crate::decide::{Decision, Housekeeping, Reason, Step, decide, format};
 use crate::error::{Error, ErrorContext};
-use crate::execute::{StepContext, apply_budgets, execute, execute_housekeeping, retain_deleted};
+use crate::execute::{
+    StepContext, apply_budgets, execute, execute_housekeeping, retain_deleted, retain_unscheduled,
+};
 use crate::fetch::{self, FetchedObjects, fetch};
 use crate::finalize::{self, Progress};
 use crate::installation::{self, Manager};
@@ -199,6 +201,7 @@ async fn reconcile_cluster(
     }
     fetched.datanodes = fetch::datanodes::fetch(client, &cluster).await?;
     retain_deleted(client, &cluster, &mut fetched.datanodes).await;
+    Box::pin(retain_unscheduled(client, &cluster, &fetched.datanodes)).await;
     add_existing_state(&mut cluster, &fetched);
     let (generation, now) = (cluster.generation, Timestamp::now());
     let stalled = match Box::pin(reconcile_secrets(context, &mut cluster, &mut fetched)).await {

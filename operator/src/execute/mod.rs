@@ -10,6 +10,7 @@ mod continuation;
 mod datanodes;
 mod format;
 mod housekeeping;
+mod unscheduled;
 
 use std::collections::BTreeSet;
 
@@ -33,6 +34,7 @@ pub use self::budgets::apply_budgets;
 pub use self::claims::retain_deleted;
 pub use self::context::StepContext;
 pub use self::housekeeping::execute_housekeeping;
+pub use self::unscheduled::retain_unscheduled;
 
 /// Executes a step, and returns events about it.
 ///

@@ -14,6 +14,9 @@ pub const SERVERS: &str = "metafs.dev/servers";
 /// Label of the pods of which a node drain may evict one. It is not in the pod template, so a new
 /// pod cannot be evicted until the operator has seen that the blocks have their replicas.
 pub const EVICTABLE: &str = "metafs.dev/evictable";
+/// Annotation of a PersistentVolume that is retained only while its pod has no node, with the uid
+/// of its claim. The claim has it too, so that the other volumes need not be read.
+pub const RETAINED_FOR: &str = "metafs.dev/retained-for";
 /// Name of the container in each pod.
 pub const CONTAINER: &str = "datanode";
 /// First part of the names of the volume claim templates.

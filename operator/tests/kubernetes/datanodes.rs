@@ -133,3 +133,27 @@ async fn datanodes_that_run_elsewhere_are_shown_and_left_alone() {
     harness.servers().datanodes(|datanodes| assert_eq!(datanodes.settings, settings));
     harness.finish(vec![operator]).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an API server"]
+async fn a_drill_that_is_deleted_with_its_volumes_leaves_those_of_the_living_cluster() {
+    let harness = Harness::new().await;
+    let operator = harness.operator("one").await;
+    harness.create("demo", with_datanodes(1)).await;
+    harness.ready("demo").await;
+    let claims =
+        async || (harness.claims("demo").await, uids::<PersistentVolumeClaim>(&harness).await);
+    let before = claims().await;
+    harness.create("demo-drill", with_datanodes(0)).await;
+    harness.event("demo-drill", "Formed").await;
+    let clusters = harness.api::<MetadataCluster>();
+    clusters.delete("demo-drill", &DeleteParams::default()).await.unwrap();
+    until("the drill to be deleted", || async {
+        let exists = clusters.get_opt("demo-drill").await.unwrap().is_some();
+        let left = (exists, harness.claims("demo-drill").await.len());
+        if left == (false, 0) { Ok(()) } else { Err(left) }
+    })
+    .await;
+    assert_eq!(claims().await, before);
+    harness.finish(vec![operator]).await;
+}

@@ -1,6 +1,6 @@
 //! Tests the disruption budgets with the real eviction API, and deleted claims of DataNodes.
 
-use k8s_openapi::api::core::v1::{Node, PersistentVolumeClaim, Pod};
+use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaim, Pod};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use metafs_admin_api::Redundancy;
@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::harness::{Harness, condition, message, until};
 use crate::healing::{assert_retained, disposable_volume, until_reason};
+use crate::kubelet::TOO_MUCH_MEMORY;
 
 fn pod(ordinal: u32) -> String {
     format!("demo-datanode-{ordinal}")
@@ -95,7 +96,7 @@ async fn drains_follow_the_quorum_the_racks_and_the_last_replicas() {
     let harness = Harness::new().await;
     let operator = harness.operator("one").await;
     let mut redundancy = Redundancy::default();
-    redundancy.survives_rack = true;
+    (redundancy.survives_rack, redundancy.survives_two) = (true, true);
     let uuid = format!("{}.demo-datanode.{}.svc.cluster.local", pod(2), harness.namespace);
     redundancy.last_replicas.insert(uuid, 77);
     harness.servers().datanodes(|datanodes| datanodes.redundancy = Some(redundancy));
@@ -140,4 +141,35 @@ async fn the_volume_of_a_deleted_claim_is_retained_and_its_restart_waits_for_rep
     assert_retained(&harness, &volume).await;
     assert_eq!(condition(&harness.ready("demo").await, "StorageReady").1, "AsWanted");
     harness.finish(vec![operator]).await;
+}
+
+async fn until_policy(harness: &Harness, volume: &str, expected: &str) {
+    let volumes: Api<PersistentVolume> = Api::all(harness.admin.clone());
+    until(&format!("the reclaim policy {expected}"), || async {
+        let spec = volumes.get(volume).await.unwrap().spec.unwrap();
+        spec.persistent_volume_reclaim_policy.filter(|policy| policy == expected).ok_or(volume)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an API server"]
+async fn a_volume_is_retained_while_its_pod_has_no_node() {
+    let harness = Harness::new().await;
+    let operator = harness.operator("one").await;
+    let spec = json!({ "replicas": 1, "dataNodes": { "replicas": 1 } });
+    harness.create("demo", serde_json::from_value(spec).unwrap()).await;
+    harness.ready("demo").await;
+    let claim = format!("disk0-{}", pod(0));
+    let volume = disposable_volume(&harness, &claim).await;
+    let too_much = (TOO_MUCH_MEMORY, "Retain");
+    for (memory, policy) in [too_much, ("1Gi", "Delete"), too_much] {
+        let resources = json!({ "requests": { "memory": memory }, "limits": { "memory": memory } });
+        harness.change("demo", json!({ "dataNodes": { "resources": resources } })).await;
+        until_policy(&harness, &volume, policy).await;
+    }
+    operator.stop().await;
+    harness.api::<PersistentVolumeClaim>().delete(&claim, &DeleteParams::default()).await.unwrap();
+    assert_retained(&harness, &volume).await;
+    harness.finish(Vec::new()).await;
 }

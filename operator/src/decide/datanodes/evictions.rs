@@ -63,6 +63,15 @@ impl Evictions {
         let free = guarded(view).filter(|node| is_up(view, node) && check(node).is_ok());
         let held = guarded(view).filter_map(|node| Some(check(node).err()?.message));
         let held: Vec<String> = held.take(MAX_EXPLAINED).collect();
+        // The budget of the candidates would not notice the loss of a held pod.
+        if needs.redundancy().is_some_and(|known| !known.survives_two)
+            && guarded(view).any(|node| check(node).is_err() && is_relied_on(view, node))
+        {
+            return Err(Cause::NeededReplicas.hold(format!(
+                "{} The other DataNodes wait too, because some blocks have only two replicas.",
+                held.join(" ")
+            )));
+        }
         Ok(Self {
             candidates: free.map(|node| node.ordinal).collect(),
             hold: (!held.is_empty()).then(|| Cause::NeededReplicas.hold(held.join(" "))),

@@ -123,6 +123,18 @@ fn a_last_replica_on_a_local_disk_holds_only_its_datanode_until_a_person_release
 }
 
 #[test]
+fn no_eviction_takes_the_second_replica_after_an_unseen_loss_of_a_held_datanode() {
+    let mut world = World::new(&APART, &[1, 2, 2, 2]);
+    world.end_pod(0, true);
+    world.start(0);
+    assert_eq!(world.evictable(), NONE);
+
+    let mut world = World::new(&APART, &[1, 2, 2, 2]);
+    release(&mut world, 1);
+    assert_eq!(world.evictable(), [1]);
+}
+
+#[test]
 fn lost_blocks_and_unreachable_replications_are_named_and_hold_up_nothing() {
     let mut world = World::new(&APART, &[1, 10]);
     world.end_pod(0, true);
