@@ -29,7 +29,23 @@ pub fn observed(view: &View, conditions: &[Condition]) -> HealthStatus {
         older_storage: view.datanodes.as_ref().and_then(|own| own.leader()).map(Into::into),
         ..Facts::new(view.servers().filter(|server| !view.is_former(server)))
     };
-    combine(verdict::assess(&facts).problems, conditions)
+    let mut problems = verdict::assess(&facts).problems;
+    if problems.iter().all(|problem| problem.reason != Reason::AuthenticationDiffers) {
+        problems.extend(differing_authentication(view));
+    }
+    combine(problems, conditions)
+}
+
+/// Servers of 0.2.0 do not compare how they authenticate, but their pods show it.
+fn differing_authentication(view: &View) -> Option<Problem> {
+    let running = view.members.iter().filter(|member| member.server.is_some());
+    let (others, as_declared): (Vec<_>, Vec<_>) = running
+        .map(|member| member.name.as_str())
+        .partition(|name| view.security.other_authentication.contains(*name));
+    (!others.is_empty() && !as_declared.is_empty()).then(|| {
+        let text = format!("These servers do not authenticate as declared: {}", others.join(", "));
+        Problem::new(Reason::AuthenticationDiffers, &text)
+    })
 }
 
 /// Returns the health after a reconcile that ended early. The servers' last problems stay.
@@ -150,5 +166,18 @@ mod tests {
         let health = stall(stall(with_missing_blocks(1))).health.unwrap();
         let reasons = Vec::from_iter(health.problems.iter().map(|problem| &problem.reason));
         assert_eq!(reasons, ["BlocksMissing", "Stalled"]);
+    }
+
+    #[test]
+    fn old_servers_whose_pods_authenticate_differently_are_a_critical_problem() {
+        let mut view = ready_cluster().view();
+        let servers = view.members.iter_mut().filter_map(|member| member.server.as_mut());
+        servers.for_each(|server| server.vitals = None);
+        view.security.other_authentication.insert("demo-datanode-0".into());
+        assert_eq!(observed(&view, &[]).summary, "NotReported");
+        view.security.other_authentication.insert(view.members[1].name.clone());
+        let health = observed(&view, &[]);
+        assert_eq!(health.summary, "AuthenticationDiffers");
+        assert!(health.problems[0].message.contains(&view.members[1].name));
     }
 }
