@@ -3399,7 +3399,7 @@ spec:
                   - status
                   - type
                   type: object
-                maxItems: 32
+                maxItems: 128
                 type: array
                 x-kubernetes-list-map-keys:
                 - type

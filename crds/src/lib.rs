@@ -43,6 +43,10 @@ pub const OPERATOR_ANNOTATION: &str = "metafs.dev/operator";
 /// replacements. Its value does not matter.
 pub const SKIP_DRY_RUN_ANNOTATION: &str = "metafs.dev/skip-dry-run";
 
+/// Annotation of a restored MetadataCluster whose defaults are meant to replace the settings of its
+/// backup. It ends the warning about them. Its value does not matter.
+pub const ACCEPT_DEFAULTS_ANNOTATION: &str = "metafs.dev/accept-defaults";
+
 /// Annotation that resets forced roles: the operator gives all members the roles that the resource
 /// declares, and removes the annotation. Its value does not matter.
 pub const RESTORE_ROLES_ANNOTATION: &str = "metafs.dev/restore-roles";

@@ -3374,7 +3374,7 @@ spec:
                   - status
                   - type
                   type: object
-                maxItems: 32
+                maxItems: 128
                 type: array
                 x-kubernetes-list-map-keys:
                 - type

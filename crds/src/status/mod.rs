@@ -107,7 +107,7 @@ pub struct MetadataClusterStatus {
     /// spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a
     /// change also Reconciling. Each has a reason, and a message that says what to do.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 32))]
+    #[schemars(length(max = 128))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
 

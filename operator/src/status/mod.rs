@@ -4,6 +4,7 @@ pub mod backup;
 pub mod condition;
 mod continuation;
 mod datanodes;
+mod dropped_settings;
 pub mod events;
 mod health;
 mod integrity;

@@ -6,6 +6,7 @@ use metafs_crds::{MetadataClusterStatus, condition};
 use tracing::level_filters::LevelFilter;
 
 use super::condition::{ConditionValue, find_condition};
+use super::dropped_settings;
 use crate::events::ClusterEvent;
 use crate::validate::ValidatedCluster;
 use crate::view::View;
@@ -39,7 +40,7 @@ pub fn events(
 }
 
 fn harmful_values(cluster: &ValidatedCluster, view: &View) -> Option<ConditionValue> {
-    let mut warnings = Vec::new();
+    let mut warnings = Vec::from_iter(dropped_settings::warning(cluster, view));
     let block_size = cluster.settings.default_block_size;
     if !block_size.is_multiple_of(CHECKSUM_BYTES) {
         warnings.push(format!(

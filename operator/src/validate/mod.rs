@@ -86,6 +86,8 @@ pub struct ValidatedCluster {
     pub rejection: Option<Rejection>,
     /// The resource has [`metafs_crds::SKIP_DRY_RUN_ANNOTATION`].
     pub skip_dry_run: bool,
+    /// The resource has [`metafs_crds::ACCEPT_DEFAULTS_ANNOTATION`].
+    pub accepts_defaults: bool,
     pub raft: Raft,
     /// Log filter of the servers.
     pub log_level: String,
@@ -276,6 +278,9 @@ pub fn validate(
         repairs_while_paused: false,
         rejection: None,
         skip_dry_run: cluster.annotations().contains_key(metafs_crds::SKIP_DRY_RUN_ANNOTATION),
+        accepts_defaults: cluster
+            .annotations()
+            .contains_key(metafs_crds::ACCEPT_DEFAULTS_ANNOTATION),
         raft,
         log_level,
         node_loss_grace: Duration::from_secs(node_loss_grace_seconds.into()),

@@ -681,3 +681,25 @@ fn a_target_that_was_applied_before_is_named_as_skipped() {
         }
     }
 }
+
+#[test]
+fn a_default_that_replaces_a_setting_of_the_backup_is_a_warning_until_it_is_accepted() {
+    let warning = |name: &str, in_cluster: &str, is_accepted: bool| {
+        let mut recovery = recovering(RecoveryState::Finished).recovery.unwrap();
+        let (name, in_backup, in_cluster) = (name.into(), "5".into(), in_cluster.into());
+        let difference = metafs_admin_api::SettingDifference { name, in_backup, in_cluster };
+        recovery.settings_differences = Some(vec![difference]);
+        let backup = BackupStatus { recovery: Some(recovery), ..uploading(UploadPhase::Tailing) };
+        let view = reporting(backup).view();
+        let mut cluster = valid(spec(TablestoreMode::AsyncUpload));
+        cluster.accepts_defaults = is_accepted;
+        let status = status(&cluster, &view, &decide(&view), &Blockers::default(), None, now());
+        let mut problems = status.health.unwrap().problems.into_iter();
+        problems.find(|problem| problem.reason == "SpecWarning").map(|problem| problem.message)
+    };
+    let message = warning("trashIntervalMinutes", "0", false).unwrap();
+    assert!(message.contains("spec.trashIntervalMinutes (5 in the backup)"), "{message}");
+    assert_eq!(warning("trashIntervalMinutes", "0", true), None);
+    assert_eq!(warning("trashIntervalMinutes", "60", false), None);
+    assert_eq!(warning("nameservice", "\"metafs\"", false), None);
+}
