@@ -1,7 +1,5 @@
 //! A test server on a real socket with the namespace in memory, and a simple HTTP client.
 
-#![allow(dead_code, reason = "each test binary uses a part")]
-
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};

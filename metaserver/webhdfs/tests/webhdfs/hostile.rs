@@ -1,16 +1,15 @@
 //! Slow clients, closed connections, exhausted limits and invalid HTTP.
 
-mod common;
-
 use std::io::{ErrorKind, Read, Write};
 use std::net::Shutdown;
 use std::time::{Duration, Instant};
 
-use common::{
-    chunked, limits, parse, settings, short_timeouts, start, start_with, start_with_capacity,
-};
 use metafs_frontend::Capacity;
 use metafs_webhdfs::Limits;
+
+use crate::common::{
+    self, chunked, limits, parse, settings, short_timeouts, start, start_with, start_with_capacity,
+};
 
 const IOE: &str = "java.io.IOException";
 const LIMIT: &str = "4096 bytes, the most this cluster keeps in one file";

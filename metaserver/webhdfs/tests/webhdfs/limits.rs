@@ -1,10 +1,9 @@
 //! Limits of requests and responses, and protection against other sites in a browser.
 
-mod common;
-
-use common::{limits, settings, start, start_with};
 use metafs_frontend::Backend as _;
 use metafs_webhdfs::Limits;
+
+use crate::common::{limits, settings, start, start_with};
 
 const ILLEGAL: &str = "java.lang.IllegalArgumentException";
 const HADOOP_ILLEGAL: &str = "org.apache.hadoop.HadoopIllegalArgumentException";

@@ -1,12 +1,9 @@
-//! Redirects to DataNodes, fsck, and secure clusters.
+//! Redirects to DataNodes, and fsck.
 
-mod common;
 mod open_files;
-mod secure;
 
 use std::time::Instant;
 
-use common::{Response, Server, settings, start};
 use metafs_datanodes::{
     Heartbeat, Registration, Replica, ReplicaEvent, ReplicaState, StorageKind, StorageReport,
 };
@@ -15,6 +12,8 @@ use metafs_namespace::blocks::{Block, BlockPool, Target};
 use metafs_namespace::command::{BlockOp, CreateOptions, IfExists};
 use metafs_namespace::settings::ProxyUser;
 use metafs_namespace::{Format, Mutation, Op, Reply, Settings};
+
+use crate::common::{self, Response, Server, settings, start};
 
 const BLOCK_SIZE: u64 = 1024;
 

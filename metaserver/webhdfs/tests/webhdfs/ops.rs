@@ -1,11 +1,10 @@
 //! Every operation over a real socket: its response and its effect.
 
-mod common;
-
-use common::{limits, start, start_unformed, start_with};
 use metafs_frontend::Role;
 use metafs_namespace::{Format, Op};
 use serde_json::{Value, json};
+
+use crate::common::{self, limits, start, start_unformed, start_with};
 
 const IAE: &str = "java.lang.IllegalArgumentException";
 const HIAE: &str = "org.apache.hadoop.HadoopIllegalArgumentException";

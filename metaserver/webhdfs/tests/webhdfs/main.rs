@@ -1,0 +1,8 @@
+//! Tests WebHDFS over real sockets, with the namespace in memory.
+
+mod common;
+mod datanodes;
+mod hostile;
+mod limits;
+mod ops;
+mod secure;
