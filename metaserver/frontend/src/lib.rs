@@ -2,9 +2,6 @@
 //!
 //! - [`Backend`] and [`HaService`]: the traits through which a frontend uses the replicated
 //!   namespace. The server crate implements them over the consensus node.
-//! - [`port`] and [`http`]: listening ports, and HTTP connections. The admin API uses them too.
-//! - [`Connections`]: the limits of connections and memory for all clients together.
-//! - [`burst`]: when a connection sends its responses.
 //! - [`Identity`] and [`Impersonation`]: who a client is, and for whom it may act.
 //! - [`security`]: how the server authenticates, delegation tokens, and the keys of tokens.
 //! - [`audit`]: the audit log.
@@ -15,48 +12,34 @@
 
 pub mod audit;
 mod backend;
-pub mod burst;
-mod call_metrics;
 pub mod checksum;
-mod connections;
 pub mod counts;
 pub mod data_transfer;
 mod datanodes;
-pub mod deadline;
 pub mod erasure_coding;
 mod favored;
 pub mod groups;
 mod ha;
 mod host_names;
-pub mod http;
 mod identity;
 mod impersonation;
 pub mod memory_backend;
-mod metrics;
-pub mod port;
 pub mod safe_mode;
 pub mod security;
 pub mod snapshots;
 pub mod storage_policy;
 mod superuser;
-pub mod transfer_timeout;
 pub mod undelete;
 mod visitor;
 pub mod walk;
 
 pub use backend::{Backend, CommittedView, Freshness, Space, client_error};
-pub use call_metrics::{CallMetricNames, CallMetrics};
-pub use connections::{
-    Capacity, Client, Connection, Connections, MAX_REQUEST_COPIES, MemoryReservation, RequestGuard,
-    UNRESERVED_MEMORY,
-};
 pub use datanodes::{check_reported, has_datanodes, is_corrupt, locate};
 pub use favored::FavoredNodes;
 pub use ha::{HaError, HaService};
 pub use identity::{AuthMethod, Identity};
 pub use impersonation::{Impersonation, ImpersonationError};
 pub use metafs_types::{Role, SafeMode};
-pub use metrics::{ActiveGauge, GaugeGuard, PortMetrics};
 pub use security::Security;
 pub use superuser::require_superuser;
 pub use visitor::Visitor;

@@ -1,8 +1,8 @@
 //! The sender of a request for a page.
 
 use http::HeaderValue;
+use metafs_ports::Client;
 
-use crate::connections::Client;
 use crate::identity::Identity;
 
 /// Who asks for a page on the port of WebHDFS.

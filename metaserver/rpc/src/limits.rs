@@ -19,7 +19,7 @@ pub struct Limits {
     /// the next request of a connection that reads blocks.
     pub handshake_timeout: Duration,
     /// Maximum pause within a request. Afterwards the client must also send at
-    /// [`metafs_frontend::transfer_timeout::MIN_TRANSFER_RATE`] on average.
+    /// [`metafs_ports::transfer_timeout::MIN_TRANSFER_RATE`] on average.
     pub frame_timeout: Duration,
     /// Time after which a connection without calls closes.
     pub idle_timeout: Duration,

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use metafs_frontend::port::{self, Handler, Port};
-use metafs_frontend::{Connection, Connections};
+use metafs_ports::port::{self, Handler, Port};
+use metafs_ports::{Connection, Connections};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 

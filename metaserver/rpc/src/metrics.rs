@@ -1,6 +1,6 @@
 //! Prometheus metrics of the frontend.
 
-use metafs_frontend::{ActiveGauge, CallMetricNames, CallMetrics, PortMetrics};
+use metafs_ports::{ActiveGauge, CallMetricNames, CallMetrics, PortMetrics};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::Registry;
 

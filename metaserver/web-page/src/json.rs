@@ -3,8 +3,8 @@
 use axum::body::Bytes;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
-use metafs_frontend::{Client, MemoryReservation};
 use metafs_namespace::{ErrorKind, FsError};
+use metafs_ports::{Client, MemoryReservation};
 use serde::Serialize;
 
 use crate::error::not_now;

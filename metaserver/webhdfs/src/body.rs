@@ -6,7 +6,7 @@ use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use http_body::{Frame, SizeHint};
-use metafs_frontend::{Client, MemoryReservation, UNRESERVED_MEMORY};
+use metafs_ports::{Client, MemoryReservation, UNRESERVED_MEMORY};
 use tokio::sync::mpsc;
 
 use crate::error::WebHdfsError;

@@ -19,7 +19,7 @@ pub struct Limits {
     /// Time for a whole body.
     pub body_timeout: Duration,
     /// Maximum time in which a client reads nothing of a response. See
-    /// [`metafs_frontend::http::HttpLimits`].
+    /// [`metafs_ports::http::HttpLimits`].
     pub write_timeout: Duration,
     /// Time that a large body may wait for memory.
     pub memory_timeout: Duration,

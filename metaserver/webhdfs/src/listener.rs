@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use hyper::service::service_fn;
-use metafs_frontend::http::{self, HttpLimits};
-use metafs_frontend::port::{self, Handler, Port};
-use metafs_frontend::{Connection, Connections};
+use metafs_ports::http::{self, HttpLimits};
+use metafs_ports::port::{self, Handler, Port};
+use metafs_ports::{Connection, Connections};
 use metafs_tls::{Stream, Tls};
 use tokio::io::{self, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};

@@ -7,10 +7,11 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use metafs_frontend::port::catch_panic;
-use metafs_frontend::{Client, Freshness, MemoryReservation};
+use metafs_frontend::Freshness;
 use metafs_namespace::reply::Listing;
 use metafs_namespace::{Caller, ErrorKind, FsError};
+use metafs_ports::port::catch_panic;
+use metafs_ports::{Client, MemoryReservation};
 use tokio::sync::mpsc;
 
 use crate::body::{Body, with_reservation};

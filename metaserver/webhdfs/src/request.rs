@@ -5,8 +5,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HeaderValue, LOCATION};
 use http::{HeaderMap, Response, StatusCode, Uri};
-use metafs_frontend::{Backend, Client, Freshness, Identity};
+use metafs_frontend::{Backend, Freshness, Identity};
 use metafs_namespace::{Caller, FsError, Settings, path};
+use metafs_ports::Client;
 
 use crate::auth::routes::PREFIX;
 use crate::auth::verify::{RedirectTokens, Sender};

@@ -19,11 +19,11 @@ use std::time::Duration;
 use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
-use metafs_frontend::port::catch_panic;
-use metafs_frontend::transfer_timeout::TransferTimeout;
-use metafs_frontend::{MAX_REQUEST_COPIES, MemoryReservation};
 use metafs_namespace::command::CreateOptions;
 use metafs_namespace::{Caller, ErrorKind, FsError, Mutation, Reply, Settings};
+use metafs_ports::port::catch_panic;
+use metafs_ports::transfer_timeout::TransferTimeout;
+use metafs_ports::{MAX_REQUEST_COPIES, MemoryReservation};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::auth::routes::PREFIX;

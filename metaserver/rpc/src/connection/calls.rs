@@ -11,10 +11,11 @@ use std::task::{Context, Poll, ready};
 use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
-use metafs_frontend::burst::Burst;
-use metafs_frontend::deadline::DeadlineTimer;
-use metafs_frontend::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
-use metafs_frontend::{Client, MAX_REQUEST_COPIES, Role, UNRESERVED_MEMORY};
+use metafs_frontend::Role;
+use metafs_ports::burst::Burst;
+use metafs_ports::deadline::DeadlineTimer;
+use metafs_ports::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
+use metafs_ports::{Client, MAX_REQUEST_COPIES, UNRESERVED_MEMORY};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use metafs_frontend::data_transfer::framing;
-use metafs_frontend::{Client, Identity, Role, UNRESERVED_MEMORY};
+use metafs_frontend::{Identity, Role};
+use metafs_ports::{Client, UNRESERVED_MEMORY};
 use prost::Message as _;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, timeout};

@@ -30,7 +30,7 @@ mod wrapping_tests;
 
 use std::time::Duration;
 
-use metafs_frontend::Connection;
+use metafs_ports::Connection;
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 

@@ -9,7 +9,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use metafs_frontend::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
+use metafs_ports::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
 use prometheus_client::metrics::counter::Counter;
 use tokio::io::AsyncWrite as _;
 use tokio::time::Instant;

@@ -3,7 +3,7 @@
 use std::future::poll_fn;
 use std::io;
 
-use metafs_frontend::{Client, MemoryReservation};
+use metafs_ports::{Client, MemoryReservation};
 use tokio::net::TcpStream;
 
 use super::input::Input;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf as _, Bytes, BytesMut};
-use metafs_frontend::{MAX_REQUEST_COPIES, MemoryReservation};
+use metafs_ports::{MAX_REQUEST_COPIES, MemoryReservation};
 use metafs_sasl::{Layer, MAX_WRAPPED};
 use prost::Message as _;
 use tokio::io::ReadBuf;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use metafs_frontend::port::{self, Handler, Port};
-use metafs_frontend::{Capacity, Connection, Connections, PortMetrics};
+use metafs_ports::port::{self, Handler, Port};
+use metafs_ports::{Capacity, Connection, Connections, PortMetrics};
 use metafs_sasl::{Layer, Protection, digest};
 use prost::Message as _;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};

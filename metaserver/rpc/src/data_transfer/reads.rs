@@ -15,7 +15,8 @@ use metafs_frontend::data_transfer::BlockAccess;
 use metafs_frontend::data_transfer::framing::{
     self, BLOCK_CHECKSUM, CHECKSUM, PACKET_DATA, READ_BLOCK, read_message,
 };
-use metafs_frontend::{AuthMethod, Client, MemoryReservation, audit};
+use metafs_frontend::{AuthMethod, audit};
+use metafs_ports::{Client, MemoryReservation};
 use prost::Message as _;
 use tokio::io::{
     AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, BufReader, Chain, Join,

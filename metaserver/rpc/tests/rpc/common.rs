@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
 use metafs_frontend::memory_backend::MemoryBackend;
-use metafs_frontend::{Capacity, Connections};
 use metafs_namespace::{Op, Settings};
+use metafs_ports::{Capacity, Connections};
 use metafs_rpc::proto::common::rpc_response_header_proto::RpcStatusProto as Status;
 use metafs_rpc::proto::common::rpc_sasl_proto::SaslState;
 use metafs_rpc::proto::common::{

@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
-use metafs_frontend::Capacity;
+use metafs_ports::Capacity;
 use metafs_rpc::proto::hdfs::{
     GetFileInfoRequestProto, GetListingRequestProto, GetListingResponseProto,
 };

@@ -4,9 +4,10 @@ use std::io::Read as _;
 
 use metafs_frontend::checksum::{block_md5, chunk_crcs, crc32c};
 use metafs_frontend::memory_backend::MemoryBackend;
-use metafs_frontend::{Capacity, Role, Security};
+use metafs_frontend::{Role, Security};
 use metafs_namespace::command::{CreateOptions, IfExists, RenameMode};
 use metafs_namespace::{Format, Mutation, Op, Settings};
+use metafs_ports::Capacity;
 use metafs_rpc::proto::hdfs::{
     BaseHeaderProto, BlockChecksumOptionsProto, BlockChecksumTypeProto, BlockOpResponseProto,
     ClientOperationHeaderProto, ClientReadStatusProto, GetBlockLocationsRequestProto,

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use bytes::BytesMut;
-use metafs_frontend::{Backend as _, Capacity};
+use metafs_frontend::Backend as _;
 use metafs_namespace::Op;
+use metafs_ports::Capacity;
 use metafs_rpc::proto::common::rpc_response_header_proto::{
     RpcErrorCodeProto as Code, RpcStatusProto as Status,
 };

@@ -14,7 +14,7 @@ use std::time::Duration;
 use metafs_config::{Config, RaftTimings};
 use metafs_consensus::identity::{Identity, IdentityError};
 use metafs_consensus::{KeyFile, LogLimits, NodeConfig, StartError, Timings};
-use metafs_frontend::{Connections, PortMetrics};
+use metafs_ports::{Connections, PortMetrics};
 use metafs_rpc::RpcMetrics;
 use metafs_store::CacheSizes;
 use metafs_webhdfs::WebMetrics;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use metafs_consensus::KeyFile;
-use metafs_frontend::Connections;
+use metafs_ports::Connections;
 use metafs_rpc::{RpcMetrics, RpcServer};
 use metafs_webhdfs::{Encryption, WebHdfsServer, WebMetrics, serve_with};
 

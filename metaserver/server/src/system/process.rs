@@ -25,7 +25,7 @@ pub(crate) fn runtime(threads: Option<NonZeroUsize>) -> io::Result<tokio::runtim
     let cores = available_parallelism().map_or(1, NonZeroUsize::get);
     tokio::runtime::Builder::new_multi_thread()
         .worker_threads(threads.map_or(worker_threads(cores), NonZeroUsize::get))
-        .on_thread_park(metafs_frontend::burst::on_thread_idle)
+        .on_thread_park(metafs_ports::burst::on_thread_idle)
         .enable_all()
         .build()
 }

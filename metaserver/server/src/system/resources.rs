@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use metafs_config::SecurityConfig;
 use metafs_consensus::CONNECTIONS;
-use metafs_frontend::{Capacity, UNRESERVED_MEMORY};
+use metafs_ports::{Capacity, UNRESERVED_MEMORY};
 use metafs_store::{CacheSizes, OPEN_FILES};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 

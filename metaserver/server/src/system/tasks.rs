@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::future::{Future, pending};
 
-use metafs_frontend::port::panic_message;
+use metafs_ports::port::panic_message;
 use tokio::task::{Id, JoinError, JoinSet};
 
 /// A group of named tasks. Dropping it aborts them.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use metafs_config::{LogConfig, LogFormat};
 use metafs_frontend::audit;
-use metafs_frontend::port::panic_message;
+use metafs_ports::port::panic_message;
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry as Metrics;
 use tracing::field::Field;

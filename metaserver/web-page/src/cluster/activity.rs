@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_frontend::CallMetrics;
+use metafs_ports::CallMetrics;
 use parking_lot::Mutex;
 use serde::Serialize;
 

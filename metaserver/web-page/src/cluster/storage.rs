@@ -4,8 +4,8 @@ use std::time::Instant;
 
 use axum::response::Response;
 use metafs_datanodes::{AdminState, DatanodeInfo, Datanodes};
-use metafs_frontend::Client;
 use metafs_namespace::FsError;
+use metafs_ports::Client;
 use serde::Serialize;
 
 use crate::json;

@@ -12,8 +12,9 @@ use std::sync::Arc;
 
 use http::Method;
 use http::request::Parts;
-use metafs_frontend::port::catch_panic;
-use metafs_frontend::{Client, Freshness, Identity, audit, groups};
+use metafs_frontend::{Freshness, Identity, audit, groups};
+use metafs_ports::Client;
+use metafs_ports::port::catch_panic;
 
 use crate::csrf;
 use crate::error::WebHdfsError;

@@ -6,8 +6,8 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
-use metafs_frontend::{Capacity, Connections};
 use metafs_namespace::{Op, Settings};
+use metafs_ports::{Capacity, Connections};
 use metafs_webhdfs::{Limits, WebHdfsServer, WebMetrics, serve};
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;

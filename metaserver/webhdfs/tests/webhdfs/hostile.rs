@@ -4,7 +4,7 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::Shutdown;
 use std::time::{Duration, Instant};
 
-use metafs_frontend::Capacity;
+use metafs_ports::Capacity;
 use metafs_webhdfs::Limits;
 
 use crate::common::{

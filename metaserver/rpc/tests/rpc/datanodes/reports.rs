@@ -2,7 +2,8 @@
 
 use std::time::Instant;
 
-use metafs_frontend::{Backend as _, Capacity};
+use metafs_frontend::Backend as _;
+use metafs_ports::Capacity;
 use metafs_rpc::Limits;
 use metafs_rpc::proto::hdfs::{
     ListCorruptFileBlocksRequestProto, ListCorruptFileBlocksResponseProto,

@@ -7,10 +7,11 @@ use futures::executor::block_on;
 use metafs_block_tokens::credentials::Credentials;
 use metafs_block_tokens::token::{BlockKey, Grant, Mode, verify};
 use metafs_block_tokens::{Protected, handshake, read_message};
+use metafs_frontend::Backend as _;
 use metafs_frontend::memory_backend::MemoryBackend;
 use metafs_frontend::security::{Security, housekeeping};
-use metafs_frontend::{Backend as _, Capacity};
 use metafs_namespace::Mutation;
+use metafs_ports::Capacity;
 use metafs_rpc::proto::common::TokenProto;
 use metafs_rpc::proto::hdfs::{
     BaseHeaderProto, BlockOpResponseProto, ExportedBlockKeysProto,
