@@ -29,7 +29,7 @@ const MAX_LENGTH: usize = 255;
 type Lookup = Shared<BoxFuture<'static, (Arc<[IpAddr]>, Instant)>>;
 
 /// All clients share one lookup for each name.
-pub(crate) struct HostNames {
+pub struct HostNames {
     lookups: Mutex<HashMap<String, Lookup>>,
     threads: Arc<Semaphore>,
 }
@@ -42,7 +42,7 @@ impl Default for HostNames {
 
 impl HostNames {
     /// Whether one of the names has this address. One without an answer in time has none.
-    pub(crate) async fn include(&self, names: &[&String], ip: IpAddr) -> bool {
+    pub async fn include(&self, names: &[&String], ip: IpAddr) -> bool {
         let has_ip =
             self.lookups(names).any(|(addresses, _)| async move { addresses.contains(&ip) });
         timeout(TIMEOUT, has_ip).await.unwrap_or(false)
@@ -50,7 +50,7 @@ impl HostNames {
 
     /// Looks up a name that a client has chosen; `None`: it exceeds a limit. The caller limits the
     /// time.
-    pub(crate) async fn addresses(&self, name: &str) -> Option<Arc<[IpAddr]>> {
+    pub async fn addresses(&self, name: &str) -> Option<Arc<[IpAddr]>> {
         let lookup = {
             let mut lookups = self.recent();
             let has_room = lookups.len() < MAX_NAMES && name.len() <= MAX_LENGTH;

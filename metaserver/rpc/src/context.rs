@@ -3,8 +3,9 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Weak};
 
+use metafs_auth::Identity;
+use metafs_frontend::Security;
 use metafs_frontend::groups::{self, GroupNames, GroupSource};
-use metafs_frontend::{Identity, Security};
 use metafs_namespace::{Caller, Settings};
 use parking_lot::Mutex;
 
@@ -75,7 +76,7 @@ impl ConnectionContext {
 
 #[cfg(test)]
 mod tests {
-    use metafs_frontend::AuthMethod;
+    use metafs_auth::AuthMethod;
 
     use super::*;
 

@@ -1,7 +1,7 @@
 //! Answers requests: finds the method, runs its handler, and records metrics and the audit log.
 
 use bytes::Bytes;
-use metafs_frontend::audit;
+use metafs_auth::audit;
 use metafs_namespace::{Caller, ErrorKind};
 use tokio::time::Instant;
 

@@ -1,6 +1,7 @@
 //! Errors that clients get, as Java exceptions.
 
-use metafs_frontend::{HaError, ImpersonationError};
+use metafs_auth::ImpersonationError;
+use metafs_frontend::HaError;
 use metafs_namespace::{ErrorKind, FsError};
 use metafs_sasl::SaslError;
 

@@ -1,6 +1,6 @@
 //! Decides whether the peer of a connection is a client or a DataNode.
 
-use metafs_frontend::Identity;
+use metafs_auth::Identity;
 use metafs_frontend::security::Security;
 
 /// For whom a port is.

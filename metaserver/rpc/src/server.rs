@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
-use metafs_frontend::{Backend, FavoredNodes, Impersonation};
+use metafs_auth::Impersonation;
+use metafs_frontend::{Backend, FavoredNodes};
 use tokio::sync::Semaphore;
 
 use crate::data_transfer::retained::RetainedContents;

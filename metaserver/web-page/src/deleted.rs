@@ -5,7 +5,8 @@
 
 use axum::Json;
 use axum::response::{IntoResponse, Response};
-use metafs_frontend::{Visitor, audit, groups, require_superuser, undelete};
+use metafs_auth::{Visitor, audit};
+use metafs_frontend::{groups, require_superuser, undelete};
 use metafs_namespace::{Caller, Failure, FsError, Mutation, Reply};
 use metafs_types::{DeletionSearch, ReleaseRequest, UndeleteRequest};
 use serde::Deserialize;

@@ -7,7 +7,7 @@ use axum::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_SECURITY_POLICY, REFERRE
 use axum::http::{HeaderValue, Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::{Json, Router};
-use metafs_frontend::Visitor;
+use metafs_auth::Visitor;
 use metafs_namespace::{FsError, path};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

@@ -6,8 +6,9 @@
 use std::net::SocketAddr;
 use std::time::Instant;
 
+use metafs_auth::Identity;
 use metafs_datanodes::{Registration, placement};
-use metafs_frontend::{Identity, check_reported, has_datanodes};
+use metafs_frontend::{check_reported, has_datanodes};
 use metafs_namespace::blocks::FileBlock;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 

@@ -12,7 +12,8 @@ use http::header::{ALLOW, CONNECTION, CONTENT_TYPE, EXPECT, HeaderValue, RETRY_A
 use http::request::Parts;
 use http::{Method, Request, Response, StatusCode};
 use hyper::body::{Body as _, Incoming};
-use metafs_frontend::{AuthMethod, Identity, Visitor, audit, groups};
+use metafs_auth::{AuthMethod, Identity, Visitor, audit};
+use metafs_frontend::groups;
 use metafs_namespace::principal::check_name;
 use metafs_namespace::{Caller, ErrorKind, FsError};
 use metafs_ports::Client;

@@ -1,7 +1,7 @@
 //! Errors that clients get, as Java exceptions.
 
 use http::StatusCode;
-use metafs_frontend::ImpersonationError;
+use metafs_auth::ImpersonationError;
 use metafs_namespace::{ErrorKind, FsError};
 
 /// Value of the header `Retry-After` in responses with status 503.

@@ -7,7 +7,7 @@ use http::header::{CACHE_CONTROL, HeaderValue, X_CONTENT_TYPE_OPTIONS, X_FRAME_O
 use http::request::Parts;
 use http::{Request, Response, StatusCode};
 use hyper::body::Incoming;
-use metafs_frontend::audit;
+use metafs_auth::audit;
 use metafs_namespace::ErrorKind;
 
 use crate::auth::credentials::Credentials;

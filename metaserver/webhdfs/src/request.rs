@@ -5,7 +5,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HeaderValue, LOCATION};
 use http::{HeaderMap, Response, StatusCode, Uri};
-use metafs_frontend::{Backend, Freshness, Identity};
+use metafs_auth::Identity;
+use metafs_frontend::{Backend, Freshness};
 use metafs_namespace::{Caller, FsError, Settings, path};
 use metafs_ports::Client;
 

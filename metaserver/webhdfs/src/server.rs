@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use axum::Router;
-use metafs_frontend::{Backend, Impersonation};
+use metafs_auth::Impersonation;
+use metafs_frontend::Backend;
 
 use crate::limits::Limits;
 use crate::metrics::WebMetrics;

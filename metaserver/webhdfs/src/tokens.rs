@@ -1,7 +1,7 @@
 //! Issues, renews and cancels delegation tokens, in a secure cluster.
 
-use metafs_frontend::security::{Identifier, Token, tokens};
-use metafs_frontend::{Backend, Identity};
+use metafs_auth::{Identifier, Identity, Token, tokens};
+use metafs_frontend::Backend;
 use metafs_namespace::{ErrorKind, FsError};
 use metafs_types::token::{SWEBHDFS_KIND, WEBHDFS_KIND};
 use serde_json::json;

@@ -27,7 +27,8 @@ impl Keyring {
         Self::with(move || Ok(file.read()?.accepted_secrets(Purpose::Seal).collect()))
     }
 
-    pub(crate) fn with(
+    /// `secrets` returns the secrets that may open the keys. The first one seals them.
+    pub fn with(
         secrets: impl Fn() -> Result<Vec<Secret>, KeyError> + Send + Sync + 'static,
     ) -> Self {
         Self { secrets: Some(Box::new(secrets)), opened: RwLock::default() }

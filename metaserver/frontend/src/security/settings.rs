@@ -66,7 +66,7 @@ impl Security {
     }
 
     /// Returns the user of a name that may be a principal.
-    pub(super) fn short_name(&self, name: &str) -> Result<String, FsError> {
+    pub fn short_name(&self, name: &str) -> Result<String, FsError> {
         principal::check_name(name)?;
         let Some(kerberos) = &self.kerberos else {
             return principal::short_name(name).map(str::to_owned);
@@ -111,6 +111,7 @@ impl Default for BlockTokenPolicy {
     }
 }
 
-pub(super) fn millis(duration: Duration) -> i64 {
+/// Converts a time of a policy to the unit of the cluster time.
+pub fn millis(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }

@@ -1,6 +1,6 @@
 //! Delegation tokens. The audit log shows a token's identifier in place of a path.
 
-use metafs_frontend::security::{Identifier, Token, tokens};
+use metafs_auth::{Identifier, Token, tokens};
 
 use super::cluster;
 use crate::call::{Call, CallResult, decode, encode};

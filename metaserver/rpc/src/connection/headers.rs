@@ -1,7 +1,7 @@
 //! The headers of requests and responses, and the user in a connection context. Pure.
 
 use bytes::{Buf as _, Bytes};
-use metafs_frontend::{AuthMethod, Identity};
+use metafs_auth::{AuthMethod, Identity};
 use metafs_namespace::principal::short_name;
 use metafs_namespace::{ErrorKind, FsError};
 use metafs_sasl::AuthToLocal;

@@ -8,6 +8,7 @@ use std::ops::Range;
 use std::time::Instant;
 
 use bytes::Bytes;
+use metafs_auth::{AuthMethod, audit};
 use metafs_block_tokens::Protected;
 use metafs_block_tokens::token::Grant;
 use metafs_frontend::checksum::{BYTES_PER_CRC, block_md5, crc32c};
@@ -15,7 +16,6 @@ use metafs_frontend::data_transfer::BlockAccess;
 use metafs_frontend::data_transfer::framing::{
     self, BLOCK_CHECKSUM, CHECKSUM, PACKET_DATA, READ_BLOCK, read_message,
 };
-use metafs_frontend::{AuthMethod, audit};
 use metafs_ports::{Client, MemoryReservation};
 use prost::Message as _;
 use tokio::io::{

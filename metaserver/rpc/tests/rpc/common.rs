@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
-use metafs_frontend::memory_backend::MemoryBackend;
+use metafs_memory_backend::MemoryBackend;
 use metafs_namespace::{Op, Settings};
 use metafs_ports::{Capacity, Connections};
 use metafs_rpc::proto::common::rpc_response_header_proto::RpcStatusProto as Status;

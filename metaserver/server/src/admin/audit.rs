@@ -11,7 +11,7 @@ use axum::http::{Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
 use metafs_admin_api::{Certified, ForgedRequest, KeyInClear};
-use metafs_frontend::audit::{self, Entry};
+use metafs_auth::audit::{self, Entry};
 
 /// The name for all callers with the cluster key, as the API has no users.
 const ADMIN: &str = "admin";

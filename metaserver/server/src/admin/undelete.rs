@@ -4,7 +4,8 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use metafs_admin_api::{DeletedTree, Deletions, ErrorCode, Released};
-use metafs_frontend::{CommittedView, audit, undelete};
+use metafs_auth::audit;
+use metafs_frontend::{CommittedView, undelete};
 use metafs_namespace::{ErrorKind, Failure, FsError, Mutation, Op, Reply};
 
 use super::{AdminError, AdminState, parse};

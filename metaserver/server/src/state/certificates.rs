@@ -7,9 +7,9 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::Context as _;
 use metafs_admin_api::{SecurityReason, TlsStatus};
+use metafs_auth::audit::{self, Entry};
 use metafs_config::Config;
 use metafs_consensus::Transport;
-use metafs_frontend::audit::{self, Entry};
 use metafs_metactl::tls_options::TlsSetup;
 use metafs_tls::{Error, Files, Pem, Tls, Usage, host_of};
 use parking_lot::Mutex;

@@ -7,8 +7,8 @@ use std::io;
 use std::panic::PanicHookInfo;
 use std::sync::Arc;
 
+use metafs_auth::audit;
 use metafs_config::{LogConfig, LogFormat};
-use metafs_frontend::audit;
 use metafs_ports::port::panic_message;
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry as Metrics;

@@ -7,7 +7,7 @@ use axum::body::Bytes;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use futures::future::{join, join_all};
-use metafs_frontend::Visitor;
+use metafs_auth::Visitor;
 use metafs_namespace::FsError;
 use metafs_types::verdict::{self, Facts};
 use metafs_types::{MemberFields, Status};

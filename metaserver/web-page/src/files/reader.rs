@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::response::Response;
+use metafs_auth::{Visitor, audit};
 use metafs_datanodes::Datanodes;
-use metafs_frontend::{CommittedView, Visitor, audit, groups};
+use metafs_frontend::{CommittedView, groups};
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError};
 use serde::Serialize;
 use tokio::sync::{Mutex, Semaphore};

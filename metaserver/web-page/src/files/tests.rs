@@ -1,5 +1,5 @@
 use metafs_frontend::Backend as _;
-use metafs_frontend::memory_backend::MemoryBackend;
+use metafs_memory_backend::MemoryBackend;
 use metafs_namespace::command::{CreateOptions, IfExists, QuotaChange};
 use metafs_namespace::{Failure, Mutation, Op, Settings};
 

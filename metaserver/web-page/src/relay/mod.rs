@@ -15,7 +15,7 @@ use axum::body::{Body, HttpBody as _};
 use axum::http::Method;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
-use metafs_frontend::Visitor;
+use metafs_auth::Visitor;
 use metafs_namespace::{ErrorKind, FsError, path};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

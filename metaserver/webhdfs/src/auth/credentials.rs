@@ -2,7 +2,7 @@
 
 use http::HeaderMap;
 use http::header::{AUTHORIZATION, COOKIE};
-use metafs_frontend::AuthMethod;
+use metafs_auth::AuthMethod;
 
 use super::routes::Route;
 

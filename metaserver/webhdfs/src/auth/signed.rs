@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use metafs_auth::{AuthMethod, Identity};
 use metafs_frontend::security::{Key, KeySet};
-use metafs_frontend::{AuthMethod, Identity};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use ring::hmac;
 

@@ -6,8 +6,9 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use http::HeaderValue;
-use metafs_frontend::security::{self, Token, tokens};
-use metafs_frontend::{AuthMethod, Backend, Identity};
+use metafs_auth::{AuthMethod, Identity, Token, tokens};
+use metafs_frontend::Backend;
+use metafs_frontend::security;
 use metafs_namespace::principal::short_name;
 use metafs_namespace::{ErrorKind, FsError};
 use subtle::ConstantTimeEq as _;
@@ -139,7 +140,7 @@ impl<'a> Sender<'a> {
         ))
     }
 
-    /// See [`metafs_frontend::Visitor::pass`]. A pass does not get a newer one.
+    /// See [`metafs_auth::Visitor::pass`]. A pass does not get a newer one.
     pub fn pass(&self, backend: &dyn Backend) -> Option<HeaderValue> {
         let text = match self.credentials {
             Credentials::Pass(_) => return None,

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use jiff::Timestamp;
+use metafs_auth::{Identity, audit};
 use metafs_datanodes::Location;
 use metafs_frontend::walk::{Entry, Walk};
-use metafs_frontend::{Backend, CommittedView, Freshness, Identity, audit};
+use metafs_frontend::{Backend, CommittedView, Freshness};
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::inode::Kind;
 use metafs_namespace::{Caller, ErrorKind, FsError, Mutation, Settings};

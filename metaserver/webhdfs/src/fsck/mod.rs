@@ -12,7 +12,8 @@ use std::sync::Arc;
 
 use http::Method;
 use http::request::Parts;
-use metafs_frontend::{Freshness, Identity, audit, groups};
+use metafs_auth::{Identity, audit};
+use metafs_frontend::{Freshness, groups};
 use metafs_ports::Client;
 use metafs_ports::port::catch_panic;
 

@@ -248,7 +248,7 @@ mod tests {
     use metafs_frontend::Backend as _;
     use metafs_frontend::data_transfer::Mode;
     use metafs_frontend::data_transfer::link::Link;
-    use metafs_frontend::memory_backend::MemoryBackend;
+    use metafs_memory_backend::MemoryBackend;
     use metafs_namespace::command::IfExists;
     use metafs_namespace::{Format, Op, Settings};
 

@@ -13,7 +13,7 @@ use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
-pub use metafs_frontend::memory_backend::MemoryBackend;
+pub use metafs_memory_backend::MemoryBackend;
 
 /// A running server. It stops when it is dropped.
 pub struct Server {

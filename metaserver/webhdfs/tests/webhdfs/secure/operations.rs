@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use metafs_frontend::security::Token;
+use metafs_auth::Token;
 
 use super::{account, start};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use metafs_frontend::security::Token;
+use metafs_auth::Token;
 use proptest::prelude::*;
 
 use super::{DENIED, account, start};

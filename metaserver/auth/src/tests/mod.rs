@@ -9,11 +9,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use metafs_frontend::security::{Security, ServiceAccounts};
+use metafs_memory_backend::MemoryBackend;
 use metafs_namespace::{ErrorKind, FsError, Op};
 
-use super::{Security, ServiceAccounts, Token, tokens};
-use crate::memory_backend::MemoryBackend;
-use crate::{AuthMethod, Identity};
+use crate::{AuthMethod, Identity, Token, tokens};
 
 const HOUR: Duration = Duration::from_hours(1);
 

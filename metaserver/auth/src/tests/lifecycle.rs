@@ -1,12 +1,12 @@
 //! Who may issue, use, renew and cancel a token, and until when.
 
+use metafs_frontend::security::housekeeping::{expire_tokens, update_keys};
+use metafs_frontend::{Backend as _, Role};
 use metafs_namespace::ErrorKind::{self, AccessControl, InvalidToken, Retriable, Standby};
 
 use super::{HOUR, assert_fails, backend, issued, user};
-use crate::security::housekeeping::{expire_tokens, update_keys};
-use crate::security::tokens::{cancel, issue, issue_for_redirect, password, renew, verify};
-use crate::security::{Identifier, Token};
-use crate::{AuthMethod, Backend as _, Identity, Role};
+use crate::tokens::{cancel, issue, issue_for_redirect, password, renew, verify};
+use crate::{AuthMethod, Identifier, Identity, Token};
 
 #[tokio::test]
 async fn a_token_has_its_owner_and_its_proxy_user() {

@@ -6,6 +6,9 @@
 use std::time::Duration;
 
 use metafs_cluster_key::same_mac;
+use metafs_frontend::security::housekeeping::update_keys;
+use metafs_frontend::security::{keys, millis};
+use metafs_frontend::{Backend, Freshness};
 use metafs_namespace::principal::check_name;
 use metafs_namespace::token_keys::{Key, MAX_UNSTORED_LIFETIME};
 use metafs_namespace::tokens::{self, StoredToken, TokenId, TokenOp};
@@ -13,10 +16,6 @@ use metafs_namespace::{ErrorKind, FsError};
 use metafs_types::token::{HDFS_KIND, Identifier, Token};
 use ring::{digest, hmac};
 
-use super::housekeeping::update_keys;
-use super::keyring::keys;
-use super::settings::millis;
-use crate::backend::{Backend, Freshness};
 use crate::identity::{AuthMethod, Identity};
 
 /// The sequence number of the tokens of [`issue_for_redirect`].
@@ -235,7 +234,7 @@ fn next_expiry(backend: &dyn Backend, identifier: &Identifier) -> i64 {
     backend.time_ms().saturating_add(interval_ms).min(identifier.max_ms)
 }
 
-pub(super) fn sign(key: &Key, identifier: &Identifier) -> Token {
+pub(crate) fn sign(key: &Key, identifier: &Identifier) -> Token {
     let identifier = identifier.encode();
     let code = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &key.secret), &identifier);
     Token { identifier, password: code.as_ref().into(), kind: HDFS_KIND.into(), ..Token::default() }

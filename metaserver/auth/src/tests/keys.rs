@@ -4,16 +4,17 @@ use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
 use metafs_cluster_key::{ClusterKey, Purpose};
+use metafs_frontend::Backend as _;
+use metafs_frontend::security::housekeeping::update_keys;
+use metafs_frontend::security::{Keyring, keys};
+use metafs_memory_backend::MemoryBackend;
 use metafs_namespace::ErrorKind::{InvalidToken, Retriable, Unsupported};
 use metafs_namespace::{Format, Op, export};
 use parking_lot::Mutex;
 
 use super::{HOUR, assert_fails, backend, issued, user};
-use crate::Backend as _;
-use crate::memory_backend::MemoryBackend;
-use crate::security::housekeeping::update_keys;
-use crate::security::tokens::{issue, sign, verify};
-use crate::security::{Identifier, Keyring, keys};
+use crate::Identifier;
+use crate::tokens::{issue, sign, verify};
 
 /// Forgets the opened keys. Returns the content of the new key file.
 fn restart(backend: &mut MemoryBackend, keys: &'static str) -> Arc<Mutex<&'static str>> {

@@ -1,4 +1,6 @@
 //! A backend that keeps the namespace in memory, for the frontends' tests.
+//!
+//! Use it only as a dev-dependency, so that no program contains it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,6 +11,11 @@ use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use metafs_cluster_key::{ClusterKey, Purpose};
 use metafs_datanodes::Datanodes;
+use metafs_frontend::groups::GroupSource;
+use metafs_frontend::security::{Keyring, Security, housekeeping};
+use metafs_frontend::{
+    Backend, CommittedView, Freshness, HaError, HaService, Role, SafeMode, Space,
+};
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::tokens::TokenOp;
@@ -17,10 +24,6 @@ use metafs_namespace::{
     Reply, Rows, RowsError, Settings, View,
 };
 use parking_lot::RwLock;
-
-use crate::groups::GroupSource;
-use crate::security::{Keyring, Security, housekeeping};
-use crate::{Backend, CommittedView, Freshness, HaError, HaService, Role, SafeMode, Space};
 
 /// A server without Raft. It is active unless a test changes its state.
 #[derive(Default)]
@@ -34,7 +37,7 @@ pub struct MemoryBackend {
     query_pause: tokio::sync::RwLock<()>,
     datanodes: Arc<Datanodes>,
     last_access: RwLock<Option<String>>,
-    pub(crate) security: Security,
+    pub security: Security,
     groups: Option<Arc<dyn GroupSource>>,
     /// Added to the wall clock.
     time_offset: RwLock<Duration>,

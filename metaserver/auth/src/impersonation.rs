@@ -2,12 +2,10 @@
 
 use std::net::IpAddr;
 
+use metafs_frontend::{Backend, Freshness, HostNames, groups};
 use metafs_namespace::{FsError, Settings};
 
 use crate::audit;
-use crate::backend::{Backend, Freshness};
-use crate::groups;
-use crate::host_names::HostNames;
 use crate::identity::{AuthMethod, Identity};
 
 /// Why a client cannot use its identity.
