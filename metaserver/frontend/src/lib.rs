@@ -1,22 +1,21 @@
-//! What the client protocols, Hadoop RPC and WebHDFS, share.
+//! The replicated namespace, as both Hadoop RPC and WebHDFS use it.
 //!
 //! - [`Backend`] and [`HaService`]: the traits through which a frontend uses the replicated
 //!   namespace. The server crate implements them over the consensus node.
 //! - [`security`] and [`groups`]: the settings, keys and groups that a [`Backend`] provides.
-//! - [`checksum`], [`erasure_coding`], [`safe_mode`], [`snapshots`], [`storage_policy`], [`walk`]:
+//! - [`counts`], [`erasure_coding`], [`safe_mode`], [`snapshots`], [`storage_policy`], [`walk`]:
 //!   rules that both protocols need.
-//! - [`data_transfer`]: moves inline files to DataNodes.
+//! - [`replicas`]: operations on the contents of files that are on DataNodes, or move there.
 
 mod backend;
-pub mod checksum;
 pub mod counts;
-pub mod data_transfer;
 mod datanodes;
 pub mod erasure_coding;
 mod favored;
 pub mod groups;
 mod ha;
 mod host_names;
+pub mod replicas;
 pub mod safe_mode;
 pub mod security;
 pub mod snapshots;

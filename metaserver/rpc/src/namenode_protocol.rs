@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use metafs_datanodes::Location;
-use metafs_frontend::data_transfer::BlockAccess;
+use metafs_frontend::replicas::BlockAccess;
 use metafs_namespace::blocks::{Block, FileBlock};
 
 use crate::call::{Call, CallResult, decode, encode};

@@ -4,7 +4,7 @@
 //! second one has `data=true`, and answers as a DataNode does (`WebHdfsHandler`).
 
 use metafs_frontend::CommittedView;
-use metafs_frontend::checksum::FileChecksum;
+use metafs_hadoop_client::checksum::FileChecksum;
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::reply::Content;
 use metafs_namespace::{ErrorKind, Failure, FsError};

@@ -9,7 +9,8 @@ use metafs_auth::Token;
 use metafs_datanodes::Location;
 use metafs_datanodes::placement::DEFAULT_RACK;
 use metafs_frontend::Freshness;
-use metafs_frontend::data_transfer::{BlockAccess, Mode};
+use metafs_frontend::replicas::BlockAccess;
+use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_proto::common::TokenProto;
 use metafs_namespace::blocks::{Block, FileBlock, INLINE_POOL};
 

@@ -1,8 +1,8 @@
 //! The operations of PUT, POST and DELETE without data (`NamenodeWebHdfsMethods`).
 
-use metafs_frontend::checksum::{BYTES_PER_CRC, is_valid_block_size};
-use metafs_frontend::data_transfer::mover;
+use metafs_frontend::replicas::mover;
 use metafs_frontend::{CommittedView, Freshness, erasure_coding, snapshots, storage_policy};
+use metafs_hadoop_client::checksum::{BYTES_PER_CRC, is_valid_block_size};
 use metafs_namespace::acl::{AclChange, parse_acl_spec};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation, QuotaChange, RenameMode};
 use metafs_namespace::storage_type::StorageType;

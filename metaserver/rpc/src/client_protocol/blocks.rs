@@ -8,7 +8,8 @@ use std::time::Instant;
 
 use metafs_datanodes::{Datanodes, Location, placement};
 use metafs_frontend::CommittedView;
-use metafs_frontend::data_transfer::{BlockAccess, Mode};
+use metafs_frontend::replicas::BlockAccess;
+use metafs_hadoop_client::token::Mode;
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, LAST_RESERVED_BLOCK, Target};
 use metafs_namespace::command::Mutation;

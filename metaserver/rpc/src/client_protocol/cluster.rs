@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use metafs_datanodes::{AdminState, BlocksStatus, DatanodeInfo};
-use metafs_frontend::data_transfer::BlockAccess;
+use metafs_frontend::replicas::BlockAccess;
 use metafs_frontend::{SafeMode, Space, storage_policy};
 use metafs_namespace::blocks::INLINE_POOL;
 

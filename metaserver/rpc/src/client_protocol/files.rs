@@ -2,8 +2,9 @@
 
 use std::time::Instant;
 
-use metafs_frontend::data_transfer::{Mode, mover};
+use metafs_frontend::replicas::mover;
 use metafs_frontend::{erasure_coding, storage_policy};
+use metafs_hadoop_client::token::Mode;
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, FileBlocks};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation};

@@ -3,8 +3,8 @@
 use std::mem;
 use std::time::Instant;
 
-use metafs_block_tokens::token::{Grant, Mode};
-use metafs_frontend::data_transfer::BlockAccess;
+use metafs_frontend::replicas::BlockAccess;
+use metafs_hadoop_client::token::{Grant, Mode};
 use metafs_namespace::blocks::Target;
 
 use crate::call::Call;

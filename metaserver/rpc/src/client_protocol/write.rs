@@ -1,6 +1,6 @@
 //! Changes of the directory tree, and of attributes of files and directories.
 
-use metafs_frontend::data_transfer::mover;
+use metafs_frontend::replicas::mover;
 use metafs_namespace::command::{Mutation, QuotaChange, RenameMode};
 use metafs_namespace::storage_type::StorageType;
 use metafs_namespace::{Reply, path};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use metafs_auth::Identity;
 use metafs_frontend::Role;
-use metafs_frontend::data_transfer::framing;
+use metafs_hadoop_client::transfer::framing;
 use metafs_ports::{Client, UNRESERVED_MEMORY};
 use prost::Message as _;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};

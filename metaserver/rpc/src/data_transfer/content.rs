@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use metafs_frontend::data_transfer::link::Connector;
-use metafs_frontend::data_transfer::reader::Reader;
+use metafs_frontend::replicas::Connector;
+use metafs_frontend::replicas::reader::Reader;
 use metafs_frontend::{CommittedView, Freshness};
 use metafs_namespace::FsError;
 use metafs_namespace::blocks::FileBlock;

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::ops::Range;
 
 use metafs_datanodes::placement::DEFAULT_RACK;
-use metafs_frontend::checksum::{BYTES_PER_CRC, is_valid_block_size};
+use metafs_hadoop_client::checksum::{BYTES_PER_CRC, is_valid_block_size};
 use metafs_namespace::blocks::INLINE_POOL;
 use metafs_namespace::reply::FileStatus;
 use metafs_namespace::settings::MAX_INLINE_LIMIT;

@@ -9,13 +9,13 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use metafs_auth::{AuthMethod, audit};
-use metafs_block_tokens::Protected;
-use metafs_block_tokens::token::Grant;
-use metafs_frontend::checksum::{BYTES_PER_CRC, block_md5, crc32c};
-use metafs_frontend::data_transfer::BlockAccess;
-use metafs_frontend::data_transfer::framing::{
+use metafs_frontend::replicas::BlockAccess;
+use metafs_hadoop_client::checksum::{BYTES_PER_CRC, block_md5, crc32c};
+use metafs_hadoop_client::token::Grant;
+use metafs_hadoop_client::transfer::framing::{
     self, BLOCK_CHECKSUM, CHECKSUM, PACKET_DATA, READ_BLOCK, read_message,
 };
+use metafs_hadoop_client::transfer::{Protected, packet};
 use metafs_ports::{Client, MemoryReservation};
 use prost::Message as _;
 use tokio::io::{
@@ -196,7 +196,7 @@ impl Responder<'_> {
         let response =
             BlockOpResponseProto { read_op_checksum_info: Some(info), ..Default::default() };
         self.send(&response.encode_length_delimited_to_vec()).await?;
-        for packet in framing::packets(&block[range.clone()], range.start, false) {
+        for packet in packet::encode_all(&block[range.clone()], range.start) {
             self.send(&packet).await?;
             if !self.stream.get_ref().is_plain() {
                 // The ciphers of DIGEST-MD5 need milliseconds for a packet.

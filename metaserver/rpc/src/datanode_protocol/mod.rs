@@ -15,7 +15,7 @@ mod reports;
 use std::time::{Duration, Instant};
 
 use metafs_datanodes::{Commands, Heartbeat, HeartbeatReply, NotRegistered};
-use metafs_frontend::data_transfer::BlockAccess;
+use metafs_frontend::replicas::BlockAccess;
 use metafs_frontend::{Backend, Freshness};
 use metafs_namespace::blocks::{Block, BlockPool};
 

@@ -2,8 +2,8 @@
 
 use std::io::Read as _;
 
-use metafs_frontend::checksum::{block_md5, chunk_crcs, crc32c};
 use metafs_frontend::{Role, Security};
+use metafs_hadoop_client::checksum::{block_md5, chunk_crcs, crc32c};
 use metafs_memory_backend::MemoryBackend;
 use metafs_namespace::command::{CreateOptions, IfExists, RenameMode};
 use metafs_namespace::{Format, Mutation, Op, Settings};

@@ -7,8 +7,8 @@ pub(crate) mod blocks;
 
 use std::collections::BTreeMap;
 
-use metafs_frontend::checksum::FileChecksum;
 use metafs_frontend::{Space, erasure_coding, storage_policy};
+use metafs_hadoop_client::checksum::FileChecksum;
 use metafs_namespace::Settings;
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{AclStatus, ContentSummary, FileStatus, Listing};

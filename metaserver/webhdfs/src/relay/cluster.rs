@@ -4,8 +4,8 @@ use std::io;
 
 use futures::future::BoxFuture;
 use metafs_datanodes::{Datanodes, Location};
-use metafs_frontend::data_transfer::Mode;
-use metafs_frontend::data_transfer::link::Link;
+use metafs_hadoop_client::token::Mode;
+use metafs_hadoop_client::transfer::Link;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::reply::FileEnd;
 use metafs_namespace::{FsError, Mutation, Reply};

@@ -4,10 +4,10 @@
 //! Then the server redirects to itself, and transfers the blocks as an `hdfs://` client would.
 //!
 //! - `operations`: OPEN, GETFILECHECKSUM, CREATE and APPEND.
-//! - `writer`, `block_writer`: uploads. They know the server only through `cluster`.
+//! - `writer`, `fan_out`: uploads. They know the server only through `cluster`.
 
-mod block_writer;
 mod cluster;
+mod fan_out;
 mod operations;
 mod writer;
 

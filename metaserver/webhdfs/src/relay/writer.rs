@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 use bytes::BytesMut;
 use futures::future::BoxFuture;
 use metafs_datanodes::placement;
-use metafs_frontend::data_transfer::packet;
+use metafs_hadoop_client::transfer::packet;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::CreateOptions;
 use metafs_namespace::reply::{FileEnd, FileStatus};
 use metafs_namespace::{ErrorKind, FsError, Mutation, Reply};
 
-use super::block_writer::{BlockWriter, target};
 use super::cluster::Cluster;
+use super::fan_out::{FanOut, target};
 
 /// Maximum number of replicas that the server writes. DataNodes copy further ones.
 const MAX_REPLICAS: u16 = 3;
@@ -31,7 +31,7 @@ pub(super) struct Writer {
     is_new: bool,
     /// The last block before `current`, or the one that an append continues.
     last: Option<Block>,
-    current: Option<BlockWriter>,
+    current: Option<FanOut>,
     /// Less than a packet.
     pending: BytesMut,
     excluded: Vec<String>,
@@ -133,7 +133,7 @@ impl Writer {
         Ok(())
     }
 
-    async fn continue_block(&mut self, previous: Block) -> Result<BlockWriter, FsError> {
+    async fn continue_block(&mut self, previous: Block) -> Result<FanOut, FsError> {
         let (cluster, holder) = (&*self.cluster, self.holder.clone());
         let mut locations = cluster.datanodes().locations(&previous, Instant::now());
         locations.retain(|location| !location.is_corrupt);
@@ -142,7 +142,7 @@ impl Writer {
         let Reply::GenerationStamp(stamp) = repeat(cluster, renew).await? else {
             return Err(failure("The generation stamp was not returned"));
         };
-        let writer = BlockWriter::open(cluster, previous, Some(stamp), locations).await;
+        let writer = FanOut::open(cluster, previous, Some(stamp), locations).await;
         writer.check()?;
         let (next, pipeline) = (writer.block, writer.targets());
         let update = Mutation::UpdatePipeline { holder, previous, next, pipeline };
@@ -154,7 +154,7 @@ impl Writer {
         Ok(writer)
     }
 
-    async fn add_block(&mut self) -> Result<BlockWriter, FsError> {
+    async fn add_block(&mut self) -> Result<FanOut, FsError> {
         let cluster = &*self.cluster;
         let mut error = failure(format!("No live DataNode has room for a block of {}", self.path));
         for _ in 0..ATTEMPTS {
@@ -174,7 +174,7 @@ impl Writer {
             let Reply::BlockAdded(added) = repeat(cluster, add).await? else {
                 return Err(failure("The block was added without a reply"));
             };
-            let mut writer = BlockWriter::open(cluster, added.block, None, locations).await;
+            let mut writer = FanOut::open(cluster, added.block, None, locations).await;
             let Err(rejected) = writer.check() else { return Ok(writer) };
             error = rejected;
             self.excluded.append(&mut writer.failed);
@@ -186,7 +186,7 @@ impl Writer {
 
     async fn end_block(&mut self) -> Result<(), FsError> {
         let Some(mut current) = self.current.take() else { return Ok(()) };
-        current.write(&[]).await?;
+        current.finish().await?;
         // Only the next block avoids them, so that a rolling restart does not exclude all.
         self.excluded = current.failed;
         self.last = Some(current.block);
@@ -246,8 +246,8 @@ mod tests {
 
     use metafs_datanodes::{Datanodes, Location};
     use metafs_frontend::Backend as _;
-    use metafs_frontend::data_transfer::Mode;
-    use metafs_frontend::data_transfer::link::Link;
+    use metafs_hadoop_client::token::Mode;
+    use metafs_hadoop_client::transfer::Link;
     use metafs_memory_backend::MemoryBackend;
     use metafs_namespace::command::IfExists;
     use metafs_namespace::{Format, Op, Settings};

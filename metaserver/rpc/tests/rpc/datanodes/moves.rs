@@ -5,7 +5,7 @@ use std::net::{TcpListener, TcpStream};
 use std::time::Duration;
 
 use metafs_frontend::Backend as _;
-use metafs_frontend::data_transfer::framing;
+use metafs_hadoop_client::transfer::{framing, packet};
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::{Adoption, content_digest};
 use metafs_namespace::inode::ROOT;
@@ -114,7 +114,7 @@ fn serve_once(data_port: TcpListener, data: Vec<u8>) {
         let response =
             BlockOpResponseProto { read_op_checksum_info: Some(info), ..Default::default() };
         connection.write_all(&response.encode_length_delimited_to_vec()).unwrap();
-        framing::packets(&data, 0, false).for_each(|packet| connection.write_all(&packet).unwrap());
+        packet::encode_all(&data, 0).for_each(|packet| connection.write_all(&packet).unwrap());
         connection.read_to_end(&mut Vec::new())
     });
 }

@@ -4,11 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::executor::block_on;
-use metafs_block_tokens::credentials::Credentials;
-use metafs_block_tokens::token::{BlockKey, Grant, Mode, verify};
-use metafs_block_tokens::{Protected, handshake, read_message};
 use metafs_frontend::Backend as _;
 use metafs_frontend::security::{Security, housekeeping};
+use metafs_hadoop_client::credentials::Credentials;
+use metafs_hadoop_client::token::{BlockKey, Grant, Mode, verify};
+use metafs_hadoop_client::transfer::framing::read_message;
+use metafs_hadoop_client::transfer::{Protected, handshake};
 use metafs_memory_backend::MemoryBackend;
 use metafs_namespace::Mutation;
 use metafs_ports::Capacity;

@@ -11,9 +11,11 @@ use prost::Message as _;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex, join, sink};
 
 use crate::credentials::{Credentials, Scheme, encryption_key};
-use crate::handshake::{AcceptError, MAGIC, Requirement, accept, initiate};
 use crate::token::{BlockKey, Grant, Mode, TokenError, verify};
-use crate::{Protected, read_message, visible_length};
+use crate::transfer::Protected;
+use crate::transfer::framing::read_message;
+use crate::transfer::handshake::{AcceptError, MAGIC, Requirement, accept, initiate};
+use crate::visible_length;
 
 const KEY: BlockKey = BlockKey { id: 5, secret: [7; 32] };
 const NOW: u64 = 1_700_000_000_000;

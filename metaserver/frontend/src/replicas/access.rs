@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
-use metafs_block_tokens::Protected;
-use metafs_block_tokens::credentials::{Credentials, Scheme, encryption_key};
-use metafs_block_tokens::handshake::{self, AcceptError, MayRenew, Requirement};
-use metafs_block_tokens::token::{self, BlockKey, Grant, Mode};
+use metafs_hadoop_client::credentials::{Credentials, Scheme, encryption_key};
+use metafs_hadoop_client::token::{self, BlockKey, Grant, Mode};
+use metafs_hadoop_client::transfer::Protected;
+use metafs_hadoop_client::transfer::handshake::{self, AcceptError, MayRenew, Requirement};
 use metafs_hadoop_proto::common::TokenProto;
 use metafs_hadoop_proto::hdfs::{BlockKeyProto, DataEncryptionKeyProto, ExportedBlockKeysProto};
 use metafs_namespace::{ErrorKind, FsError};

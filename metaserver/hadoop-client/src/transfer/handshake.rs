@@ -16,10 +16,10 @@ use metafs_sasl::{Layer, Protection, SaslError, digest};
 use prost::Message as _;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
-use crate::codec::{Codec, keystream};
+use super::codec::{Codec, keystream};
+use super::framing::read_message;
+use super::protected::Protected;
 use crate::credentials::{Credentials, Scheme};
-use crate::message::read_message;
-use crate::protected::Protected;
 use crate::token::{FindKey, TokenError};
 
 /// The first bytes of a connection with a handshake.

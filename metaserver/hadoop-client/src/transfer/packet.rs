@@ -11,7 +11,7 @@ use super::framing::PACKET_DATA;
 use crate::checksum::{BYTES_PER_CRC, chunk_crcs, crc32c};
 
 /// The number of a packet that only keeps the connection open.
-pub const HEARTBEAT: i64 = -1;
+pub(super) const HEARTBEAT: i64 = -1;
 
 /// A DataNode sends packets of its `io.file.buffer.size`, or of 64 KiB.
 const MAX_BYTES: usize = 2 << 20;
@@ -52,19 +52,30 @@ impl Packet {
 }
 
 /// Encodes a packet. An empty one ends the block, unless it is a [`HEARTBEAT`].
-pub fn encode(number: i64, offset: u64, data: &[u8]) -> Vec<u8> {
+///
+/// With `sync`, a DataNode acknowledges the packet only when the block is on its disk.
+pub(super) fn encode(number: i64, offset: u64, data: &[u8], sync: bool) -> Vec<u8> {
     let is_last = data.is_empty() && number != HEARTBEAT;
     let header = PacketHeaderProto {
         offset_in_block: offset as i64,
         seqno: number,
         last_packet_in_block: is_last,
         data_len: data.len() as i32,
-        sync_block: None,
+        sync_block: sync.then_some(true),
     }
     .encode_to_vec();
     let crcs = chunk_crcs(data);
     let payload = ((4 + crcs.len() + data.len()) as u32).to_be_bytes();
     [&payload[..], &(header.len() as u16).to_be_bytes(), &header, &crcs, data].concat()
+}
+
+/// Encodes the answer to a read: `data`, which begins at `offset` of its block, and the end.
+pub fn encode_all(data: &[u8], offset: usize) -> impl Iterator<Item = Vec<u8>> {
+    (0..=data.len().div_ceil(PACKET_DATA)).map(move |number| {
+        let start = data.len().min(number * PACKET_DATA);
+        let part = &data[start..data.len().min(start + PACKET_DATA)];
+        encode(number as i64, (offset + start) as u64, part, false)
+    })
 }
 
 /// Returns the size of the next packet of a block that has `length` bytes.
@@ -94,7 +105,7 @@ mod tests {
         #[test]
         fn a_changed_byte_never_gives_other_data(at in 0..700_usize, mask in 1..=255_u8) {
             let data = [7; 700];
-            let mut bytes = encode(3, 512, &data);
+            let mut bytes = encode(3, 512, &data, false);
             prop_assert!(read(&bytes).unwrap().is_intact(&CHECKSUM));
             bytes[at] ^= mask;
             if let Ok(packet) = read(&bytes) {

@@ -7,7 +7,7 @@ use std::task::{Context, Poll, ready};
 use bytes::{Buf as _, Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
 
-use crate::codec::Codec;
+use super::codec::Codec;
 
 /// Bounds of the room for one read from the socket, in bytes. The reader's buffer decides.
 const MIN_READ: usize = 1 << 10;

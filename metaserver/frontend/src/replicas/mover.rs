@@ -9,6 +9,9 @@ use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use metafs_datanodes::{Location, placement};
+use metafs_hadoop_client::checksum::is_valid_block_size;
+use metafs_hadoop_client::token::Mode;
+use metafs_hadoop_client::transfer::{BlockWriter, Durability};
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::command::{Adoption, CreateOptions, IfExists, content_digest};
@@ -19,14 +22,15 @@ use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
 use super::access::BlockAccess;
-use super::writer::write_replica;
 use crate::backend::{Backend, CommittedView, Freshness};
-use crate::checksum::is_valid_block_size;
 use crate::datanodes::has_datanodes;
 
 /// Limits the moves of this process, and so their memory and file descriptors.
 /// The inode id selects the lock, so two moves of one file never share their temporary file.
 static MOVES: [Mutex<()>; 4] = [const { Mutex::const_new(()) }; 4];
+
+/// The user in the block tokens of a move.
+const USER: &str = "metafs";
 
 /// Time for which a move waits for others.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -242,7 +246,13 @@ impl Move {
         let pool = &self.backend.block_pool().await?.pool_id;
         let access = &BlockAccess::of(&*self.backend)?;
         let writes = locations.into_iter().map(|location| async move {
-            timeout(WRITE_TIMEOUT, write_replica(access, &location, pool, block, data)).await?
+            let write = async {
+                let link = access.connect(USER, pool, block, &location, Mode::Write).await?;
+                let mut writer = BlockWriter::open(link, &location.storage, None).await?;
+                writer.write(data).await?;
+                writer.finish(Durability::Synced).await
+            };
+            timeout(WRITE_TIMEOUT, write).await?
         });
         let results: Vec<io::Result<()>> = join_all(writes).await;
         let written = results.iter().flatten().count();

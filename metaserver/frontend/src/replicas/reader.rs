@@ -7,19 +7,14 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use metafs_datanodes::Location;
-use metafs_hadoop_proto::hdfs::{
-    ChecksumProto, ClientReadStatusProto, OpBlockChecksumProto, OpBlockChecksumResponseProto,
-    OpReadBlockProto, Status,
-};
+use metafs_hadoop_client::checksum::FileChecksum;
+use metafs_hadoop_client::token::Mode;
+use metafs_hadoop_client::transfer::{BlockReader, ReadError};
+use metafs_hadoop_proto::hdfs::OpBlockChecksumResponseProto;
 use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::{ErrorKind, FsError};
-use prost::Message as _;
 
-use super::Mode;
-use super::framing::{BLOCK_CHECKSUM, READ_BLOCK};
-use super::link::{Connector, Link, step};
-use super::packet::Packet;
-use crate::checksum::FileChecksum;
+use super::connector::{Connector, step};
 
 /// The replicas of a block that have not failed yet.
 struct Replicas {
@@ -51,50 +46,30 @@ impl Replicas {
 struct Part {
     block: Block,
     range: Range<u64>,
-    open: Option<(Link, ChecksumProto)>,
-}
-
-async fn open(mut link: Link, range: &Range<u64>) -> io::Result<(Link, ChecksumProto)> {
-    let Range { start, end } = *range;
-    let header = link.client_header();
-    let request =
-        OpReadBlockProto { header, offset: start, len: end - start, ..Default::default() };
-    let info = link.call(READ_BLOCK, request).await?.read_op_checksum_info;
-    Ok((link, info.ok_or_else(|| io::Error::other("the answer has no checksum"))?.checksum))
+    open: Option<BlockReader>,
 }
 
 impl Part {
     /// Closes the connection if it fails.
     async fn read(&mut self, connector: &Connector, from: &Location) -> io::Result<Bytes> {
-        let (mut link, checksum) = match self.open.take() {
-            Some(open) => open,
+        let mut reader = match self.open.take() {
+            Some(reader) => reader,
             None => {
-                open(connector.connect(from, self.block, Mode::Read).await?, &self.range).await?
+                let link = connector.connect(from, self.block, Mode::Read).await?;
+                BlockReader::open(link, self.range.clone()).await?
             }
         };
-        let packet = Packet::read(&mut link.stream).await?;
-        if !packet.is_intact(&checksum) {
-            let (block, datanode) = (self.block, &from.datanode.registration.uuid);
-            if connector.datanodes().mark_damaged(datanode, &block, Instant::now()) {
-                tracing::warn!(%block, datanode, "a replica is corrupt");
-            }
-            return Err(io::Error::other("the replica is corrupt"));
+        let result = reader.read().await;
+        let (block, datanode) = (self.block, &from.datanode.registration.uuid);
+        if matches!(result, Err(ReadError::Corrupt))
+            && connector.datanodes().mark_damaged(datanode, &block, Instant::now())
+        {
+            tracing::warn!(%block, datanode, "a replica is corrupt");
         }
-        // A DataNode sends whole chunks.
-        let sent = packet.offset..packet.offset + packet.data.len() as u64;
-        if !sent.contains(&self.range.start) {
-            return Err(io::Error::other("the replica ends too early"));
-        }
-        let (start, end) = (self.range.start, self.range.end.min(sent.end));
-        if end < self.range.end {
-            self.open = Some((link, checksum));
-        } else if Packet::read(&mut link.stream).await.is_ok() {
-            // Otherwise the DataNode counts a network error.
-            let done = ClientReadStatusProto { status: Status::ChecksumOk.into() };
-            let _ = link.send(&done.encode_length_delimited_to_vec()).await;
-        }
-        self.range.start = end;
-        Ok(packet.data.slice((start - sent.start) as usize..(end - sent.start) as usize))
+        let bytes = result.map_err(io::Error::other)?;
+        self.range.start += bytes.len() as u64;
+        self.open = (!self.range.is_empty()).then_some(reader);
+        Ok(bytes)
     }
 }
 
@@ -156,14 +131,8 @@ async fn block_checksum(
     let mut replicas = Replicas::of(connector, block);
     loop {
         let from = replicas.first()?;
-        let ask = async {
-            let mut link = connector.connect(from, block.block, Mode::Read).await?;
-            let header = link.header.clone();
-            let request = OpBlockChecksumProto { header, block_checksum_options: None };
-            let answer = link.call(BLOCK_CHECKSUM, request).await?.checksum_response;
-            let answer = answer.filter(|answer| answer.block_checksum.len() == 16);
-            answer.ok_or_else(|| io::Error::other("the answer has no checksum"))
-        };
+        let ask =
+            async { connector.connect(from, block.block, Mode::Read).await?.checksum().await };
         match step(from, ask).await {
             Ok(answer) => return Ok(answer),
             Err(failure) => replicas.fail(failure),

@@ -1,13 +1,13 @@
-//! Connects to DataNodes as a client does.
+//! Connects to the DataNodes of a block, with the token and the protection that they expect.
 
 use std::io;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use metafs_block_tokens::token::Mode;
-use metafs_block_tokens::{Protected, handshake, visible_length};
 use metafs_datanodes::{Location, Registration};
-use metafs_hadoop_proto::common::TokenProto;
+use metafs_hadoop_client::token::Mode;
+use metafs_hadoop_client::transfer::Link;
+use metafs_hadoop_client::visible_length;
 use metafs_hadoop_proto::hdfs::ExtendedBlockProto;
 use metafs_namespace::blocks::Block;
 use tokio::net::TcpStream;
@@ -15,9 +15,6 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::access::BlockAccess;
-
-/// A connection to the data port of a DataNode. Flush it after writing.
-pub type Stream = Protected<TcpStream>;
 
 /// Limits the questions about lengths of this process, and so their file descriptors.
 static QUESTIONS: Semaphore = Semaphore::const_new(32);
@@ -27,24 +24,19 @@ const QUESTION_TIMEOUT: Duration = Duration::from_secs(4);
 const MAX_ASKED: usize = 3;
 
 impl BlockAccess {
-    /// Connects to a DataNode for the block of `token`. The caller limits the time.
-    pub async fn connect(
+    /// Connects to the DataNode of a replica. The caller limits the time.
+    pub(super) async fn connect(
         &self,
-        datanode: &Registration,
+        user: &str,
         pool: &str,
-        token: &TokenProto,
-    ) -> io::Result<Stream> {
-        let stream = dial(datanode.ip, datanode.data_port).await?;
-        let Some((credentials, protection)) = self.credentials(datanode.data_port, pool, token)
-        else {
-            return Ok(Protected::plain(stream));
-        };
-        Box::pin(handshake::initiate(stream, &credentials, protection)).await.map_err(|error| {
-            let message = format!(
-                "SASL has failed: {error}. DataNodes and servers must protect data transfer alike"
-            );
-            io::Error::new(error.kind(), message)
-        })
+        block: Block,
+        location: &Location,
+        mode: Mode,
+    ) -> io::Result<Link> {
+        let Registration { ip, data_port, .. } = location.datanode.registration;
+        let token = self.token(user, pool, block.id, mode);
+        let sasl = self.credentials(data_port, pool, &token);
+        Link::open(dial(ip, data_port).await?, sasl, extended(pool, block), token).await
     }
 
     /// Returns how much of a block its writer has flushed.
@@ -84,7 +76,7 @@ async fn dial(ip: IpAddr, port: u32) -> io::Result<TcpStream> {
     Ok(stream)
 }
 
-pub(super) fn extended(pool: &str, block: Block) -> ExtendedBlockProto {
+fn extended(pool: &str, block: Block) -> ExtendedBlockProto {
     ExtendedBlockProto {
         pool_id: pool.to_owned(),
         block_id: block.id,

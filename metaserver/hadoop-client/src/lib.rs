@@ -1,0 +1,18 @@
+//! Talks to Hadoop's daemons. It knows neither the namespace, nor where replicas are.
+//!
+//! DataNodes know no users. They share keys with the servers, and serve a client that shows a token
+//! for the block. docs/adr/0061-block-tokens.md has the decisions.
+//!
+//! - [`transfer`]: reads and writes blocks, with the data transfer protocol.
+//! - [`visible_length`]: asks a DataNode how much of a block its writer has flushed.
+//! - [`token`]: signs and verifies block tokens. Pure.
+//! - [`credentials`]: the names and passwords of a handshake. Pure.
+//! - [`checksum`]: the checksums of chunks, blocks and files. Pure.
+
+pub mod checksum;
+pub mod credentials;
+#[cfg(test)]
+mod tests;
+pub mod token;
+pub mod transfer;
+pub mod visible_length;
