@@ -1,44 +1,23 @@
-//! A small client of Hadoop RPC for tests. Each connection has one call at a time.
+//! Sessions of Hadoop RPC for tests. Each connection has one call at a time.
 //!
-//! It sends the same as Hadoop's client: client ids, call ids, retry counts and state ids. It
-//! returns exceptions unchanged, and retries nothing.
+//! A session sends the same as Hadoop's client: client ids, call ids, retry counts and state ids.
+//! It returns exceptions unchanged, and retries nothing.
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use anyhow::{Context as _, bail};
-use bytes::{Bytes, BytesMut};
-use metafs_rpc::proto::common::rpc_response_header_proto::RpcStatusProto;
-use metafs_rpc::proto::common::{
-    IpcConnectionContextProto, RpcResponseHeaderProto, UserInformationProto,
-};
+use anyhow::Context as _;
+pub use metafs_hadoop_client::rpc::Exception;
+use metafs_hadoop_client::rpc::{self, Options, wire};
 use metafs_rpc::proto::hdfs::{CreateRequestProto, FsPermissionProto};
-use metafs_rpc::wire;
 use prost::Message;
-use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::sasl::{self, Login, Wrapper};
+use crate::sasl::Login;
 
 /// The protocol of file system operations.
 pub const CLIENT_PROTOCOL: &str = "org.apache.hadoop.hdfs.protocol.ClientProtocol";
-
-/// An exception in a response.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{class}: {message}")]
-pub struct Exception {
-    /// The full name of the Java class.
-    pub class: String,
-    pub message: String,
-}
-
-impl Exception {
-    /// The name of the class without its package.
-    pub fn name(&self) -> &str {
-        self.class.rsplit(['.', '$']).next().unwrap_or(&self.class)
-    }
-}
 
 /// The identity of a client. All its connections share call ids and the newest state id.
 #[derive(Clone, Debug)]
@@ -99,35 +78,22 @@ impl Session {
 }
 
 #[derive(Debug)]
-pub struct Connection {
-    stream: TcpStream,
-    wrapper: Option<Wrapper>,
-    input: BytesMut,
-}
+pub struct Connection(rpc::Connection);
 
 impl Connection {
     /// Connects and sends the connection context.
     pub async fn open(session: &Session, server: SocketAddr) -> anyhow::Result<Self> {
-        let mut stream =
+        let stream =
             timeout(session.timeout, TcpStream::connect(server)).await.context("connecting")??;
         stream.set_nodelay(true)?;
-        let (wrapper, mut out) = match &session.login {
-            Some(login) => (Box::pin(login.authenticate(&mut stream)).await?, BytesMut::new()),
-            None => (None, BytesMut::from(&wire::connection_header()[..])),
+        let login = session.login.as_ref().map_or(Ok(rpc::Login::Simple), Login::activate)?;
+        let mut options = Options {
+            user: Some(&session.user),
+            real_user: session.real_user.as_deref(),
+            ..Options::new(CLIENT_PROTOCOL, &session.client_id, login)
         };
-        let context = IpcConnectionContextProto {
-            user_info: Some(UserInformationProto {
-                effective_user: Some(session.user.clone()),
-                real_user: session.real_user.clone(),
-            }),
-            protocol: Some(CLIENT_PROTOCOL.to_owned()),
-        };
-        let mut header = wire::call_header(&session.client_id, wire::CONTEXT_CALL, -1);
-        header.retry_count = session.context_retries;
-        wire::put_request(&mut out, &header, &[&context.encode_to_vec()]);
-        let mut connection = Self { stream, wrapper, input: BytesMut::new() };
-        connection.write(&out).await?;
-        Ok(connection)
+        options.header.retry_count = session.context_retries;
+        Ok(Self(rpc::Connection::open(stream, options).await?))
     }
 
     /// Calls a method of [`CLIENT_PROTOCOL`].
@@ -154,23 +120,13 @@ impl Connection {
         request: &impl Message,
     ) -> anyhow::Result<Result<A, Exception>> {
         self.send(session, call_id, retry, protocol, method, request).await?;
-        let (header, body) =
-            timeout(session.timeout, self.receive()).await.context(method.to_owned())??;
-        if header.call_id != call_id.cast_unsigned() {
-            bail!("{method}: the response is for call {}, not {call_id}", header.call_id);
-        }
-        if let (Some(newest), Some(state_id)) = (session.state_id, header.state_id) {
+        let response = timeout(session.timeout, self.0.receive(call_id))
+            .await
+            .context(method.to_owned())??;
+        if let (Some(newest), Some(state_id)) = (session.state_id, response.state_id) {
             session.state_id = Some(newest.max(state_id));
         }
-        match header.status() {
-            RpcStatusProto::Success => {
-                Ok(Ok(A::decode(body.context("the response has no body")?)?))
-            }
-            RpcStatusProto::Error | RpcStatusProto::Fatal => Ok(Err(Exception {
-                class: header.exception_class_name.unwrap_or_default(),
-                message: header.error_msg.unwrap_or_default(),
-            })),
-        }
+        Ok(response.result)
     }
 
     /// Sends a request without reading the response.
@@ -185,29 +141,7 @@ impl Connection {
     ) -> anyhow::Result<()> {
         let mut header = wire::call_header(&session.client_id, call_id, retry);
         header.state_id = session.state_id;
-        let mut out = BytesMut::new();
-        wire::put_call(&mut out, &header, protocol, method, &request.encode_to_vec());
-        self.write(&out).await
-    }
-
-    async fn write(&mut self, bytes: &[u8]) -> anyhow::Result<()> {
-        match &mut self.wrapper {
-            Some(wrapper) => wrapper.write(&mut self.stream, bytes).await,
-            None => Ok(self.stream.write_all(bytes).await?),
-        }
-    }
-
-    async fn receive(&mut self) -> anyhow::Result<(RpcResponseHeaderProto, Option<Bytes>)> {
-        let mut frame = loop {
-            match (sasl::take_frame(&mut self.input), &mut self.wrapper) {
-                (Some(frame), _) => break frame,
-                (None, Some(wrapper)) => wrapper.read(&mut self.stream, &mut self.input).await?,
-                (None, None) => sasl::fill(&mut self.stream, &mut self.input).await?,
-            }
-        };
-        let header: RpcResponseHeaderProto = wire::take_message(&mut frame)?;
-        let body = if frame.is_empty() { None } else { Some(wire::take(&mut frame)?) };
-        Ok((header, body))
+        Ok(self.0.send(&header, protocol, method, request).await?)
     }
 }
 

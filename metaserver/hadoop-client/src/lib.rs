@@ -4,6 +4,7 @@
 //! for the block. docs/adr/0061-block-tokens.md has the decisions.
 //!
 //! - [`transfer`]: reads and writes blocks, with the data transfer protocol.
+//! - [`rpc`]: the client of Hadoop RPC.
 //! - [`visible_length`]: asks a DataNode how much of a block its writer has flushed.
 //! - [`token`]: signs and verifies block tokens. Pure.
 //! - [`credentials`]: the names and passwords of a handshake. Pure.
@@ -11,6 +12,7 @@
 
 pub mod checksum;
 pub mod credentials;
+pub mod rpc;
 #[cfg(test)]
 mod tests;
 pub mod token;

@@ -44,10 +44,10 @@ mod peer;
 mod protocols;
 mod server;
 mod upgrade_status;
-pub mod wire;
 
 pub use limits::Limits;
 pub use listener::{serve, serve_datanodes};
+pub use metafs_hadoop_client::rpc::wire;
 pub use metafs_hadoop_proto as proto;
 pub use metrics::RpcMetrics;
 pub use protocols::methods;

@@ -8,11 +8,11 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use bytes::{Buf as _, BytesMut};
+use bytes::Buf as _;
 use metafs_e2e::cluster::SUPERUSER;
-use metafs_e2e::sasl::{Login, Wrapper};
-use metafs_rpc::wire::HEADER_LEN;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use metafs_e2e::rpc::CLIENT_PROTOCOL;
+use metafs_e2e::sasl::Login;
+use metafs_hadoop_client::rpc::{self, Options};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 
@@ -68,11 +68,9 @@ pub struct ConnectionConfig {
     pub interval: Option<Duration>,
 }
 
-/// A TCP connection with its buffers.
+/// A connection, and the calls that it sends next.
 struct Stream {
-    stream: TcpStream,
-    wrapper: Option<Wrapper>,
-    input: BytesMut,
+    connection: rpc::Connection,
     out: Vec<u8>,
 }
 
@@ -82,25 +80,21 @@ impl Stream {
         encoder: &RequestEncoder,
         login: Option<&Login>,
     ) -> anyhow::Result<Self> {
-        let mut stream = TcpStream::connect(address).await.context("cannot connect")?;
+        let stream = TcpStream::connect(address).await.context("cannot connect")?;
         stream.set_nodelay(true)?;
-        let input = BytesMut::with_capacity(INPUT_SIZE);
-        let (wrapper, out) = match login {
-            Some(login) => (
-                login.authenticate(&mut stream).await?,
-                encoder.connection_context(login.principal).split_off(HEADER_LEN),
-            ),
-            None => (None, encoder.connection_context(SUPERUSER)),
+        let (login, user) = match login {
+            Some(login) => (login.activate()?, Some(login.principal)),
+            None => (rpc::Login::Simple, Some(SUPERUSER)),
         };
-        Ok(Self { stream, wrapper, input, out })
+        let options = Options { user, ..Options::new(CLIENT_PROTOCOL, encoder.client_id(), login) };
+        let mut connection = rpc::Connection::open(stream, options).await?;
+        connection.input().reserve(INPUT_SIZE);
+        Ok(Self { connection, out: Vec::new() })
     }
 
     async fn flush(&mut self) -> anyhow::Result<()> {
         if !self.out.is_empty() {
-            match &mut self.wrapper {
-                Some(wrapper) => wrapper.write(&mut self.stream, &self.out).await?,
-                None => self.stream.write_all(&self.out).await.context("the connection broke")?,
-            }
+            self.connection.send_frames(&self.out).await.context("the connection broke")?;
             self.out.clear();
         }
         Ok(())
@@ -108,14 +102,9 @@ impl Stream {
 
     async fn fill(&mut self) -> anyhow::Result<()> {
         // An empty buffer starts again at its beginning, which is still in the CPU's cache.
-        let _ = self.input.is_empty() && self.input.try_reclaim(INPUT_SIZE);
-        if let Some(wrapper) = &mut self.wrapper {
-            return wrapper.read(&mut self.stream, &mut self.input).await;
-        }
-        if self.stream.read_buf(&mut self.input).await.context("the connection broke")? == 0 {
-            bail!("the server closed the connection");
-        }
-        Ok(())
+        let input = self.connection.input();
+        let _ = input.is_empty() && input.try_reclaim(INPUT_SIZE);
+        self.connection.fill().await.context("the connection broke")
     }
 }
 
@@ -278,7 +267,7 @@ impl<S: OperationSource> Connection<S> {
             Destination::Observer => self.observer.as_mut(),
         };
         // Responses borrow from the buffer, so it is taken out meanwhile.
-        let Some(mut input) = stream.map(|stream| std::mem::take(&mut stream.input)) else {
+        let Some(mut input) = stream.map(|stream| std::mem::take(stream.connection.input())) else {
             return Ok(());
         };
         while let Some((length, response)) = parse_response(&input)? {
@@ -290,7 +279,7 @@ impl<S: OperationSource> Connection<S> {
             Destination::Observer => self.observer.as_mut(),
         };
         if let Some(stream) = stream {
-            stream.input = input;
+            *stream.connection.input() = input;
         }
         Ok(())
     }
@@ -353,12 +342,12 @@ impl<S: OperationSource> Connection<S> {
         self.send(0, Destination::Active, true);
         self.active.flush().await?;
         loop {
-            if let Some((length, response)) = parse_response(&self.active.input)? {
+            if let Some((length, response)) = parse_response(self.active.connection.input())? {
                 if let Err(exception) = &response.result {
                     bail!("msync: {exception}");
                 }
                 self.state_id = response.state_id;
-                self.active.input.advance(length);
+                self.active.connection.input().advance(length);
                 self.slots[0] = None;
                 return Ok(());
             }

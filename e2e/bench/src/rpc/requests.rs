@@ -4,9 +4,7 @@
 //! differs.
 
 use metafs_e2e::rpc::CLIENT_PROTOCOL;
-use metafs_rpc::proto::common::{
-    IpcConnectionContextProto, RequestHeaderProto, UserInformationProto,
-};
+use metafs_rpc::proto::common::RequestHeaderProto;
 use metafs_rpc::wire;
 use prost::Message;
 
@@ -91,19 +89,8 @@ impl Default for RequestEncoder {
 }
 
 impl RequestEncoder {
-    /// Returns what the client sends first on a connection.
-    pub fn connection_context(&self, user: &str) -> Vec<u8> {
-        let mut out = bytes::BytesMut::from(&wire::connection_header()[..]);
-        let context = IpcConnectionContextProto {
-            user_info: Some(UserInformationProto {
-                effective_user: Some(user.to_owned()),
-                real_user: None,
-            }),
-            protocol: Some(CLIENT_PROTOCOL.to_owned()),
-        };
-        let header = wire::call_header(&self.client_id, wire::CONTEXT_CALL, -1);
-        wire::put_request(&mut out, &header, &[&context.encode_to_vec()]);
-        out.to_vec()
+    pub fn client_id(&self) -> &[u8; 16] {
+        &self.client_id
     }
 
     /// Appends a call. `call_id` must fit into 31 bits.

@@ -1,16 +1,15 @@
 //! The framing of Hadoop RPC (`org.apache.hadoop.ipc.Server`, `RpcWritable`). Pure.
 //!
 //! A connection starts with a header of seven bytes. Frames follow. A frame starts with its length
-//! in four bytes, and each message in it with its length as a varint. Clients in tests and
-//! benchmarks use this module too.
+//! in four bytes, and each message in it with its length as a varint. The server uses this
+//! module too.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use prost::Message;
-
-use crate::proto::common::rpc_request_header_proto::OperationProto;
-use crate::proto::common::{
+use metafs_hadoop_proto::common::rpc_request_header_proto::OperationProto;
+use metafs_hadoop_proto::common::{
     RequestHeaderProto, RpcKindProto, RpcRequestHeaderProto, RpcResponseHeaderProto,
 };
+use prost::Message;
 
 /// The first bytes of a connection.
 pub const MAGIC: [u8; 4] = *b"hrpc";
@@ -49,7 +48,7 @@ pub enum WireError {
 /// Maximum number of fields of a message, repeated fields included.
 ///
 /// An empty field has two bytes on the wire and about fifty when decoded. A concat has most fields:
-/// one for each of up to [`metafs_namespace::command::MAX_CONCAT_SOURCES`] files.
+/// one for each of up to `MAX_CONCAT_SOURCES` files.
 const MAX_FIELDS: usize = 2 << 10;
 
 /// Decodes a message.
@@ -59,6 +58,7 @@ pub fn decode<M: Message + Default>(message: impl Buf + AsRef<[u8]>) -> Result<M
 }
 
 /// Counts the fields. Groups are errors: the decoder would skip them, and Hadoop has none.
+#[inline]
 fn check_fields(mut rest: &[u8]) -> Result<(), WireError> {
     let mut fields = 0;
     // A field has at least two bytes. So a short message has few enough, and most are short.
@@ -73,7 +73,7 @@ fn check_fields(mut rest: &[u8]) -> Result<(), WireError> {
 }
 
 /// Splits an encoded message into its fields, as [`take_field`] returns them.
-pub(crate) fn split(mut message: &[u8]) -> Result<Vec<(usize, &[u8])>, WireError> {
+pub fn split(mut message: &[u8]) -> Result<Vec<(usize, &[u8])>, WireError> {
     let mut fields = Vec::new();
     while !message.is_empty() {
         if fields.len() == MAX_FIELDS {
@@ -87,7 +87,7 @@ pub(crate) fn split(mut message: &[u8]) -> Result<Vec<(usize, &[u8])>, WireError
 /// Removes the first field of an encoded message. Returns its number, and its content: a string,
 /// bytes, a message, or an encoded number.
 #[inline]
-pub(crate) fn take_field<'a>(message: &mut &'a [u8]) -> Result<(usize, &'a [u8]), WireError> {
+pub fn take_field<'a>(message: &mut &'a [u8]) -> Result<(usize, &'a [u8]), WireError> {
     let key = take_length(message)?;
     let length = match key & 7 {
         0 => {
@@ -116,12 +116,13 @@ fn take_length(bytes: &mut &[u8]) -> Result<usize, WireError> {
 
 /// Like [`take`], for borrowed bytes.
 #[inline]
-pub(crate) fn take_slice<'a>(frame: &mut &'a [u8]) -> Result<&'a [u8], WireError> {
+pub fn take_slice<'a>(frame: &mut &'a [u8]) -> Result<&'a [u8], WireError> {
     let length = take_length(frame)?;
     frame.split_off(..length).ok_or(WireError::Truncated)
 }
 
 /// Removes the first length-delimited message from `frame`, and returns its bytes.
+#[inline]
 pub fn take(frame: &mut Bytes) -> Result<Bytes, WireError> {
     let mut rest = &frame[..];
     let length = take_slice(&mut rest)?.len();
@@ -136,11 +137,12 @@ pub fn take_message<M: Message + Default>(frame: &mut Bytes) -> Result<M, WireEr
 
 /// Like [`take_message`], for borrowed bytes. The message does not keep their buffer alive.
 #[inline]
-pub(crate) fn take_copy<M: Message + Default>(frame: &mut &[u8]) -> Result<M, WireError> {
+pub fn take_copy<M: Message + Default>(frame: &mut &[u8]) -> Result<M, WireError> {
     decode(take_slice(frame)?)
 }
 
 /// Returns the size of `length` bytes together with their length.
+#[inline]
 fn delimited_len(length: usize) -> usize {
     length + prost::length_delimiter_len(length)
 }
@@ -151,6 +153,7 @@ fn put(out: &mut impl BufMut, message: &impl Message) {
 }
 
 /// Appends the frame of a response. `body` is the encoded message, unless the response is an error.
+#[inline]
 pub fn put_response(out: &mut Vec<u8>, header: &RpcResponseHeaderProto, body: Option<&[u8]>) {
     let body_len = body.map_or(0, |body| delimited_len(body.len()));
     let length = delimited_len(header.encoded_len()) + body_len;
