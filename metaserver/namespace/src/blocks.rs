@@ -14,6 +14,7 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{ErrorKind, FsError};
+use crate::layout::Layout;
 
 /// The limit of blocks of one file (`dfs.namenode.fs-limits.max-blocks-per-file`).
 pub const MAX_BLOCKS: u32 = 10_000;
@@ -183,6 +184,7 @@ pub struct AddedBlock {
 /// The blocks of a file, or of a part of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileBlocks {
+    pub layout: Layout,
     /// Length of the file without a block that is being written.
     pub length: u64,
     pub under_construction: bool,
@@ -194,8 +196,8 @@ pub struct FileBlocks {
 
 impl FileBlocks {
     /// Whether the file has content, and the namespace stores it.
-    pub fn is_inline(&self) -> bool {
-        self.last.is_none() && self.length > 0
+    pub fn has_inline_content(&self) -> bool {
+        self.layout.is_inline() && self.length > 0
     }
 }
 

@@ -189,14 +189,6 @@ impl Inode {
         }
     }
 
-    /// Number of the file's blocks on DataNodes; 0 for inline files and directories.
-    pub fn block_count(&self) -> u32 {
-        match &self.body {
-            Body::BlockFile(_, blocks) => blocks.count,
-            Body::File(_) | Body::Directory(_) => 0,
-        }
-    }
-
     /// The directory's attributes; `None` for a file.
     pub fn directory(&self) -> Option<&DirectoryBody> {
         match &self.body {
@@ -214,8 +206,7 @@ impl Inode {
     pub fn usage(&self) -> Usage {
         match &self.body {
             Body::File(file) | Body::BlockFile(file, _) => {
-                let bytes = file.length.saturating_add(self.reserved);
-                let space = bytes.saturating_mul(u64::from(file.replication));
+                let space = self.space_of(file.length.saturating_add(self.reserved));
                 Usage { directories: 0, files: 1, length: file.length, space }
             }
             Body::Directory(directory) => {
@@ -269,13 +260,6 @@ impl Inode {
     #[inline]
     pub(crate) fn lacks_large_acl(&self) -> bool {
         self.acl.as_deref().is_some_and(<[AclEntry]>::is_empty)
-    }
-}
-
-impl FileBody {
-    /// Bytes times replication.
-    pub fn space(&self) -> u64 {
-        self.length.saturating_mul(u64::from(self.replication))
     }
 }
 

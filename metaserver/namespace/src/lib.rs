@@ -9,6 +9,7 @@
 //! - [`View`] answers queries. The frontends use it.
 //! - [`keys`] defines the keys of rows, `forms` the encoding of values and commands, and
 //!   [`features`] what needs which format version.
+//! - [`Layout`] says where the bytes of a file are.
 //! - [`tokens`] has the delegation tokens, and [`token_keys`] the keys that sign tokens.
 //! - [`undelete`] has the records of deleted trees that can be brought back.
 //! - [`format_1`] reads what the first release stored.
@@ -33,6 +34,7 @@ mod hidden_names;
 pub mod inode;
 mod kept_trees;
 pub mod keys;
+mod layout;
 pub mod memory;
 mod ops;
 mod overlay;
@@ -65,6 +67,7 @@ pub use batch::Batch;
 pub use caller::{CallId, Caller};
 pub use command::{Command, Mutation, Op};
 pub use error::{ErrorKind, Failure, FsError, RowsError};
+pub use layout::Layout;
 pub use memory::MemoryRows;
 pub use metafs_format::{Feature, Format};
 pub use reply::Reply;

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::acl::AclEntry;
 use crate::blocks::{AddedBlock, FileBlock};
 use crate::inode::{FileBody, Inode, Kind};
+use crate::layout::Layout;
 use crate::storage_type::TypeQuotas;
 use crate::xattr::XAttr;
 
@@ -101,6 +102,7 @@ impl FileStatus {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileEnd {
     pub file: FileBody,
+    pub layout: Layout,
     /// The block before the last one.
     pub penultimate: Option<FileBlock>,
     pub last: Option<FileBlock>,

@@ -70,7 +70,7 @@ impl Delta {
     }
 
     fn of_replicas(file: &Inode, bytes: i64) -> Self {
-        let space = bytes.saturating_mul(file.file().map_or(0, |body| body.replication.into()));
+        let space = bytes.signum() * signed(file.space_of(bytes.unsigned_abs()));
         Self { space, ..Self::default() }.above(file)
     }
 }

@@ -33,12 +33,12 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
         })
         .await?;
     call.backend().record_access(&call.path).await;
-    let pool = pool.filter(|_| file.last.is_some()).map(|pool| pool.pool_id);
+    let pool = pool.filter(|_| !file.layout.is_inline()).map(|pool| pool.pool_id);
     let is_last_block_complete = match &file.last {
         Some((_, last)) => !last.is_being_written(),
         None => file.length > 0 && !file.under_construction,
     };
-    if file.is_inline() {
+    if file.has_inline_content() {
         let block = Block { id: status.inode, generation_stamp: 0, length: file.length };
         file.last = Some((0, FileBlock { block, pipeline: None, recovery: None }));
         file.blocks.extend(file.last.clone().filter(|_| offset < status.length && length > 0));

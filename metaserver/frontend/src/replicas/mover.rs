@@ -17,7 +17,7 @@ use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::command::{Adoption, CreateOptions, IfExists, content_digest};
 use metafs_namespace::reply::FileStatus;
 use metafs_namespace::undelete::TEMPORARY_PREFIX;
-use metafs_namespace::{Caller, ErrorKind, Failure, FsError, Mutation, Reply, path};
+use metafs_namespace::{Caller, ErrorKind, Failure, FsError, Layout, Mutation, Reply, path};
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
@@ -51,7 +51,7 @@ struct File {
     /// The path in the request. A caller that names an inode id may not learn the real one.
     given_path: String,
     status: FileStatus,
-    has_blocks: bool,
+    layout: Layout,
 }
 
 impl File {
@@ -59,17 +59,19 @@ impl File {
     fn find(view: &CommittedView<'_>, caller: &Caller, path: &str, access: Access) -> Option<Self> {
         view.check_access(caller, path, access.bits()).ok()?;
         let status = view.file_status(caller, path).ok()??;
-        let has_blocks = view.file_end(status.inode).ok()??.last.is_some();
+        let layout = view.file_end(status.inode).ok()??.layout;
         Some(Self {
             path: view.real_path(path).ok()?.into_owned(),
             given_path: path.to_owned(),
             status,
-            has_blocks,
+            layout,
         })
     }
 
     fn can_move(&self) -> bool {
-        !self.has_blocks && self.status.length > 0 && is_valid_block_size(self.status.block_size)
+        self.layout.is_inline()
+            && self.status.length > 0
+            && is_valid_block_size(self.status.block_size)
     }
 }
 
@@ -118,7 +120,7 @@ pub async fn prepare_concat(
     }
     let length = files.iter().map(|file| file.status.length).fold(0, u64::saturating_add);
     let limit = backend.settings()?.inline_limit;
-    let needs_blocks = length > limit.into() || files.iter().any(|file| file.has_blocks);
+    let needs_blocks = length > limit.into() || files.iter().any(|file| !file.layout.is_inline());
     files.retain(File::can_move);
     if needs_blocks && !files.is_empty() && has_datanodes(&**backend)? {
         for file in files {

@@ -32,9 +32,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let Adoption { path, inode: id, digest, temporary, holder, last } = adoption;
         let resolved = resolve_path(self, actor.effective, path, false)?;
         let inode = resolved.file()?;
-        if inode.id != *id
-            || inode.block_count() > 0
-            || content_digest(&self.content(inode)?) != *digest
+        if inode.id != *id || !inode.is_inline() || content_digest(&self.content(inode)?) != *digest
         {
             return fail(ErrorKind::Io, format!("{path} has changed meanwhile"));
         }

@@ -87,7 +87,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let Some(inode) = self.overlay.inode(id)? else {
                 return Err(not_found("File", path).into());
             };
-            if inode.block_count() > 0 {
+            if !inode.is_inline() {
                 return Err(on_datanodes(path).into());
             }
             let mut bytes = self.content(&inode)?.to_vec();

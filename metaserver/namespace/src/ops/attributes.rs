@@ -126,17 +126,17 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let Some(inode) = resolved.target() else {
             return Ok(Reply::Bool(false));
         };
-        let Some(file) = inode.file() else {
+        let Some((file, layout)) = inode.file().zip(inode.layout()) else {
             return Ok(Reply::Bool(false));
         };
-        let copies = i64::from(replication) - i64::from(file.replication);
-        let space = signed(file.length + inode.reserved).saturating_mul(copies);
+        let (wanted, bytes) = (layout.with_replication(replication), file.length + inode.reserved);
+        let space = signed(wanted.space(bytes)) - signed(layout.space(bytes));
         let delta = Delta { space, ..Delta::default() }.above(inode);
         verify_quota(resolved.ancestors(), 0, delta)?;
         verify_total(resolved.ancestors(), delta)?;
         self.add_usage(&ids(resolved.ancestors()), delta)?;
         self.overlay.edit(inode.id)?.file_mut()?.replication = replication;
-        if copies != 0 && inode.block_count() > 0 {
+        if wanted != layout && !layout.is_inline() {
             self.block_changes.files.push(inode.id);
         }
         Ok(Reply::Bool(true))

@@ -208,7 +208,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ) -> Result<Reply, Failure> {
         let file = self.written_file(path, id, holder)?;
         let (body, count) = (&file.body, file.inode.block_count());
-        if count == 0 && body.length > 0 {
+        if file.inode.is_inline() && body.length > 0 {
             let message = format!(
                 "{path} is stored inline, and cannot be continued on DataNodes yet. Append over \
                  webhdfs://, or write a new file"

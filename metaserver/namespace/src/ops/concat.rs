@@ -63,7 +63,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let above = ids(to.ancestors());
         let mut blocks = inode.block_count();
         let mut content = Vec::new();
-        for part in [inode].into_iter().chain(&parts).filter(|part| part.block_count() == 0) {
+        for part in [inode].into_iter().chain(&parts).filter(|part| part.is_inline()) {
             content.extend_from_slice(&self.content(part)?);
         }
         for part in &parts {
@@ -140,15 +140,15 @@ fn verify_contents(
     length: u64,
 ) -> Result<(), FsError> {
     let files = || [target].into_iter().chain(sources);
-    let blocks: u32 = files().map(|file| file.block_count()).sum();
-    if blocks == 0 {
+    if files().all(|file| file.is_inline()) {
         return verify_inline(settings, path, length);
     }
-    if files().any(|file| file.block_count() == 0 && file.usage().length > 0) {
+    if files().any(|file| file.is_inline() && file.usage().length > 0) {
         let message = "concat: some of the files are stored inline and others on DataNodes. Copy \
                        the inline ones first";
         return Err(FsError::new(ErrorKind::Unsupported, message));
     }
+    let blocks: u32 = files().map(|file| file.block_count()).sum();
     if blocks > MAX_BLOCKS {
         let message = format!(
             "concat: {path} would have {blocks} blocks, and at most {MAX_BLOCKS} are allowed"

@@ -3,6 +3,7 @@
 use crate::batch::Batch;
 use crate::command::{Command, IfExists, Mutation, Op, RenameMode};
 use crate::inode::Inode;
+use crate::layout::Layout;
 use crate::path::is_reserved;
 use crate::resolve::lookup_path;
 use crate::rows::Rows;
@@ -43,9 +44,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 fn is_small(inode: &Inode) -> bool {
     const MAX_BLOCKS: u32 = 4;
     const MAX_CONTENT: u64 = 1 << 10;
-    let has_little_data = match inode.block_count() {
-        0 => inode.file().is_none_or(|file| file.length <= MAX_CONTENT),
-        blocks => blocks <= MAX_BLOCKS,
+    let has_little_data = match inode.layout() {
+        None => true,
+        Some(Layout::Inline { .. }) => inode.usage().length <= MAX_CONTENT,
+        Some(Layout::Replicated { blocks, .. }) => blocks <= MAX_BLOCKS,
     };
     has_little_data && inode.xattrs == 0 && inode.directory().is_none_or(|body| body.children == 0)
 }

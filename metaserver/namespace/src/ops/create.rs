@@ -12,6 +12,7 @@ use crate::command::{CreateOptions, IfExists};
 use crate::error::{ErrorKind, Failure, FsError};
 use crate::inode::{FileBody, OpenFile};
 use crate::keys;
+use crate::layout::Layout;
 use crate::path;
 use crate::permission::Checks;
 use crate::reply::{FileStatus, Reply};
@@ -99,7 +100,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         };
         match &replaced {
             Some(inode) => {
-                let added = Delta { files: 1, space: signed(file.space()), ..Delta::default() };
+                let space = signed(Layout::of_new(&file).space(file.length));
+                let added = Delta { files: 1, space, ..Delta::default() };
                 let delta = added.plus(Delta::of(inode).negated());
                 verify_quota(resolved.ancestors(), 0, delta)?;
                 self.unlink(&ids(resolved.ancestors()), inode)?;

@@ -11,6 +11,7 @@ use crate::batch::{Actor, Batch};
 use crate::differences::Differences;
 use crate::error::{ErrorKind, Failure, FsError};
 use crate::inode::{Body, DirectoryBody, FileBody, Inode, Usage};
+use crate::layout::Layout;
 use crate::path;
 use crate::permission::Checks;
 use crate::reply::Reply;
@@ -36,7 +37,8 @@ impl Leaf {
         match self {
             Self::Directory => Usage { directories: 1, ..Usage::default() },
             Self::File(file) => {
-                Usage { directories: 0, files: 1, length: file.length, space: file.space() }
+                let space = Layout::of_new(file).space(file.length);
+                Usage { directories: 0, files: 1, length: file.length, space }
             }
         }
     }

@@ -44,6 +44,7 @@ use crate::command::Mutation;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::inode::{Dentry, Inode};
 use crate::keys;
+use crate::layout::Layout;
 use crate::path;
 use crate::reply::Reply;
 use crate::resolve::USUAL_DEPTH;
@@ -276,15 +277,19 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// and its attributes, where blocks count as [`BLOCK_COST`].
     fn purge(&mut self, inode: &Inode) -> Result<u64, RowsError> {
         let mut bytes = 0;
-        if let Some(file) = inode.file() {
+        if let Some((file, layout)) = inode.file().zip(inode.layout()) {
             if let Some(open) = &file.lease {
                 self.close_lease(&open.holder, inode.id)?;
             }
-            if inode.block_count() > 0 {
-                bytes += u64::from(self.remove_blocks(inode, 0)?) * BLOCK_COST;
-            } else if file.length > 0 {
-                self.overlay.set_raw(&keys::content(inode.id), None)?;
-                bytes += file.length;
+            match layout {
+                Layout::Replicated { .. } => {
+                    bytes += u64::from(self.remove_blocks(inode, 0)?) * BLOCK_COST;
+                }
+                Layout::Inline { .. } if file.length == 0 => {}
+                Layout::Inline { .. } => {
+                    self.overlay.set_raw(&keys::content(inode.id), None)?;
+                    bytes += file.length;
+                }
             }
         } else if inode.has_subdirectories() {
             self.forget_differences(inode.id)?;

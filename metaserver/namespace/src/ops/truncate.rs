@@ -9,6 +9,7 @@ use crate::batch::{Actor, Batch};
 use crate::blocks::FileBlock;
 use crate::error::{ErrorKind, Failure};
 use crate::features::{LENGTH_AFTER_CUT, TRUNCATE_QUOTA};
+use crate::layout::Layout;
 use crate::permission::Checks;
 use crate::reply::Reply;
 use crate::resolve::{check_access, resolve_path};
@@ -46,9 +47,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 ),
             );
         }
-        let kept_blocks = match inode.block_count() {
-            0 => None,
-            _ => Some(self.blocks_before(inode, length)?),
+        let kept_blocks = match inode.layout() {
+            None | Some(Layout::Inline { .. }) => None,
+            Some(Layout::Replicated { .. }) => Some(self.blocks_before(inode, length)?),
         };
         let mut reserved = 0;
         if self.state.format.has(TRUNCATE_QUOTA)

@@ -177,25 +177,35 @@ impl<R: Rows + ?Sized> View<'_, R> {
     /// If rows cannot be read.
     pub fn file_end(&self, inode: u64) -> Result<Option<FileEnd>, RowsError> {
         let Some(inode) = self.rows.inode(inode)? else { return Ok(None) };
-        let Some(file) = inode.file().filter(|_| inode.parent != KEPT_PARENT) else {
+        let Some((file, layout)) =
+            inode.file().zip(inode.layout()).filter(|_| inode.parent != KEPT_PARENT)
+        else {
             return Ok(None);
         };
         let from_end = |distance| {
-            let index = inode.block_count().checked_sub(distance);
+            let index = layout.block_count().checked_sub(distance);
             index.map(|index| read_block(self.rows, inode.id, index)).transpose()
         };
-        Ok(Some(FileEnd { file: file.clone(), penultimate: from_end(2)?, last: from_end(1)? }))
+        Ok(Some(FileEnd {
+            file: file.clone(),
+            layout,
+            penultimate: from_end(2)?,
+            last: from_end(1)?,
+        }))
     }
 
     fn blocks_of(&self, inode: &Inode, offset: u64, length: u64) -> Result<FileBlocks, RowsError> {
-        let file = inode.file();
+        let Some((file, layout)) = inode.file().zip(inode.layout()) else {
+            return Err(keys::corrupt(&keys::inode(inode.id), "it is no file".into()));
+        };
         let mut found = FileBlocks {
-            length: file.map_or(0, |file| file.length),
-            under_construction: file.is_some_and(|file| file.lease.is_some()),
+            layout,
+            length: file.length,
+            under_construction: file.lease.is_some(),
             blocks: Vec::new(),
             last: None,
         };
-        if inode.block_count() == 0 {
+        if layout.is_inline() {
             return Ok(found);
         }
         let end = offset.saturating_add(length);

@@ -18,7 +18,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
     /// If rows cannot be read.
     pub fn inline_content(&self, inode: u64) -> Result<Option<Bytes>, RowsError> {
         let inode = self.rows.inode(inode)?;
-        let inline = inode.filter(|inode| !inode.is_directory() && inode.block_count() == 0);
+        let inline = inode.filter(|inode| inode.is_inline());
         inline.map(|inode| self.content_of(&inode)).transpose()
     }
 

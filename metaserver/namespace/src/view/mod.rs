@@ -25,6 +25,7 @@ use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::hidden_names::conceal;
 use crate::inode::{Inode, ROOT};
 use crate::keys;
+use crate::layout::Layout;
 use crate::permission::{self, Checks};
 use crate::reply::{AclStatus, Content, ContentSummary, FileStatus, Totals, XAttrs};
 use crate::reserved;
@@ -485,12 +486,10 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         length: Option<u64>,
     ) -> Result<Content, Failure> {
         let inode = self.readable_file(caller, path)?;
-        let content = if length == Some(0) {
-            Bytes::new()
-        } else if inode.block_count() > 0 {
-            return Err(on_datanodes(path).into());
-        } else {
-            self.content_of(&inode)?
+        let content = match inode.layout() {
+            _ if length == Some(0) => Bytes::new(),
+            Some(Layout::Replicated { .. }) => return Err(on_datanodes(path).into()),
+            None | Some(Layout::Inline { .. }) => self.content_of(&inode)?,
         };
         let start = usize::try_from(offset).unwrap_or(usize::MAX).min(content.len());
         let rest = content.len() - start;

@@ -31,7 +31,7 @@ impl<'a> Locator<'a> {
     }
 
     pub(super) fn blocks(&self, file: &FileBlocks) -> LocatedBlocksProto {
-        let FileBlocks { length, under_construction, blocks, last } = file;
+        let FileBlocks { length, under_construction, blocks, last, .. } = file;
         let located = |(offset, block): &(u64, FileBlock)| self.block(*offset, block);
         LocatedBlocksProto {
             file_length: *length,

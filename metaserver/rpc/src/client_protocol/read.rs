@@ -107,7 +107,7 @@ impl<'a> FileLocator<'a> {
         status: &FileStatus,
     ) -> Result<Option<LocatedBlocksProto>, RowsError> {
         let file = view.inode_blocks(status.inode, 0, u64::MAX)?;
-        Ok(file.map(|file| match file.is_inline() {
+        Ok(file.map(|file| match file.has_inline_content() {
             true => locations::locate(status, 0..u64::MAX, self.server, None),
             false => self.datanodes.blocks(&file),
         }))
@@ -123,7 +123,7 @@ impl<'a> FileLocator<'a> {
         length: u64,
     ) -> Result<LocatedBlocksProto, Failure> {
         let file = view.file_blocks(caller, path, offset, length)?;
-        if !file.is_inline() {
+        if !file.has_inline_content() {
             return Ok(self.datanodes.blocks(&file));
         }
         let status = view.file_status(caller, path)?.ok_or_else(|| not_found(path))?;

@@ -71,7 +71,7 @@ async fn load_applied(server: &RpcServer, claim: &Claim) -> Result<Bytes, Conten
         Ok(match (view.file_end(inode)?, retained) {
             (Some(end), _) if end.file.length < offset.saturating_add(length) => Source::Truncated,
             (_, Some(bytes)) => Source::Retained(bytes),
-            (Some(end), None) if end.last.is_some() => Source::Moved(
+            (Some(end), None) if !end.layout.is_inline() => Source::Moved(
                 view.block_pool()?.map(|pool| pool.pool_id).unwrap_or_default(),
                 view.inode_blocks(inode, offset, length)?.map(|f| f.blocks).unwrap_or_default(),
             ),

@@ -106,7 +106,7 @@ pub(crate) async fn download(
         )
     };
     let mut file = call.backend().query(Freshness::Relayed, find).await?;
-    if file.is_inline() {
+    if file.has_inline_content() {
         return Err(
             FsError::new(ErrorKind::Retriable, format!("{path} was replaced; retry")).into()
         );
