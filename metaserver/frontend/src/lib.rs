@@ -5,6 +5,7 @@
 //! - [`security`] and [`groups`]: the settings, keys and groups that a [`Backend`] provides.
 //! - [`counts`], [`erasure_coding`], [`safe_mode`], [`snapshots`], [`storage_policy`], [`walk`]:
 //!   rules that both protocols need.
+//! - [`new_file`]: the one way to create a file.
 //! - [`replicas`]: operations on the contents of files that are on DataNodes, or move there.
 
 mod backend;
@@ -15,6 +16,7 @@ mod favored;
 pub mod groups;
 mod ha;
 mod host_names;
+pub mod new_file;
 pub mod replicas;
 pub mod safe_mode;
 pub mod security;

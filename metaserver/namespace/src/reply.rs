@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::acl::AclEntry;
 use crate::blocks::{AddedBlock, FileBlock};
+use crate::error::{ErrorKind, FsError};
 use crate::inode::{FileBody, Inode, Kind};
 use crate::layout::Layout;
 use crate::storage_type::TypeQuotas;
@@ -40,6 +41,19 @@ pub enum Reply {
     BlockAdded(Box<AddedBlock>),
     /// A new generation stamp.
     GenerationStamp(u64),
+}
+
+impl Reply {
+    /// Returns the status of the file that a mutation has created or opened.
+    ///
+    /// # Errors
+    /// This is the reply to another mutation.
+    pub fn into_opened(self) -> Result<FileStatus, FsError> {
+        match self {
+            Self::Opened(status) => Ok(*status),
+            _ => Err(FsError::new(ErrorKind::Io, "The file was opened without a status")),
+        }
+    }
 }
 
 /// `HdfsFileStatus`.

@@ -157,7 +157,12 @@ impl Call<'_> {
 
     /// Applies a mutation at most once, however often the client retries the call.
     pub(crate) async fn write_at_most_once(&self, mutation: Mutation) -> Result<Reply, RpcError> {
-        self.mutate(mutation, self.forwarded_id().or_else(|| self.id())).await
+        self.mutate(mutation, self.retry_id()).await
+    }
+
+    /// Returns the id by which a retry of this call is recognised, also behind a Router.
+    pub(crate) fn retry_id(&self) -> Option<CallId> {
+        self.forwarded_id().or_else(|| self.id())
     }
 
     async fn mutate(&self, mutation: Mutation, call: Option<CallId>) -> Result<Reply, RpcError> {

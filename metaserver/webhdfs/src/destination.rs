@@ -1,5 +1,6 @@
 //! Decides where the data of CREATE and APPEND goes: to this server, or to a DataNode.
 
+use metafs_frontend::new_file::require_existing;
 use metafs_frontend::{CommittedView, Role};
 use metafs_namespace::reply::FileEnd;
 use metafs_namespace::{ErrorKind, FsError};
@@ -74,13 +75,11 @@ async fn check_create(call: &Call<'_>) -> Result<(), WebHdfsError> {
         return Ok(());
     }
     let Call { caller, path, .. } = call;
-    let is_missing =
-        |view: &CommittedView<'_>| Ok(must_exist && view.find(caller, path)?.is_none());
-    if call.backend().query(call.data_freshness(), is_missing).await? {
-        let message = format!("Can't overwrite non-existent {path}");
-        return Err(FsError::new(ErrorKind::FileNotFound, message).into());
-    }
-    Ok(())
+    let check = |view: &CommittedView<'_>| match must_exist {
+        true => require_existing(view, caller, path),
+        false => Ok(()),
+    };
+    Ok(call.backend().query(call.data_freshness(), check).await?)
 }
 
 fn may_read(call: &Call<'_>) -> bool {

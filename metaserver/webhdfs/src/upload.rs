@@ -19,7 +19,9 @@ use std::time::Duration;
 use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
+use metafs_frontend::new_file::{NewFile, Route, Start};
 use metafs_namespace::command::CreateOptions;
+use metafs_namespace::reply::FileStatus;
 use metafs_namespace::{Caller, ErrorKind, FsError, Mutation, Reply, Settings};
 use metafs_ports::port::catch_panic;
 use metafs_ports::transfer_timeout::TransferTimeout;
@@ -116,13 +118,7 @@ impl Upload {
             Operation::Create(options) if self.content_length.is_some() => {
                 self.create_at_once(options).await
             }
-            Operation::Create(options) => {
-                let holder = new_lease_holder();
-                let create =
-                    Mutation::Create { path: self.path.clone(), options, holder: holder.clone() };
-                self.open_and_write(create, holder).await
-            }
-            Operation::Append => self.append().await,
+            operation => self.open_and_write(operation).await,
         };
         let rest_arrives = !self.expects_continue && !self.body_failed;
         if result.is_err() && rest_arrives && !self.body.is_end_stream() {
@@ -136,26 +132,32 @@ impl Upload {
         let max_len = self.settings.inline_limit.into();
         self.reserve_memory(max_len).await?;
         let content = self.read_content(max_len, None).await?;
-        let put = Mutation::PutFile { path: self.path.clone(), options, content };
-        self.mutate(put).await?;
+        self.create(options, Start::Closed { content }).await?;
         Ok(())
     }
 
-    async fn append(&mut self) -> Result<(), WebHdfsError> {
-        let holder = new_lease_holder();
-        let (path, create) = (self.path.clone(), None);
-        let append = Mutation::Append { path, holder: holder.clone(), create };
-        self.open_and_write(append, holder).await
+    async fn create(&self, options: CreateOptions, start: Start) -> Result<FileStatus, FsError> {
+        let file = NewFile { path: self.path.clone(), options, start };
+        file.create(&*self.server.backend, &self.caller, Route::Relayed).await
     }
 
-    /// Opens the file with the mutation `open`, reads the body, and completes the file.
-    async fn open_and_write(&mut self, open: Mutation, holder: String) -> Result<(), WebHdfsError> {
+    async fn open(&self, operation: Operation, holder: String) -> Result<FileStatus, FsError> {
+        match operation {
+            Operation::Create(options) => self.create(options, Start::Open { holder }).await,
+            Operation::Append => {
+                let append = Mutation::Append { path: self.path.clone(), holder, create: None };
+                self.mutate(append).await?.into_opened()
+            }
+        }
+    }
+
+    /// Opens the file, reads the body, and completes the file.
+    async fn open_and_write(&mut self, operation: Operation) -> Result<(), WebHdfsError> {
         let limit = u64::from(self.settings.inline_limit);
         // Before the file is opened, so that a client without memory can retry at once.
         self.reserve_memory(limit).await?;
-        let Reply::Opened(status) = self.mutate(open).await? else {
-            return Err(WebHdfsError::io("The file was opened without a status"));
-        };
+        let holder = new_lease_holder();
+        let status = self.open(operation, holder.clone()).await?;
         let inode = status.inode;
         let max_len = limit.saturating_sub(status.length);
         let result = match self.read_content(max_len, Some(&holder)).await {

@@ -24,6 +24,7 @@ use tokio::time::{sleep, timeout};
 use super::access::BlockAccess;
 use crate::backend::{Backend, CommittedView, Freshness};
 use crate::datanodes::has_datanodes;
+use crate::new_file::{NewFile, Route, Start};
 
 /// Limits the moves of this process, and so their memory and file descriptors.
 /// The inode id selects the lock, so two moves of one file never share their temporary file.
@@ -190,10 +191,9 @@ impl Move {
             block_size: block_size.max(self.backend.settings()?.min_block_size.unwrap_or(0)),
         };
         let (path, holder) = (self.temporary_path.clone(), self.holder.clone());
-        let create = Mutation::Create { path: path.clone(), options, holder: holder.clone() };
-        let Reply::Opened(temporary) = self.mutate(create).await? else {
-            return Err(retriable("The file was opened without a status"));
-        };
+        let start = Start::Open { holder: holder.clone() };
+        let file = NewFile { path: path.clone(), options, start };
+        let temporary = file.create(&*self.backend, &self.superuser, Route::Direct(None)).await?;
         let result = self.write_and_adopt(temporary.inode, &content).await;
         let abandon = Mutation::Abandon { path, inode: temporary.inode, holder };
         if result.is_err()

@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use metafs_frontend::new_file::{NewFile, Route, Start, require_existing};
 use metafs_frontend::replicas::mover;
 use metafs_frontend::{erasure_coding, storage_policy};
 use metafs_hadoop_client::token::Mode;
@@ -55,11 +56,7 @@ pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
         storage_policy::check_name(&policy)?;
     }
     if create_flag & CREATE == 0 {
-        let found = call.read_active(|view, caller| view.file_status(caller, &path)).await?;
-        if found.is_none() {
-            let message = format!("Can't overwrite non-existent {path}");
-            return Err(FsError::new(ErrorKind::FileNotFound, message).into());
-        }
+        call.read_active(|view, caller| require_existing(view, caller, &path)).await?;
     }
     let overwrite = create_flag & OVERWRITE != 0;
     let options = CreateOptions {
@@ -70,15 +67,10 @@ pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
         replication: u16::try_from(replication).unwrap_or(u16::MAX),
         block_size,
     };
-    let reply = call.write_at_most_once(Mutation::Create { path, options, holder }).await?;
-    encode(&CreateResponseProto { fs: opened_status(reply).map(convert::status) })
-}
-
-fn opened_status(reply: Reply) -> Option<FileStatus> {
-    match reply {
-        Reply::Opened(status) => Some(*status),
-        _ => None,
-    }
+    let file = NewFile { path, options, start: Start::Open { holder } };
+    let route = Route::Direct(call.retry_id());
+    let status = file.create(call.backend(), &*call.caller()?, route).await?;
+    encode(&CreateResponseProto { fs: Some(convert::status(status)) })
 }
 
 /// Opens a file for append. Returns the block that the client continues, unless the last one is
@@ -97,7 +89,7 @@ pub(super) async fn append(call: &mut Call<'_>, request: &[u8]) -> CallResult {
         } else {
             Mutation::Append { path, holder, create: None }
         };
-    let stat = opened_status(call.write_at_most_once(mutation).await?);
+    let stat = call.write_at_most_once(mutation).await?.into_opened().ok();
     let mut block = stat.as_ref().and_then(|status| last_block(call, status, new_block));
     if let Some(block) = block.as_mut().filter(|_| !new_block) {
         // The reply may be one from the retry cache, for which no permission was checked.

@@ -4,15 +4,18 @@ use std::io;
 
 use futures::future::BoxFuture;
 use metafs_datanodes::{Datanodes, Location};
+use metafs_frontend::new_file::NewFile;
 use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_client::transfer::Link;
 use metafs_namespace::blocks::Block;
-use metafs_namespace::reply::FileEnd;
+use metafs_namespace::reply::{FileEnd, FileStatus};
 use metafs_namespace::{FsError, Mutation, Reply};
 
 /// The cluster, for the user of one request. A server that no longer leads relays to the leader.
 pub(super) trait Cluster: Send + Sync {
     fn datanodes(&self) -> &Datanodes;
+
+    fn create(&self, file: NewFile) -> BoxFuture<'_, Result<FileStatus, FsError>>;
 
     fn mutate(&self, mutation: Mutation) -> BoxFuture<'_, Result<Reply, FsError>>;
 

@@ -9,13 +9,14 @@ use futures::future::BoxFuture;
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 use metafs_datanodes::{Datanodes, Location};
+use metafs_frontend::new_file::{NewFile, Route};
 use metafs_frontend::replicas::reader::{self, Reader};
 use metafs_frontend::replicas::{BlockAccess, Connector, mover};
 use metafs_frontend::{CommittedView, Freshness};
 use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_client::transfer::Link;
 use metafs_namespace::blocks::Block;
-use metafs_namespace::reply::FileEnd;
+use metafs_namespace::reply::{FileEnd, FileStatus};
 use metafs_namespace::{Caller, ErrorKind, FsError, Mutation, Reply};
 use metafs_ports::MemoryReservation;
 use metafs_ports::port::catch_panic;
@@ -66,6 +67,10 @@ impl Transfer {
 impl Cluster for Transfer {
     fn datanodes(&self) -> &Datanodes {
         self.connector.backend.datanodes()
+    }
+
+    fn create(&self, file: NewFile) -> BoxFuture<'_, Result<FileStatus, FsError>> {
+        Box::pin(file.create(&*self.connector.backend, &self.caller, Route::Relayed))
     }
 
     fn mutate(&self, mutation: Mutation) -> BoxFuture<'_, Result<Reply, FsError>> {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use bytes::BytesMut;
 use futures::future::BoxFuture;
 use metafs_datanodes::placement;
+use metafs_frontend::new_file::{NewFile, Start};
 use metafs_hadoop_client::transfer::packet;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::CreateOptions;
@@ -69,14 +70,16 @@ impl Writer {
         options: Option<CreateOptions>,
     ) -> Result<Self, FsError> {
         let is_new = options.is_some();
-        let open = match (path.clone(), holder.clone(), options) {
-            (path, holder, Some(options)) => Mutation::Create { path, options, holder },
-            (path, holder, None) => Mutation::Append { path, holder, create: None },
+        let status = match (path.clone(), holder.clone(), options) {
+            (path, holder, Some(options)) => {
+                cluster.create(NewFile { path, options, start: Start::Open { holder } }).await?
+            }
+            (path, holder, None) => {
+                let append = Mutation::Append { path, holder, create: None };
+                cluster.mutate(append).await?.into_opened()?
+            }
         };
-        let Reply::Opened(status) = cluster.mutate(open).await? else {
-            return Err(failure("The file was opened without a status"));
-        };
-        let (status, (last, current, pending, excluded)) = (*status, Default::default());
+        let (last, current, pending, excluded) = Default::default();
         let mut writer =
             Self { cluster, path, holder, status, is_new, last, current, pending, excluded };
         if !is_new {
@@ -246,6 +249,7 @@ mod tests {
 
     use metafs_datanodes::{Datanodes, Location};
     use metafs_frontend::Backend as _;
+    use metafs_frontend::new_file::Route;
     use metafs_hadoop_client::token::Mode;
     use metafs_hadoop_client::transfer::Link;
     use metafs_memory_backend::MemoryBackend;
@@ -272,6 +276,13 @@ mod tests {
     impl Cluster for Unsteady {
         fn datanodes(&self) -> &Datanodes {
             self.0.datanodes()
+        }
+
+        fn create(&self, file: NewFile) -> BoxFuture<'_, Result<FileStatus, FsError>> {
+            Box::pin(async {
+                self.call(|| Ok(())).await?;
+                file.create(&*self.0, &Settings::default().caller("hdfs"), Route::Relayed).await
+            })
         }
 
         fn mutate(&self, mutation: Mutation) -> BoxFuture<'_, Result<Reply, FsError>> {

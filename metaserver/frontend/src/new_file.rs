@@ -1,0 +1,77 @@
+//! Creates files. Both protocols and the server's own writers do it here, and nowhere else.
+
+use bytes::Bytes;
+use metafs_namespace::command::CreateOptions;
+use metafs_namespace::reply::FileStatus;
+use metafs_namespace::{CallId, Caller, ErrorKind, Failure, FsError, Mutation};
+
+use crate::backend::{Backend, CommittedView};
+
+/// A file to create.
+#[derive(Debug)]
+pub struct NewFile {
+    pub path: String,
+    pub options: CreateOptions,
+    pub start: Start,
+}
+
+/// The state in which a new file appears.
+#[derive(Debug)]
+pub enum Start {
+    /// Empty, and open for writing under the lease of `holder`.
+    Open { holder: String },
+    /// Closed, with all its bytes inline.
+    Closed { content: Bytes },
+}
+
+/// How the creation reaches the log.
+#[derive(Clone, Copy, Debug)]
+pub enum Route {
+    /// As with [`Backend::mutate`]: this server must lead. A call with an id is applied only once.
+    Direct(Option<CallId>),
+    /// As with [`Backend::mutate_or_relay`], for a client that cannot turn to another server.
+    Relayed,
+}
+
+impl NewFile {
+    /// Creates the file, and returns its status.
+    ///
+    /// # Errors
+    /// As [`Backend::mutate`].
+    pub async fn create(
+        self,
+        backend: &dyn Backend,
+        caller: &Caller,
+        route: Route,
+    ) -> Result<FileStatus, FsError> {
+        let Self { path, options, start } = self;
+        let mutation = match start {
+            Start::Open { holder } => Mutation::Create { path, options, holder },
+            Start::Closed { content } => Mutation::PutFile { path, options, content },
+        };
+        let reply = match route {
+            Route::Direct(call) => {
+                mutation.check()?;
+                backend.mutate(caller.clone(), mutation, call).await?
+            }
+            Route::Relayed => backend.mutate_or_relay(caller, mutation).await?,
+        };
+        reply.into_opened()
+    }
+}
+
+/// Checks a request without the flag `CREATE`, which may only overwrite.
+///
+/// # Errors
+/// FileNotFound if nothing is at `path`; AccessControl.
+pub fn require_existing(
+    view: &CommittedView<'_>,
+    caller: &Caller,
+    path: &str,
+) -> Result<(), Failure> {
+    if view.find(caller, path)?.is_none() {
+        let message = format!("Can't overwrite non-existent {path}");
+        return Err(FsError::new(ErrorKind::FileNotFound, message).into());
+    }
+    Ok(())
+}
