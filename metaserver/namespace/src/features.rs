@@ -71,6 +71,9 @@ pub const APPEND_NEW_BLOCK: Feature =
 /// [`crate::command::BlockOp::GiveUp`].
 pub const GIVE_UP_BLOCK: Feature = Feature { format: Format::V5, name: "Giving up a block" };
 
+/// An import or a restore skips the inode ids that the former cluster may have used since.
+pub const INODE_FLOOR: Feature = Feature { format: Format::V5, name: "The floor of inode ids" };
+
 /// The temporary files of moves to DataNodes leave the modification time of `/` as it is.
 pub const UNTIMED_MOVES: Feature =
     Feature { format: Format::V5, name: "The time of the root during a move" };

@@ -14,7 +14,7 @@ use crate::resolve::not_formed;
 use crate::rows::Rows;
 
 /// The least number of block ids and generation stamps in a gap that does not end at the floor.
-const MIN_GAP: u64 = 1 << 30;
+pub(super) const MIN_GAP: u64 = 1 << 30;
 
 /// More block ids and generation stamps than a cluster uses in a millisecond, on average.
 const GAP_PER_MS: u64 = 64;

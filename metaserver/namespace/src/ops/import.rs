@@ -8,11 +8,13 @@
 use bytes::Bytes;
 use metafs_format::{Feature, Format};
 
+use super::block_pool::MIN_GAP;
 use super::fail;
 use crate::batch::Batch;
+use crate::block_ids::Counters;
 use crate::command::ImportChunk;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
-use crate::features::{EMPTY_TRASH, LARGE_ACL_IN_INODE};
+use crate::features::{EMPTY_TRASH, INODE_FLOOR, LARGE_ACL_IN_INODE};
 use crate::inode::{Inode, ROOT};
 use crate::keys::{self, Origin, Row, row_hash, table};
 use crate::reply::Reply;
@@ -96,7 +98,20 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         self.start_survey()?;
         self.record_time_jump(since_ms)?;
+        if self.state.format.has(INODE_FLOOR) {
+            self.skip_inodes();
+        }
         self.skip_blocks(since_ms)
+    }
+
+    /// Skips the inode ids of files that the loaded rows lack. Their readers may still run, and
+    /// know a file by its id.
+    ///
+    /// The floor of block ids grows with the clock, so it also covers a cluster that has loaded the
+    /// same rows earlier. Ids are above it only after a wrong clock.
+    fn skip_inodes(&mut self) {
+        let (next, floor) = (self.state.next_inode, Counters::floor(self.now()).block);
+        self.state.next_inode = if next <= floor { floor } else { next + MIN_GAP };
     }
 
     /// Whether no inode but the root was ever created.

@@ -12,6 +12,7 @@ mod formats;
 mod fs;
 mod given_up;
 mod hidden_names;
+mod inode_ids;
 mod inode_paths;
 mod limits;
 mod model;

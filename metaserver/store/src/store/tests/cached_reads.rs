@@ -10,14 +10,21 @@ use metafs_namespace::undelete::{Release, Undelete};
 
 use super::*;
 
+/// After a load, inode ids continue at `GAP` plus a multiple of `IDS_PER_MS`.
+const GAP: u64 = 1 << 30;
+const IDS_PER_MS: u64 = 2000;
+
 /// Checks every read that the store may answer from memory. That also fills its cache.
 pub(super) fn compare(store: &Store) {
     let plain = MemoryRows { rows: store.read(all_rows) };
     // The last ids are unused, or were used before a snapshot replaced the state.
     let inodes = plain.rows.keys().filter(|key| key[0] == keys::table::INODE);
     let next = plain.state().unwrap().next_inode;
-    let end = inodes.filter_map(|key| keys::trailing_id(key)).fold(next, u64::max) + 8;
-    for id in ROOT..end {
+    let (low, high): (Vec<_>, Vec<_>) =
+        inodes.filter_map(|key| keys::trailing_id(key)).chain([next]).partition(|id| *id < GAP);
+    let run = |start, ids: Vec<u64>| start..ids.into_iter().max().map_or(start, |last| last + 8);
+    let floor = GAP + next.saturating_sub(GAP) / IDS_PER_MS * IDS_PER_MS;
+    for id in run(ROOT, low).chain(run(floor, high)) {
         assert_same(store, &plain, |rows| rows.inode(id));
         assert_same(store, &plain, |rows| Ok(rows.children(id)?.inodes.clone()));
         for name in [b"0", b"1", b"2"] {
