@@ -117,6 +117,8 @@ impl FileStatus {
 pub struct FileEnd {
     pub file: FileBody,
     pub layout: Layout,
+    /// The access time, ms since the epoch.
+    pub atime: i64,
     /// The block before the last one.
     pub penultimate: Option<FileBlock>,
     pub last: Option<FileBlock>,

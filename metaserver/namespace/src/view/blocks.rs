@@ -189,6 +189,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         Ok(Some(FileEnd {
             file: file.clone(),
             layout,
+            atime: inode.atime,
             penultimate: from_end(2)?,
             last: from_end(1)?,
         }))

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use metafs_frontend::replicas::Connector;
 use metafs_frontend::replicas::reader::Reader;
 use metafs_frontend::{CommittedView, Freshness};
-use metafs_namespace::FsError;
 use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::{FsError, Layout};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -29,6 +29,8 @@ pub(super) enum ContentError {
     Deleted,
     #[error("The file does not have the located bytes any more")]
     Changed,
+    #[error("The file is shorter than it was when it was located")]
+    Shorter,
     #[error("The file has moved to DataNodes, which do not answer in time")]
     Late,
     #[error("{}", .0.message)]
@@ -42,48 +44,59 @@ enum Source {
     Content(Bytes),
     /// The id of the block pool, and the blocks with their offsets.
     Moved(String, Vec<(u64, FileBlock)>),
-    Truncated,
+    Shorter,
     Deleted,
 }
 
-/// Returns the bytes that were located for a valid token, and never others.
+/// Returns the bytes that were located for a valid token, or what a truncation has left of them.
 pub(super) async fn load(server: &RpcServer, claim: &Claim) -> Result<Bytes, ContentError> {
-    match load_applied(server, claim).await {
+    match load_applied(server, claim, false).await {
         // After a restart, the server may not have applied all that it had before.
-        Err(ContentError::Deleted) => {
+        Err(ContentError::Deleted | ContentError::Shorter) => {
             server.backend.catch_up(Freshness::Relayed).await?;
-            load_applied(server, claim).await
+            load_applied(server, claim, true).await
         }
         result => result,
     }
 }
 
-async fn load_applied(server: &RpcServer, claim: &Claim) -> Result<Bytes, ContentError> {
-    let extent @ Extent { inode, offset, length } = claim.extent;
-    // A part is copied, so that a slow reader keeps no more memory than it has reserved.
-    let part = |content: Bytes| match extent.of(&content)? {
-        all if all.len() == content.len() => Some(content),
-        part => Some(Bytes::copy_from_slice(part)),
-    };
+/// `is_current`: the applied state is not older than the token, so a shorter file was truncated.
+async fn load_applied(
+    server: &RpcServer,
+    claim: &Claim,
+    is_current: bool,
+) -> Result<Bytes, ContentError> {
+    let Extent { inode, offset, length } = claim.extent;
     let is_located = |bytes: &Bytes| server.signer.is_for_bytes(claim, bytes);
-    let retained = server.retained.get(inode, Instant::now()).and_then(part).filter(is_located);
+    let retained = server.retained.get(inode, Instant::now());
+    let retained = retained.and_then(|content| part(content, claim.extent)).filter(is_located);
     let find = |view: &CommittedView<'_>| {
-        Ok(match (view.file_end(inode)?, retained) {
-            (Some(end), _) if end.file.length < offset.saturating_add(length) => Source::Truncated,
-            (_, Some(bytes)) => Source::Retained(bytes),
-            (Some(end), None) if !end.layout.is_inline() => Source::Moved(
+        let Some(end) = view.file_end(inode)? else {
+            return Ok((retained.map_or(Source::Deleted, Source::Retained), length));
+        };
+        let left = end.file.length.saturating_sub(offset).min(length);
+        // The digest cannot check a part of the bytes. So the file must be known to be the same.
+        let is_same_file = is_current && end.atime == claim.atime;
+        let source = match (retained, end.layout) {
+            (Some(bytes), _) => Source::Retained(bytes),
+            (None, _) if left < length && !is_same_file => Source::Shorter,
+            (None, Layout::Inline { .. }) => {
+                Source::Content(view.inline_content(inode)?.unwrap_or_default())
+            }
+            (None, Layout::Replicated { .. }) => Source::Moved(
                 view.block_pool()?.map(|pool| pool.pool_id).unwrap_or_default(),
-                view.inode_blocks(inode, offset, length)?.map(|f| f.blocks).unwrap_or_default(),
+                view.inode_blocks(inode, offset, left)?.map(|f| f.blocks).unwrap_or_default(),
             ),
-            (Some(_), None) => Source::Content(view.inline_content(inode)?.unwrap_or_default()),
-            (None, None) => Source::Deleted,
-        })
+        };
+        Ok((source, left))
     };
-    let bytes = match server.backend.applied(find)? {
-        Source::Retained(bytes) => return Ok(bytes),
+    let (source, left) = server.backend.applied(find)?;
+    let extent = Extent { length: left, ..claim.extent };
+    let bytes = match source {
+        Source::Retained(bytes) => return Ok(bytes.slice(..left as usize)),
         Source::Deleted => return Err(ContentError::Deleted),
-        Source::Truncated => None,
-        Source::Content(content) => part(content),
+        Source::Shorter => return Err(ContentError::Shorter),
+        Source::Content(content) => part(content, extent),
         Source::Moved(pool, blocks) => {
             let connector =
                 Connector { backend: server.backend.clone(), user: "metafs".into(), pool };
@@ -91,7 +104,15 @@ async fn load_applied(server: &RpcServer, claim: &Claim) -> Result<Bytes, Conten
             Some(fetched.map_err(|_| ContentError::Late)??)
         }
     };
-    bytes.filter(is_located).ok_or(ContentError::Changed)
+    bytes.filter(|bytes| left < length || is_located(bytes)).ok_or(ContentError::Changed)
+}
+
+/// Copies a part, so that a slow reader keeps no more memory than it has reserved.
+fn part(content: Bytes, extent: Extent) -> Option<Bytes> {
+    match extent.of(&content)? {
+        all if all.len() == content.len() => Some(content),
+        part => Some(Bytes::copy_from_slice(part)),
+    }
 }
 
 async fn fetch(

@@ -49,7 +49,7 @@ pub(crate) fn locate(
     let datanode = as_datanode(server);
     let token = |extent: Extent| {
         let Opened { signer, path, content } = opened?;
-        Some(signer.sign(extent, path, extent.of(content)?))
+        Some(signer.sign(extent, file.atime, path, extent.of(content)?))
     };
     let block = |index: u64| {
         let offset = index * size;

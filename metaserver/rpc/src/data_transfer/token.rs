@@ -43,6 +43,9 @@ pub(super) struct Claim {
     path: Code,
     bytes: Code,
     pub(super) extent: Extent,
+    /// The access time of the file. Until something sets it, it is the time of the creation. So it
+    /// tells apart two files that got the same inode id in different histories.
+    pub(super) atime: i64,
     signature: Code,
 }
 
@@ -53,7 +56,8 @@ impl Claim {
         let (&bytes, mut rest) = rest.split_first_chunk()?;
         let mut next = || rest.try_get_u64().ok();
         let extent = Extent { inode: next()?, offset: next()?, length: next()? };
-        Some(Self { path, bytes, extent, signature: rest.try_into().ok()? })
+        let atime = rest.try_get_i64().ok()?;
+        Some(Self { path, bytes, extent, atime, signature: rest.try_into().ok()? })
     }
 }
 
@@ -77,22 +81,24 @@ impl TokenSigner {
     }
 
     /// Returns the token for a reader that has opened `path`, and found `bytes` in the extent.
-    pub(super) fn sign(&self, extent: Extent, path: &str, bytes: &[u8]) -> TokenProto {
+    pub(super) fn sign(&self, extent: Extent, atime: i64, path: &str, bytes: &[u8]) -> TokenProto {
         let code = |subject, data: &[u8]| -> Code {
             let whole = self.mac(subject, extent, data).finalize().into_bytes();
             std::array::from_fn(|index| whole[index])
         };
         let codes =
             [code(Subject::Path, &digest(path.as_bytes())), code(Subject::Bytes, &digest(bytes))];
-        let signature = code(Subject::Token, codes.as_flattened());
+        let atime = atime.to_be_bytes();
+        let signature = code(Subject::Token, &[codes.as_flattened(), &atime].concat());
         let password =
-            [codes.as_flattened(), extent.to_bytes().as_flattened(), &signature].concat();
+            [codes.as_flattened(), extent.to_bytes().as_flattened(), &atime, &signature].concat();
         // Some versions of hdfs-native start SASL if a token has an identifier.
         TokenProto { password, ..TokenProto::default() }
     }
 
     pub(super) fn is_valid(&self, claim: &Claim) -> bool {
-        let mac = self.mac(Subject::Token, claim.extent, [claim.path, claim.bytes].as_flattened());
+        let signed = [&claim.path[..], &claim.bytes, &claim.atime.to_be_bytes()].concat();
+        let mac = self.mac(Subject::Token, claim.extent, &signed);
         mac.verify_truncated_left(&claim.signature).is_ok()
     }
 
@@ -125,9 +131,9 @@ mod tests {
     fn a_token_is_valid_only_unchanged_and_for_its_signer_path_and_bytes() {
         let [signer, other] = [(); 2].map(|()| TokenSigner::new(&Security::default()));
         let extent = Extent { inode: 7, offset: 512, length: 3 };
-        let password = signer.sign(extent, "/f", b"abc").password;
+        let password = signer.sign(extent, 9, "/f", b"abc").password;
         let claim = Claim::parse(&password).unwrap();
-        assert_eq!(claim.extent, extent);
+        assert_eq!((claim.extent, claim.atime), (extent, 9));
         assert!(signer.is_valid(&claim) && !other.is_valid(&claim));
         assert!(signer.is_for_path(&claim, "/f") && !signer.is_for_path(&claim, "/g"));
         assert!(signer.is_for_bytes(&claim, b"abc") && !signer.is_for_bytes(&claim, b"abd"));

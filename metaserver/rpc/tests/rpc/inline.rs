@@ -207,6 +207,30 @@ fn reads_of_truncated_files_fail() {
 }
 
 #[test]
+fn a_reader_of_a_truncated_file_gets_the_remaining_bytes() {
+    let server = start_with_key();
+    let content = put(&server, 2000, 1024);
+    let block = blocks(&server, 0, 2000).remove(1);
+    mutate(&server, Mutation::Truncate { path: "/f".into(), length: 1500 });
+    rotate(&server);
+    for server in [&server, &server.restarted()] {
+        assert_eq!(Reader::new(server).read(&block, 0, 476).unwrap(), content[1024..1500]);
+        assert_eq!(Reader::new(server).read(&block, 0, 477), Err(Status::Error));
+    }
+}
+
+#[test]
+fn a_shorter_file_with_the_same_inode_id_does_not_pass_for_a_truncated_one() {
+    let [lost, server] = [(); 2].map(|()| start_with_key());
+    put(&lost, 2000, 1024);
+    mutate(&lost, Mutation::SetTimes { path: "/f".into(), mtime: None, atime: Some(7) });
+    let block = blocks(&lost, 0, 2000).remove(0);
+    put(&server, 5, 1024);
+    assert_eq!(blocks(&server, 0, 5)[0].b.block_id, block.b.block_id);
+    assert_eq!(Reader::new(&server).read(&block, 0, 5), Err(Status::Error));
+}
+
+#[test]
 fn a_reader_gets_the_old_content_of_a_replaced_file() {
     let server = start();
     let content = put(&server, 2000, 1024);
