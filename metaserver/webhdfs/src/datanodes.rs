@@ -10,6 +10,7 @@ use metafs_auth::Identity;
 use metafs_datanodes::{Registration, placement};
 use metafs_frontend::{check_reported, has_datanodes};
 use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::{ErrorKind, FsError};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::auth::routes::PREFIX;
@@ -45,7 +46,12 @@ pub(crate) fn redirect_to_replica(
     let replicas = metafs_frontend::locate(call.backend().datanodes(), block, Instant::now());
     if replicas.is_empty() {
         check_reported(call.backend())?;
-        return Err(WebHdfsError::io(format!("No live DataNode has the block {name} of {path}")));
+        let message = format!("No live DataNode has the block {name} of {path}");
+        let datanodes = call.backend().datanodes();
+        if call.op == Op::Append && datanodes.awaits_holder_of(&name, Instant::now()) {
+            return Err(FsError::new(ErrorKind::Retriable, message).into());
+        }
+        return Err(WebHdfsError::io(message));
     }
     let nearest = replicas
         .into_iter()

@@ -54,6 +54,14 @@ impl Datanodes {
         holders.iter().any(|h| h.standing.is_live && h.condition(block) == Condition::Good)
     }
 
+    /// Whether a block may be on a DataNode that has not found this server yet: none has reported
+    /// this version of it, and an absent one would not count as dead yet.
+    pub fn awaits_holder_of(&self, block: &Block, now: Instant) -> bool {
+        let state = self.state.read();
+        let is_older = |holder: &Holder| holder.replica.generation_stamp < block.generation_stamp;
+        state.expects_datanodes(now) && state.holders(block.id, now).iter().all(is_older)
+    }
+
     /// Whether this leader counts one of the last two blocks of an open file as missing. Their
     /// replicas alone do not show that, because a report or a recovery may be on its way.
     pub fn is_recent_block_missing(&self, id: u64) -> bool {

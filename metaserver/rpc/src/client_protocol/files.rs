@@ -124,7 +124,9 @@ async fn check_last_block(call: &Call<'_>, path: &str, holder: &str) -> Result<(
     }
     // A replica that is readable but not good is about to be reported, or to be cut back.
     let health = datanodes.health(&block, file.replication, Instant::now());
-    let is_due = health.in_service + health.leaving > 0 || datanodes.awaits_reports(Instant::now());
+    let is_due = health.in_service + health.leaving > 0
+        || datanodes.awaits_reports(Instant::now())
+        || datanodes.awaits_holder_of(&block, Instant::now());
     // Hudi looks for these words of HDFS.
     let message =
         format!("append: lastBlock={block} of src={path} is not sufficiently replicated yet.");

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use metafs_frontend::Backend as _;
 use metafs_namespace::Format;
+use metafs_namespace::settings::DatanodeSettings;
 
 use super::*;
 use crate::common::Response;
@@ -49,6 +50,20 @@ fn an_append_is_retried_while_a_report_is_due() {
     datanode.report(&block, BlockStatus::Deleted);
     Datanode::registered(Client::new(&server, "hdfs"), "late");
     assert_eq!(append(&server, "hdfs", None).exception().0, "RetriableException");
+}
+
+#[test]
+fn an_append_is_retried_until_an_unregistered_datanode_would_count_as_dead() {
+    let server = settled_server();
+    let mut datanode = Datanode::start(&server, "a");
+    let block = write_file(&server, &mut datanode, "/f", 5);
+    datanode.report(&block, BlockStatus::Deleted);
+    assert_eq!(append(&server, "hdfs", None).exception().0, "RetriableException");
+    let settings = DatanodeSettings { dead_after_seconds: 30, ..DatanodeSettings::default() };
+    server.backend.datanodes().configure(settings);
+    assert_eq!(append(&server, "hdfs", None).exception().0, "IOException");
+    Datanode::start(&server, "late").has_received(&block);
+    append(&server, "hdfs", None).message::<AppendResponseProto>();
 }
 
 #[test]
