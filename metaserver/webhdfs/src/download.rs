@@ -68,7 +68,7 @@ async fn run(
             .map_or(Source::ThisServer(inode.id), |(_, block)| Source::Datanodes(inode.id, block)))
     };
     let inode = params.long(opened::FILE_ID, 0, i64::MAX)?.map(i64::unsigned_abs);
-    let is_whole = offset == 0 && length.is_none();
+    let is_whole = opened::is_whole(call, offset, length);
     let find = |view: &CommittedView<'_>| {
         let present = |inode| opened::present_path(view, caller, path, inode, is_whole);
         let path = inode.map_or(path.into(), present);

@@ -19,6 +19,17 @@ fn by_id<'a>(inode: u64) -> Cow<'a, str> {
     format!("/.reserved/.inodes/{inode}").into()
 }
 
+/// Whether the second step downloads the whole file, as the first one has asked.
+///
+/// A location has the client's parameters before [`FILE_ID`]. An offset after it was added for a
+/// seek, also if it is 0, and that reader may have other parts of the file already.
+pub(crate) fn is_whole(call: &Call<'_>, offset: u64, length: Option<u64>) -> bool {
+    let pairs = call.uri.query().unwrap_or_default().split('&');
+    let names = pairs.filter_map(|pair| Some(pair.split_once('=')?.0));
+    let mut added = names.skip_while(|name| *name != FILE_ID);
+    offset == 0 && length.is_none() && !added.any(|name| name.eq_ignore_ascii_case("offset"))
+}
+
 /// Returns the path at which the second step finds the file `inode` of the first one.
 ///
 /// `is_whole`: the request is for the whole file, so it cannot mix two. If the file was overwritten

@@ -102,7 +102,7 @@ pub(crate) async fn download(
 ) -> Result<Outcome, WebHdfsError> {
     let (Call { caller, path, .. }, transfer) = (call, Transfer::start(call).await?);
     let find = |view: &CommittedView<'_>| {
-        let is_whole = offset == 0 && length.is_none();
+        let is_whole = opened::is_whole(call, offset, length);
         view.file_blocks(
             caller,
             &opened::present_path(view, caller, path, inode, is_whole),

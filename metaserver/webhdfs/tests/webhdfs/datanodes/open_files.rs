@@ -30,6 +30,32 @@ fn a_location_stays_with_its_inline_file() {
 }
 
 #[test]
+fn a_seek_to_the_start_of_an_overwritten_file_fails() {
+    let server = start();
+    server.create_file("/f", "first");
+    let [stream, download] =
+        ["/f?op=OPEN", "/f?op=OPEN&offset=0"].map(|to| server.location("GET", to));
+    let seek = || server.get(&format!("{stream}&offset=0"));
+    assert_eq!(seek().expect(200).text(), "first");
+    server.call("DELETE", "/f?op=DELETE").expect(200);
+    server.create_file("/f", "other");
+    seek().expect(404);
+    assert_eq!(server.get(&download).expect(200).text(), "other");
+}
+
+#[test]
+fn an_append_is_retried_while_the_datanode_of_its_block_may_still_register() {
+    let (server, now) = (start(), Instant::now());
+    let early = start_with_datanodes(&["a"]).backend.datanodes().datanodes(now).remove(0);
+    let then = now.checked_sub(Duration::from_secs(31)).unwrap();
+    server.backend.datanodes().register(early.registration, then).unwrap();
+    let server = with_datanodes(server, &[]);
+    write(&server, "/f", &[&[]]);
+    let answer = server.post("/f?op=APPEND").json();
+    assert_eq!(answer["RemoteException"]["exception"], "RetriableException");
+}
+
+#[test]
 fn hadoops_stream_is_sent_to_a_datanode_with_the_id_of_its_file() {
     let server = start_with_datanodes(&["a"]);
     write(&server, "/f", &[&["a"]]);
