@@ -120,7 +120,7 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
     let request: AddBlockRequestProto = decode(request)?;
     let path = path::normalize(&request.src)?;
     let inode = opened_inode(call, &path, request.file_id).await?;
-    let FileEnd { file, layout, penultimate, last, .. } = file_end(call, &path, inode).await?;
+    let FileEnd { file, layout, penultimate, .. } = file_end(call, &path, inode).await?;
     if layout.is_inline() && file.length > 0 {
         return Err(use_webhdfs(&call.settings()?.nameservice, &path));
     }
