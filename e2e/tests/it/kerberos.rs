@@ -6,27 +6,39 @@
 use std::time::Duration;
 use std::{env, fs, thread};
 
+use metafs_e2e::cluster::{Options, TIMEOUT, with_cluster};
 use metafs_e2e::kdc::{Kdc, REALM};
+use metafs_e2e::rpc::CLIENT_PROTOCOL;
+use metafs_e2e::security;
 use metafs_gssapi::{Acceptor, AcceptorConfig, Context, ErrorKind, Lockout};
+use metafs_hadoop_client::rpc::{self, Connection, Login, wire};
+use metafs_rpc::proto::hdfs::GetFileInfoResponseProto;
 use metafs_sasl::Protection::{Authentication, Integrity, Privacy};
 use metafs_sasl::{SaslError, gssapi};
 use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
+use tokio::net::TcpStream;
 use tokio::process::Command;
 
 const ALICE: &str = "alice@METAFS.TEST";
 const RPC: &str = "nn/127.0.0.1@METAFS.TEST";
 const HTTP: &str = "HTTP/127.0.0.1@METAFS.TEST";
 
+/// This variable is set in the second run of a test.
+const INNER: &str = "METAFS_TEST_HAS_KDC";
+
 async fn with_kdc(test: impl Future<Output = ()>) {
-    const INNER: &str = "METAFS_TEST_HAS_KDC";
     if env::var_os(INNER).is_some() {
         return test.await;
     }
     let dir = tempfile::tempdir().unwrap();
     let kdc = Kdc::start(dir.path(), &[[127, 0, 0, 1].into()]).await.unwrap();
+    run_again(&kdc, "1").await;
+}
+
+async fn run_again(kdc: &Kdc, inner: &str) {
     let mut command = kdc.command("alice", env::current_exe().unwrap().to_str().unwrap());
-    command.env(INNER, "1").args(["--ignored", "--exact", thread::current().name().unwrap()]);
+    command.env(INNER, inner).args(["--ignored", "--exact", thread::current().name().unwrap()]);
     let output = command.output().await.unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(text.contains("ok. 1 passed"), "{}: {text}", output.status);
@@ -225,9 +237,42 @@ async fn working_keys_outlast_a_wrong_keytab_but_not_a_newer_one() {
         fs::write("krb5.conf", "[libdefaults]\ndns_lookup_kdc = false\n").unwrap();
         let is_unjudged =
             async || Ok(acceptor.check_with_kdc().err().filter(|error| !error.concerns_server()));
-        let timeout = metafs_e2e::cluster::TIMEOUT;
-        metafs_e2e::wait::eventually("a check without a KDC", timeout, is_unjudged).await.unwrap();
+        metafs_e2e::wait::eventually("a check without a KDC", TIMEOUT, is_unjudged).await.unwrap();
         acceptor.accept(before_outage).await.unwrap();
     })
     .await;
+}
+
+#[tokio::test]
+#[ignore = "needs MIT's KDC"]
+async fn the_rpc_client_calls_a_server_with_each_protection() {
+    let Ok(server) = env::var(INNER) else {
+        let protection = "authentication,integrity,privacy".into();
+        let security = Some(security::Options { protection, ..Default::default() });
+        let options = Options { servers: 1, security, ..Options::default() };
+        return with_cluster(options, 4 * TIMEOUT, async |cluster| {
+            let address = cluster.server(cluster.leader().await?).rpc_address();
+            run_again(cluster.security().unwrap().kdc()?, &address.to_string()).await;
+            Ok(())
+        })
+        .await;
+    };
+    for protection in [Authentication, Integrity, Privacy] {
+        let (keytab, client) = ("alice.keytab".as_ref(), [1; 16]);
+        let login = Login::Kerberos { keytab, principal: ALICE, realm: REALM, protection };
+        let options = rpc::Options {
+            user: Some(ALICE),
+            ..rpc::Options::new(CLIENT_PROTOCOL, &client, login)
+        };
+        let stream = TcpStream::connect(&server).await.unwrap();
+        let mut connection = Connection::open(stream, options).await.unwrap();
+        // The long request needs two wrapped frames.
+        for (id, path) in [(0, "x".repeat(100_000)), (1, "/".to_owned())] {
+            let header = wire::call_header(&client, id, 0);
+            connection.send(&header, CLIENT_PROTOCOL, "getFileInfo", &path).await.unwrap();
+            let response = connection.receive::<GetFileInfoResponseProto>(id).await.unwrap();
+            let owner = response.result.ok().and_then(|info| info.fs).map(|status| status.owner);
+            assert_eq!(owner.as_deref(), (path == "/").then_some("hdfs"), "{protection:?}");
+        }
+    }
 }
