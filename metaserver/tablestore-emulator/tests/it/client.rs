@@ -24,7 +24,7 @@ fn config(endpoint: &str) -> Config {
 }
 
 async fn test_operations(client: &Client) {
-    let table = TableSpec::new("t").key("pk", PrimaryKeyType::Integer).local_transactions(true);
+    let table = TableSpec::new("t").key("pk", PrimaryKeyType::Integer);
     client.create_table(&table).await.unwrap();
     let row = |pk: i64| Row::new(key(pk)).with("v", "x".repeat(50));
     let writes: Vec<RowWrite> = (0..200)
@@ -43,9 +43,7 @@ async fn test_operations(client: &Client) {
         seen += page.rows.len();
     }
     assert_eq!(seen, 200);
-    let mut transaction = client.start_transaction("t", &key(1)).await.unwrap();
-    transaction.write_row(&RowWrite::delete("t", key(1))).await.unwrap();
-    transaction.commit().await.unwrap();
+    client.delete_row("t", key(1)).await.unwrap();
     let got = client.get_row("t", &key(1), &ReadOptions::default()).await.unwrap();
     assert_eq!(got.row, None);
     let error = client.put_row("none", row(1)).await.unwrap_err();

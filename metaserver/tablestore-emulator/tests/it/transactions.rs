@@ -161,3 +161,32 @@ fn ranges_in_a_transaction_include_its_writes() {
     end(&caller, "CommitTransaction", &id).unwrap();
     assert_eq!(read(false, None), "bcef");
 }
+
+#[test]
+fn a_table_that_is_created_with_transactions_takes_one() {
+    let caller = Caller::new();
+    let key = proto::PrimaryKeySchema {
+        name: "PK0".into(),
+        r#type: proto::PrimaryKeyType::Integer.into(),
+        ..Default::default()
+    };
+    let request = proto::CreateTableRequest {
+        table_meta: proto::TableMeta {
+            table_name: "txn".into(),
+            primary_key: vec![key],
+            ..Default::default()
+        },
+        reserved_throughput: proto::ReservedThroughput {
+            capacity_unit: proto::CapacityUnit { read: Some(0), write: Some(0) },
+        },
+        table_options: Some(proto::TableOptions {
+            time_to_live: Some(-1),
+            max_versions: Some(1),
+            ..Default::default()
+        }),
+        enable_local_txn: Some(true),
+        ..Default::default()
+    };
+    caller.call::<proto::CreateTableResponse>("CreateTable", &request).unwrap();
+    end(&caller, "CommitTransaction", &begin(&caller, 1).unwrap()).unwrap();
+}

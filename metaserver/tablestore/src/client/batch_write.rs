@@ -52,19 +52,18 @@ impl Client {
     ///
     /// The rules of [`Client::write_row`] for retries apply to each row.
     pub async fn batch_write(&self, rows: &[RowWrite]) -> Result<BatchWriteResult, Error> {
-        self.batch_write_in(rows, None, false).await
+        self.write_batch(rows, false).await
     }
 
     /// Like [`Client::batch_write`], but writes all rows or none. They must have the same table and
     /// partition key.
     pub async fn batch_write_atomic(&self, rows: &[RowWrite]) -> Result<BatchWriteResult, Error> {
-        self.batch_write_in(rows, None, true).await
+        self.write_batch(rows, true).await
     }
 
-    pub(super) async fn batch_write_in(
+    async fn write_batch(
         &self,
         rows: &[RowWrite],
-        transaction: Option<&str>,
         atomic: bool,
     ) -> Result<BatchWriteResult, Error> {
         let encoded = encode(rows).map_err(|kind| Error::before(OPERATION, kind))?;
@@ -72,7 +71,6 @@ impl Client {
         let mut progress = BatchProgress::new(OPERATION, rows.len());
         for attempts in 1.. {
             let mut batch = build_request(rows, &encoded, &progress.pending());
-            batch.request.transaction_id = transaction.map(str::to_owned);
             batch.request.is_atomic = atomic.then_some(true);
             let body = match self.body(OPERATION, &batch.request) {
                 Ok(body) => body,
@@ -201,7 +199,7 @@ fn outcomes(
 }
 
 /// Converts the error of one row of a batch.
-pub(super) fn row_error(error: Option<proto::Error>, request_id: &str) -> ServiceError {
+fn row_error(error: Option<proto::Error>, request_id: &str) -> ServiceError {
     let error = error.unwrap_or_default();
     let code = ErrorCode::from_text(&error.code);
     ServiceError {

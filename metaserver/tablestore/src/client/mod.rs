@@ -3,7 +3,6 @@
 //! Only [`call`] does I/O, through the [`Transport`]. The other files build requests, and interpret
 //! responses.
 
-mod batch_get;
 mod batch_packer;
 mod batch_progress;
 mod batch_write;
@@ -13,7 +12,6 @@ mod error;
 mod range;
 mod read;
 mod table;
-mod transaction;
 mod validate;
 mod write;
 
@@ -21,7 +19,6 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-pub use batch_get::TableGet;
 pub use batch_packer::BatchPacker;
 pub use batch_write::BatchWriteResult;
 pub use config::{Clock, Config, ConfigError, SystemClock};
@@ -33,7 +30,6 @@ pub use table::{
     PrimaryKeyType, SseSpecification, StreamSpecification, TableDescription, TableOptions,
     TableSpec, TableUpdate,
 };
-pub use transaction::Transaction;
 pub use write::{ConsumedUnits, Returning, RowWrite, WriteResult};
 
 use crate::transport::{HttpTransport, Transport};

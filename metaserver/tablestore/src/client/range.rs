@@ -97,7 +97,6 @@ pub struct RangePages {
     client: Client,
     read: RangeRead,
     token: Option<Bytes>,
-    transaction: Option<String>,
     done: bool,
 }
 
@@ -114,8 +113,7 @@ impl RangePages {
             return Ok(None);
         }
         let token = self.token.clone();
-        let transaction = self.transaction.clone();
-        let page = self.client.get_range_page_in(&self.read, token, transaction).await?;
+        let page = self.client.read_page(&self.read, token).await?;
         if let Some(limit) = &mut self.read.limit {
             *limit = limit.saturating_sub(page.rows.len());
         }
@@ -164,26 +162,17 @@ pub struct SplitPoints {
 impl Client {
     /// Reads a range.
     pub fn get_range(&self, read: RangeRead) -> RangePages {
-        self.get_range_in(read, None)
-    }
-
-    pub(super) fn get_range_in(&self, read: RangeRead, transaction: Option<String>) -> RangePages {
-        RangePages { client: self.clone(), read, token: None, transaction, done: false }
+        RangePages { client: self.clone(), read, token: None, done: false }
     }
 
     /// Reads the first page of a range.
     pub async fn get_range_page(&self, read: &RangeRead) -> Result<RangePage, Error> {
-        self.get_range_page_in(read, None, None).await
+        self.read_page(read, None).await
     }
 
-    async fn get_range_page_in(
-        &self,
-        read: &RangeRead,
-        token: Option<Bytes>,
-        transaction_id: Option<String>,
-    ) -> Result<RangePage, Error> {
+    async fn read_page(&self, read: &RangeRead, token: Option<Bytes>) -> Result<RangePage, Error> {
         let before = |kind| Error::before(OPERATION, kind);
-        let request = message(read, token, transaction_id).map_err(before)?;
+        let request = message(read, token).map_err(before)?;
         let page = self.call(OPERATION, &request, true, page).await?;
         self.inner.config.observer.rows(OPERATION, page.rows.len(), false);
         Ok(page)
@@ -212,11 +201,7 @@ impl Client {
     }
 }
 
-fn message(
-    read: &RangeRead,
-    token: Option<Bytes>,
-    transaction_id: Option<String>,
-) -> Result<proto::GetRangeRequest, ErrorKind> {
+fn message(read: &RangeRead, token: Option<Bytes>) -> Result<proto::GetRangeRequest, ErrorKind> {
     validate::name(&read.table)?;
     validate::primary_key(&read.start, true)?;
     validate::primary_key(&read.end, true)?;
@@ -237,7 +222,7 @@ fn message(
         start_column,
         end_column,
         token,
-        transaction_id,
+        transaction_id: None,
     })
 }
 

@@ -141,7 +141,7 @@ impl Client {
         key: &PrimaryKey,
         options: &ReadOptions,
     ) -> Result<GetResult, Error> {
-        self.get_row_in(&table.into(), key, options, None, None).await
+        self.read_row(&table.into(), key, options, None).await
     }
 
     /// Continues to read a row where an earlier read [ended](GetResult::next_token).
@@ -152,16 +152,15 @@ impl Client {
         options: &ReadOptions,
         token: Bytes,
     ) -> Result<GetResult, Error> {
-        self.get_row_in(&table.into(), key, options, Some(token), None).await
+        self.read_row(&table.into(), key, options, Some(token)).await
     }
 
-    pub(super) async fn get_row_in(
+    async fn read_row(
         &self,
         table: &Text,
         key: &PrimaryKey,
         options: &ReadOptions,
         token: Option<Bytes>,
-        transaction_id: Option<String>,
     ) -> Result<GetResult, Error> {
         let operation = Operation::GetRow;
         let before = |kind| Error::before(operation, kind);
@@ -180,7 +179,7 @@ impl Client {
             start_column,
             end_column,
             token,
-            transaction_id,
+            transaction_id: None,
         };
         let read =
             |a: proto::GetRowResponse| GetResult::read(Some(a.consumed), a.row, a.next_token);

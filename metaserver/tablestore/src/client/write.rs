@@ -159,7 +159,50 @@ impl Client {
     /// If the result of an attempt is unknown, the write is repeated only if it [is
     /// idempotent](RowWrite::is_idempotent). [`Client::with_idempotence`] changes this rule.
     pub async fn write_row(&self, write: &RowWrite) -> Result<WriteResult, Error> {
-        self.write_row_in(write, None).await
+        let operation = write.operation();
+        write.check().map_err(|kind| Error::before(operation, kind))?;
+        let table_name = write.table.as_str().to_owned();
+        let row = encode_row_change(&write.change);
+        let condition = write.condition.message();
+        let return_content = write.return_content();
+        let idempotent = write.is_idempotent();
+        let outcome = match operation {
+            Operation::PutRow => {
+                let request = proto::PutRowRequest {
+                    table_name,
+                    row,
+                    condition,
+                    return_content,
+                    transaction_id: None,
+                };
+                let read = |a: proto::PutRowResponse| WriteResult::read(Some(a.consumed), a.row);
+                self.call(operation, &request, idempotent, read).await
+            }
+            Operation::UpdateRow => {
+                let request = proto::UpdateRowRequest {
+                    table_name,
+                    row_change: row,
+                    condition,
+                    return_content,
+                    transaction_id: None,
+                };
+                let read = |a: proto::UpdateRowResponse| WriteResult::read(Some(a.consumed), a.row);
+                self.call(operation, &request, idempotent, read).await
+            }
+            _ => {
+                let request = proto::DeleteRowRequest {
+                    table_name,
+                    primary_key: row,
+                    condition,
+                    return_content,
+                    transaction_id: None,
+                };
+                let read = |a: proto::DeleteRowResponse| WriteResult::read(Some(a.consumed), a.row);
+                self.call(operation, &request, idempotent, read).await
+            }
+        };
+        self.inner.config.observer.rows(operation, 1, outcome.is_err());
+        outcome
     }
 
     /// Writes a row like [`Client::write_row`] with [`RowWrite::put`].
@@ -184,56 +227,5 @@ impl Client {
         primary_key: PrimaryKey,
     ) -> Result<WriteResult, Error> {
         self.write_row(&RowWrite::delete(table, primary_key)).await
-    }
-
-    pub(super) async fn write_row_in(
-        &self,
-        write: &RowWrite,
-        transaction_id: Option<String>,
-    ) -> Result<WriteResult, Error> {
-        let operation = write.operation();
-        write.check().map_err(|kind| Error::before(operation, kind))?;
-        let table_name = write.table.as_str().to_owned();
-        let row = encode_row_change(&write.change);
-        let condition = write.condition.message();
-        let return_content = write.return_content();
-        let idempotent = write.is_idempotent();
-        let outcome = match operation {
-            Operation::PutRow => {
-                let request = proto::PutRowRequest {
-                    table_name,
-                    row,
-                    condition,
-                    return_content,
-                    transaction_id,
-                };
-                let read = |a: proto::PutRowResponse| WriteResult::read(Some(a.consumed), a.row);
-                self.call(operation, &request, idempotent, read).await
-            }
-            Operation::UpdateRow => {
-                let request = proto::UpdateRowRequest {
-                    table_name,
-                    row_change: row,
-                    condition,
-                    return_content,
-                    transaction_id,
-                };
-                let read = |a: proto::UpdateRowResponse| WriteResult::read(Some(a.consumed), a.row);
-                self.call(operation, &request, idempotent, read).await
-            }
-            _ => {
-                let request = proto::DeleteRowRequest {
-                    table_name,
-                    primary_key: row,
-                    condition,
-                    return_content,
-                    transaction_id,
-                };
-                let read = |a: proto::DeleteRowResponse| WriteResult::read(Some(a.consumed), a.row);
-                self.call(operation, &request, idempotent, read).await
-            }
-        };
-        self.inner.config.observer.rows(operation, 1, outcome.is_err());
-        outcome
     }
 }

@@ -2,8 +2,7 @@
 
 use metafs_tablestore::error::ErrorCode;
 use metafs_tablestore::model::{ColumnChange, RowExistence};
-use metafs_tablestore::plain_buffer::encode_row;
-use metafs_tablestore::{ErrorKind, ReadOptions, RowWrite, TableGet, proto};
+use metafs_tablestore::{ErrorKind, RowWrite, proto};
 
 use crate::common::{Step, client, key, row};
 
@@ -93,42 +92,4 @@ async fn a_batch_over_a_limit_is_not_sent() {
     assert!(matches!(error.kind, ErrorKind::Limit(limit) if limit.limit == 200));
     assert!(!error.may_have_applied());
     assert!(script.sent().is_empty());
-}
-
-#[tokio::test]
-async fn only_failed_rows_are_read_again() {
-    let got = |number: Option<i64>| proto::RowInBatchGetRowResponse {
-        is_ok: true,
-        row: number.map(|number| encode_row(&row(number))),
-        ..Default::default()
-    };
-    let failed = proto::RowInBatchGetRowResponse {
-        is_ok: false,
-        error: Some(proto::Error { code: "OTSTimeout".into(), message: None }),
-        ..Default::default()
-    };
-    let response = |tables: Vec<Vec<proto::RowInBatchGetRowResponse>>| {
-        let table = |(name, rows): (&str, _)| proto::TableInBatchGetRowResponse {
-            table_name: name.into(),
-            rows,
-        };
-        let tables = ["a", "b"].into_iter().zip(tables).map(table).collect();
-        Step::ok(&proto::BatchGetRowResponse { tables })
-    };
-    let first = response(vec![vec![got(Some(1)), failed.clone()], vec![failed]]);
-    let (client, script) = client([first, response(vec![vec![got(None)], vec![got(Some(3))]])]);
-    let get = |table: &str, keys: &[i64]| TableGet {
-        table: table.into(),
-        keys: keys.iter().copied().map(key).collect(),
-        options: ReadOptions::default(),
-    };
-    let rows = client.batch_get(&[get("a", &[1, 2]), get("b", &[3])]).await.unwrap();
-    let rows: Vec<Vec<_>> = rows
-        .into_iter()
-        .map(|table| table.into_iter().map(|row| row.unwrap().row).collect())
-        .collect();
-    assert_eq!(rows, [vec![Some(row(1)), None], vec![Some(row(3))]]);
-    let second: proto::BatchGetRowRequest = script.sent()[1].read();
-    let counts: Vec<_> = second.tables.iter().map(|table| table.primary_key.len()).collect();
-    assert_eq!(counts, [1, 1]);
 }

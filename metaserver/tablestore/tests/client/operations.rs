@@ -9,7 +9,7 @@ use metafs_tablestore::{
     SignatureVersion, TableOptions, TableSpec, TableUpdate, Versions, proto,
 };
 
-use crate::common::{Step, client, key, put_ok, row};
+use crate::common::{Step, client, key, row};
 
 #[tokio::test]
 async fn table_operations_send_their_requests() {
@@ -83,33 +83,6 @@ async fn row_operations_send_their_requests() {
     let get: proto::GetRowRequest = sent[3].read();
     assert_eq!(get.columns_to_get, ["v"]);
     assert_eq!(get.time_range.and_then(|range| range.specific_time), Some(5));
-}
-
-#[tokio::test]
-async fn requests_of_a_transaction_have_its_id() {
-    let started = proto::StartLocalTransactionResponse { transaction_id: "x".into() };
-    let (client, script) = client([
-        Step::ok(&started),
-        put_ok(),
-        Step::ok(&proto::GetRowResponse::default()),
-        Step::ok(&proto::CommitTransactionResponse {}),
-        Step::Error(404, "OTSSessionNotExist"),
-        Step::NoResponse,
-    ]);
-    let two = PrimaryKey::new().with("k", 1).with("l", 1);
-    assert!(client.start_transaction("t", &two).await.is_err());
-    let mut transaction = client.start_transaction("t", &key(1)).await.unwrap();
-    transaction.write_row(&RowWrite::put("t", row(1))).await.unwrap();
-    transaction.get_row("t", &key(1), &ReadOptions::default()).await.unwrap();
-    transaction.commit().await.unwrap();
-    client.transaction("y").abort().await.unwrap();
-    let error = client.transaction("z").commit().await.unwrap_err();
-    assert!(error.may_have_applied());
-
-    let sent = script.sent();
-    assert_eq!(sent[1].read::<proto::PutRowRequest>().transaction_id.as_deref(), Some("x"));
-    assert_eq!(sent[2].read::<proto::GetRowRequest>().transaction_id.as_deref(), Some("x"));
-    assert_eq!(sent[3].read::<proto::CommitTransactionRequest>().transaction_id, "x");
 }
 
 #[tokio::test]
