@@ -1,10 +1,11 @@
-//! One type for all stores, so that upload, restore and verification are compiled once.
+//! One type for all stores, with the operations in which they differ.
 
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use metafs_backup::objects::{ObjectBackup, Reply};
-use metafs_backup::{Expect, Key, Row, Store, TablestoreStore};
+use metafs_backup::{Store, TablestoreStore};
 
 /// The backups under one prefix of any store. It displays where they are.
 #[derive(Clone, Debug)]
@@ -14,6 +15,22 @@ pub enum AnyStore {
 }
 
 impl AnyStore {
+    /// The rows of the backups.
+    pub fn rows(&self) -> &dyn Store {
+        match self {
+            Self::Table(table) => table,
+            Self::Objects(objects) => objects,
+        }
+    }
+
+    /// Like [`Self::rows`], for a task that owns them.
+    pub fn into_rows(self) -> Arc<dyn Store> {
+        match self {
+            Self::Table(table) => Arc::new(table),
+            Self::Objects(objects) => Arc::new(objects),
+        }
+    }
+
     /// The time between two batches, for a store that needs a longer one than the default. Object
     /// stores charge for each request.
     pub fn batch_interval(&self) -> Option<Duration> {
@@ -43,51 +60,6 @@ impl AnyStore {
             // A table is deleted in one step.
             Self::Table(_) => Box::pin(async { Ok(false) }),
             Self::Objects(objects) => Box::pin(objects.finish_deletion(deleted)),
-        }
-    }
-}
-
-#[expect(refining_impl_trait, reason = "callers need not compile a boxed future again")]
-impl Store for AnyStore {
-    fn prepare(&self, create: bool) -> Reply<'_, ()> {
-        match self {
-            Self::Table(table) => Box::pin(table.prepare(create)),
-            Self::Objects(objects) => Box::pin(objects.prepare(create)),
-        }
-    }
-
-    fn get(&self, key: Key) -> Reply<'_, Option<Row>> {
-        match self {
-            Self::Table(table) => Box::pin(table.get(key)),
-            Self::Objects(objects) => Box::pin(objects.get(key)),
-        }
-    }
-
-    fn revision(&self, tag: i64) -> Reply<'_, Option<Row>> {
-        match self {
-            Self::Table(table) => Box::pin(table.revision(tag)),
-            Self::Objects(objects) => Box::pin(objects.revision(tag)),
-        }
-    }
-
-    fn put(&self, key: Key, row: Row, expect: Expect) -> Reply<'_, ()> {
-        match self {
-            Self::Table(table) => Box::pin(table.put(key, row, expect)),
-            Self::Objects(objects) => Box::pin(objects.put(key, row, expect)),
-        }
-    }
-
-    fn delete(&self, keys: Vec<Key>) -> Reply<'_, ()> {
-        match self {
-            Self::Table(table) => Box::pin(table.delete(keys)),
-            Self::Objects(objects) => Box::pin(objects.delete(keys)),
-        }
-    }
-
-    fn list(&self, from: Key, to: Key, limit: usize) -> Reply<'_, Vec<(Key, i64)>> {
-        match self {
-            Self::Table(table) => Box::pin(table.list(from, to, limit)),
-            Self::Objects(objects) => Box::pin(objects.list(from, to, limit)),
         }
     }
 }

@@ -24,8 +24,8 @@ pub fn time_of(text: &str) -> &str {
 ///
 /// # Errors
 /// Why it is refused. Damage is left to the caller, who reads the same rows next.
-pub async fn check<S: Store>(
-    store: &S,
+pub async fn check(
+    store: &dyn Store,
     retrier: &Retrier,
     meta: &Meta,
     window: RestoreWindow,

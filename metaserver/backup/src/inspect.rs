@@ -1,5 +1,7 @@
 //! Lists the backups in a table, without writing anything.
 
+use futures::future::BoxFuture;
+
 use crate::frame::DamagedRow;
 use crate::meta::{Activity, BaseBackup, Chain, Cluster, Meta};
 use crate::owner::read_meta;
@@ -39,30 +41,32 @@ pub struct Contents {
 ///
 /// # Errors
 /// If a row is missing or damaged.
-pub async fn inspect<S: Store>(
-    store: &S,
-    retrier: &Retrier,
-) -> Result<Option<Contents>, DamagedRow> {
-    let Some(meta) = find_meta(store, retrier).await? else { return Ok(None) };
-    contents(store, retrier, &meta).await.map(Some)
+pub fn inspect<'a>(
+    store: &'a dyn Store,
+    retrier: &'a Retrier,
+) -> BoxFuture<'a, Result<Option<Contents>, DamagedRow>> {
+    Box::pin(async move {
+        let Some(meta) = find_meta(store, retrier).await? else { return Ok(None) };
+        contents(store, retrier, &meta).await.map(Some)
+    })
 }
 
 /// Like [`inspect`], but all totals are 0. It reads no journal, so it works for a damaged backup.
 ///
 /// # Errors
 /// If the metadata row is damaged.
-pub async fn outline<S: Store>(
-    store: &S,
-    retrier: &Retrier,
-) -> Result<Option<Contents>, DamagedRow> {
-    Ok(find_meta(store, retrier).await?.as_ref().map(outline_of))
+pub fn outline<'a>(
+    store: &'a dyn Store,
+    retrier: &'a Retrier,
+) -> BoxFuture<'a, Result<Option<Contents>, DamagedRow>> {
+    Box::pin(async move { Ok(find_meta(store, retrier).await?.as_ref().map(outline_of)) })
 }
 
-async fn find_meta<S: Store>(store: &S, retrier: &Retrier) -> Result<Option<Meta>, DamagedRow> {
+async fn find_meta(store: &dyn Store, retrier: &Retrier) -> Result<Option<Meta>, DamagedRow> {
     if table_exists(store, retrier).await { read_meta(store, retrier).await } else { Ok(None) }
 }
 
-pub async fn table_exists<S: Store>(store: &S, retrier: &Retrier) -> bool {
+pub async fn table_exists(store: &dyn Store, retrier: &Retrier) -> bool {
     retrier
         .retry(|| async {
             match store.prepare(false).await {
@@ -78,8 +82,8 @@ pub async fn table_exists<S: Store>(store: &S, retrier: &Retrier) -> bool {
 ///
 /// # Errors
 /// If a row is missing or damaged.
-pub async fn contents<S: Store>(
-    store: &S,
+pub async fn contents(
+    store: &dyn Store,
     retrier: &Retrier,
     meta: &Meta,
 ) -> Result<Contents, DamagedRow> {
@@ -113,8 +117,8 @@ fn outline_of(meta: &Meta) -> Contents {
 }
 
 /// Summarises a backup.
-async fn describe<S: Store>(
-    store: &S,
+async fn describe(
+    store: &dyn Store,
     retrier: &Retrier,
     base: &BaseBackup,
     chain: &Chain,

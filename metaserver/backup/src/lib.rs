@@ -12,6 +12,8 @@
 //! - [`verify`] reads a whole backup, to check or export it.
 //! - [`inspect`], [`delete_replaced`] and [`reinstate`] are for administrators.
 //!
+//! They take trait objects and return boxed futures, so that their callers do not compile them.
+//!
 //! Inside, `upload` and `restore` do the work. `owner` makes sure that a backup has one writer at a
 //! time, `meta` defines the row that names it, and `frame` and `pack` the format of all rows.
 //! `timeline` finds the state at a time, `damage` the ways around a damaged row, and [`objects`]
@@ -58,6 +60,7 @@ pub use store::{
 };
 pub use tablestore::TablestoreStore;
 pub use traits::{
-    ChangeLogCoverage, Chunk, Cursor, Plan, ReplicaError, RestoreProgress, Sink, Snapshot, Source,
+    ChangeLogCoverage, Chunk, Cursor, Plan, ReplicaError, RestoreProgress, Sink, Snapshot,
+    SnapshotRead, Source,
 };
 pub use upload::{SnapshotError, UploadConfig, UploadOutcome, release, run_upload, track_lag};

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use futures::future::BoxFuture;
+
 use crate::frame::DamagedRow;
 use crate::meta::{Activity, Meta};
 use crate::owner::{Claim, Ownership, OwnershipError, read_meta};
@@ -42,37 +44,39 @@ fn keeps(meta: &Meta, id: &str) -> bool {
 ///
 /// # Errors
 /// If there is none.
-pub async fn delete_replaced<S: Store>(
-    store: &S,
-    retrier: &Retrier,
-    id: &str,
-) -> Result<(), ManageError> {
-    let mut tried = false;
-    loop {
-        let before = read_meta(store, retrier).await?;
-        let before = before.filter(|meta| tried || keeps(meta, id));
-        let before = before.ok_or_else(|| ManageError::NotKept(id.to_owned()))?;
-        let mut meta = before.clone();
-        meta.revision += 1;
-        meta.drop_replaced(id);
-        let (row, expect) = (meta.encode(), Expect::Tag(before.tag()));
-        let put = || async {
-            match store.put(Key::META, row.clone(), expect).await {
-                Err(error) if error.is(StoreErrorKind::Quota) => {
-                    collect_garbage(store, retrier, &meta, 0, |_| ()).await;
-                    store.put(Key::META, row.clone(), expect).await
+pub fn delete_replaced<'a>(
+    store: &'a dyn Store,
+    retrier: &'a Retrier,
+    id: &'a str,
+) -> BoxFuture<'a, Result<(), ManageError>> {
+    Box::pin(async move {
+        let mut tried = false;
+        loop {
+            let before = read_meta(store, retrier).await?;
+            let before = before.filter(|meta| tried || keeps(meta, id));
+            let before = before.ok_or_else(|| ManageError::NotKept(id.to_owned()))?;
+            let mut meta = before.clone();
+            meta.revision += 1;
+            meta.drop_replaced(id);
+            let (row, expect) = (meta.encode(), Expect::Tag(before.tag()));
+            let put = || async {
+                match store.put(Key::META, row.clone(), expect).await {
+                    Err(error) if error.is(StoreErrorKind::Quota) => {
+                        collect_garbage(store, retrier, &meta, 0, |_| ()).await;
+                        store.put(Key::META, row.clone(), expect).await
+                    }
+                    result => result,
                 }
-                result => result,
+            };
+            // If the condition fails, the owner has written a heartbeat, or an earlier attempt of this
+            // write took effect.
+            if retrier.retry_conditional(put).await.is_ok() {
+                collect_garbage(store, retrier, &meta, 0, |_| ()).await;
+                return Ok(());
             }
-        };
-        // If the condition fails, the owner has written a heartbeat, or an earlier attempt of this
-        // write took effect.
-        if retrier.retry_conditional(put).await.is_ok() {
-            collect_garbage(store, retrier, &meta, 0, |_| ()).await;
-            return Ok(());
+            tried = true;
         }
-        tried = true;
-    }
+    })
 }
 
 /// Makes the replaced backup of cluster `id` the one that a restore reads.
@@ -81,30 +85,32 @@ pub async fn delete_replaced<S: Store>(
 ///
 /// # Errors
 /// If there is none, or another cluster takes over at the same time.
-pub async fn reinstate<S: Store>(
-    store: &S,
-    retrier: &Retrier,
-    id: &str,
-) -> Result<(), ManageError> {
-    let before = read_meta(store, retrier).await?.filter(|meta| keeps(meta, id));
-    let before = before.ok_or_else(|| ManageError::NotKept(id.to_owned()))?;
-    let claim = Claim {
-        cluster: before.owner.cluster.clone(),
-        activity: Activity::Released,
-        takeover: true,
-        owner_timeout: Duration::ZERO,
-        rights: Rights::default(),
-    };
-    let nonce = retrier.random.nonce();
-    let taken = Ownership::take(store, retrier, &claim, Some(&before), nonce).await?;
-    let ownership = taken.ok_or(ManageError::Taken(before.owner.cluster.name))?;
-    ownership.seal().await?;
-    ownership
-        .update(|meta| {
-            meta.reinstate(id);
-        })
-        .await?;
-    // If one of the two revisions is damaged, the other has the same backup.
-    ownership.update(|_| ()).await?;
-    Ok(())
+pub fn reinstate<'a>(
+    store: &'a dyn Store,
+    retrier: &'a Retrier,
+    id: &'a str,
+) -> BoxFuture<'a, Result<(), ManageError>> {
+    Box::pin(async move {
+        let before = read_meta(store, retrier).await?.filter(|meta| keeps(meta, id));
+        let before = before.ok_or_else(|| ManageError::NotKept(id.to_owned()))?;
+        let claim = Claim {
+            cluster: before.owner.cluster.clone(),
+            activity: Activity::Released,
+            takeover: true,
+            owner_timeout: Duration::ZERO,
+            rights: Rights::default(),
+        };
+        let nonce = retrier.random.nonce();
+        let taken = Ownership::take(store, retrier, &claim, Some(&before), nonce).await?;
+        let ownership = taken.ok_or(ManageError::Taken(before.owner.cluster.name))?;
+        ownership.seal().await?;
+        ownership
+            .update(|meta| {
+                meta.reinstate(id);
+            })
+            .await?;
+        // If one of the two revisions is damaged, the other has the same backup.
+        ownership.update(|_| ()).await?;
+        Ok(())
+    })
 }

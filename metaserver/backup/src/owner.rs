@@ -86,7 +86,7 @@ pub enum OwnershipError {
 ///
 /// # Errors
 /// If it is damaged, and no earlier revision can stand in for it.
-pub async fn read_meta<S: Store>(store: &S, retrier: &Retrier) -> Result<Option<Meta>, DamagedRow> {
+pub async fn read_meta(store: &dyn Store, retrier: &Retrier) -> Result<Option<Meta>, DamagedRow> {
     Ok(metadata::read(store, retrier).await?.0)
 }
 
@@ -97,8 +97,8 @@ pub async fn read_meta<S: Store>(store: &S, retrier: &Retrier) -> Result<Option<
 ///
 /// # Errors
 /// If the metadata row is damaged. Then no cluster may replace it.
-pub async fn wait_until_free<S: Store>(
-    store: &S,
+pub async fn wait_until_free(
+    store: &dyn Store,
     retrier: &Retrier,
     claim: &Claim,
     mut waiting: impl FnMut(&Owner),
@@ -136,22 +136,21 @@ pub fn foreign_table(damage: &DamagedRow) -> StoreError {
 }
 
 /// The ownership of a backup. It changes the metadata row, one change at a time.
-#[derive(Debug)]
-pub struct Ownership<'a, S> {
-    store: &'a S,
+pub struct Ownership<'a> {
+    store: &'a dyn Store,
     retrier: &'a Retrier,
     nonce: u128,
     epoch: u64,
     meta: tokio::sync::Mutex<Meta>,
 }
 
-impl<'a, S: Store> Ownership<'a, S> {
+impl<'a> Ownership<'a> {
     /// Takes the ownership from the owner in `before`. Returns `None` if another writer was faster.
     ///
     /// # Errors
     /// If the metadata row has been replaced and is damaged.
     pub async fn take(
-        store: &'a S,
+        store: &'a dyn Store,
         retrier: &'a Retrier,
         claim: &Claim,
         before: Option<&Meta>,

@@ -5,8 +5,8 @@
 //! or its tag has not changed. Nothing needs a transaction.
 
 use std::fmt;
-use std::future::Future;
 
+use async_trait::async_trait;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
@@ -174,47 +174,40 @@ pub enum StoreErrorKind {
 ///
 /// An operation that fails with [`OperationError::Store`], or whose future is dropped, may have
 /// taken effect, or may take effect much later.
+#[async_trait]
 pub trait Store: Send + Sync + 'static {
     /// Checks that the table exists and holds backups. With `create`, creates a missing table.
     ///
     /// # Errors
     /// [`StoreErrorKind::ForeignTable`] if the table is used for something else, and
     /// [`StoreErrorKind::NoTable`] if it does not exist and `create` is false.
-    fn prepare(&self, create: bool) -> impl Future<Output = Result<(), OperationError>> + Send;
+    async fn prepare(&self, create: bool) -> Result<(), OperationError>;
 
     /// Reads a row. Reads are strongly consistent.
     ///
     /// # Errors
     /// Never [`OperationError::ConditionFailed`].
-    fn get(&self, key: Key) -> impl Future<Output = Result<Option<Row>, OperationError>> + Send;
+    async fn get(&self, key: Key) -> Result<Option<Row>, OperationError>;
 
     /// Reads an earlier revision of the metadata row; `None`: the store does not keep it.
     ///
     /// # Errors
     /// Never [`OperationError::ConditionFailed`].
-    fn revision(
-        &self,
-        _tag: i64,
-    ) -> impl Future<Output = Result<Option<Row>, OperationError>> + Send {
-        std::future::ready(Ok(None))
+    async fn revision(&self, _tag: i64) -> Result<Option<Row>, OperationError> {
+        Ok(None)
     }
 
     /// Writes a row if `expect` holds.
     ///
     /// # Errors
     /// [`OperationError::ConditionFailed`] if it does not.
-    fn put(
-        &self,
-        key: Key,
-        row: Row,
-        expect: Expect,
-    ) -> impl Future<Output = Result<(), OperationError>> + Send;
+    async fn put(&self, key: Key, row: Row, expect: Expect) -> Result<(), OperationError>;
 
     /// Deletes up to [`MAX_DELETES`] rows. Rows that do not exist are no error.
     ///
     /// # Errors
     /// If some of the rows may still exist.
-    fn delete(&self, keys: Vec<Key>) -> impl Future<Output = Result<(), OperationError>> + Send;
+    async fn delete(&self, keys: Vec<Key>) -> Result<(), OperationError>;
 
     /// Lists keys and tags of rows in one area, from `from` up to but excluding `to`.
     ///
@@ -223,10 +216,10 @@ pub trait Store: Send + Sync + 'static {
     ///
     /// # Errors
     /// Never [`OperationError::ConditionFailed`].
-    fn list(
+    async fn list(
         &self,
         from: Key,
         to: Key,
         limit: usize,
-    ) -> impl Future<Output = Result<Vec<(Key, i64)>, OperationError>> + Send;
+    ) -> Result<Vec<(Key, i64)>, OperationError>;
 }

@@ -3,6 +3,7 @@
 //! The primary key is (area, epoch, number, part). The attribute `tag` is an integer, and `value`
 //! is binary.
 
+use async_trait::async_trait;
 use metafs_format::Format;
 use metafs_tablestore::error::{ErrorCode, Retry, ServiceError};
 use metafs_tablestore::filter::{Comparator, Filter};
@@ -193,6 +194,7 @@ impl From<Error> for OperationError {
     }
 }
 
+#[async_trait]
 impl Store for TablestoreStore {
     async fn prepare(&self, create: bool) -> Result<(), OperationError> {
         let missing = match self.client.describe_table(&self.table).await {

@@ -33,8 +33,8 @@ pub struct RestorePoint {
 
 impl RestorePoint {
     /// The state at the end of a journal, even if its last run is open.
-    pub async fn end_of<S: Store>(
-        store: &S,
+    pub async fn end_of(
+        store: &dyn Store,
         retrier: &Retrier,
         base: &BaseBackup,
         chain: &Chain,
@@ -46,8 +46,8 @@ impl RestorePoint {
 }
 
 /// The newest state of the complete backup.
-pub async fn latest<S: Store>(
-    store: &S,
+pub async fn latest(
+    store: &dyn Store,
     retrier: &Retrier,
     meta: &Meta,
 ) -> Result<RestorePoint, DamagedRow> {
@@ -56,7 +56,7 @@ pub async fn latest<S: Store>(
 }
 
 /// The last batch of the complete backup or, if that is damaged, a readable one before it.
-pub async fn last_readable<S: Store>(store: &S, retrier: &Retrier, meta: &Meta) -> Option<Commit> {
+pub async fn last_readable(store: &dyn Store, retrier: &Retrier, meta: &Meta) -> Option<Commit> {
     if let Ok(point) = latest(store, retrier, meta).await {
         return Some(point.last);
     }
@@ -65,8 +65,8 @@ pub async fn last_readable<S: Store>(store: &S, retrier: &Retrier, meta: &Meta) 
 }
 
 /// The times that [`at`] accepts.
-pub async fn window<S: Store>(
-    store: &S,
+pub async fn window(
+    store: &dyn Store,
     retrier: &Retrier,
     meta: &Meta,
 ) -> Result<RestoreWindow, DamagedRow> {
@@ -83,8 +83,8 @@ pub async fn window<S: Store>(
 }
 
 /// The last state that was backed up at or before a time in the [`window`].
-pub async fn at<S: Store>(
-    store: &S,
+pub async fn at(
+    store: &dyn Store,
     retrier: &Retrier,
     meta: &Meta,
     time_ms: i64,
@@ -105,8 +105,8 @@ pub async fn at<S: Store>(
 }
 
 /// The earliest time that the complete backup restores: its journal has reached its newest row.
-pub async fn base_from_ms<S: Store>(
-    store: &S,
+pub async fn base_from_ms(
+    store: &dyn Store,
     retrier: &Retrier,
     meta: &Meta,
 ) -> Result<i64, DamagedRow> {
@@ -123,8 +123,8 @@ pub async fn base_from_ms<S: Store>(
 /// Finds the last batch for which `is_later` does not hold, and the first for which it does.
 ///
 /// A damaged batch counts as a later one.
-pub async fn bisect<S: Store>(
-    store: &S,
+pub async fn bisect(
+    store: &dyn Store,
     retrier: &Retrier,
     base: &BaseBackup,
     chain: &Chain,
@@ -145,7 +145,7 @@ pub async fn bisect<S: Store>(
 /// A copy of the chain whose open run ends at its first gap or seal.
 ///
 /// No later seal can take these batches back, as it goes into the first gap.
-async fn close<S: Store>(store: &S, retrier: &Retrier, base: &BaseBackup, chain: &Chain) -> Chain {
+async fn close(store: &dyn Store, retrier: &Retrier, base: &BaseBackup, chain: &Chain) -> Chain {
     let mut chain = chain.clone();
     if let Some(run) = chain.runs.last_mut().filter(|run| run.last.is_none()) {
         run.committed = last_committed(store, retrier, *run).await;
@@ -154,7 +154,7 @@ async fn close<S: Store>(store: &S, retrier: &Retrier, base: &BaseBackup, chain:
 }
 
 /// The last batch of an open run before its first gap or seal. A lost batch is not such a gap.
-pub async fn last_committed<S: Store>(store: &S, retrier: &Retrier, run: Run) -> u64 {
+pub async fn last_committed(store: &dyn Store, retrier: &Retrier, run: Run) -> u64 {
     let (mut last, mut next, mut beyond) = (run.committed, run.committed + 1, BTreeSet::new());
     for _ in 0..MAX_PAGES {
         let (from, to) = (Key::journal(run.epoch, next), Key::journal(run.epoch + 1, 0));
@@ -177,11 +177,7 @@ pub async fn last_committed<S: Store>(store: &S, retrier: &Retrier, run: Run) ->
     last
 }
 
-async fn commit<S: Store>(
-    store: &S,
-    retrier: &Retrier,
-    at: Position,
-) -> Result<Commit, DamagedRow> {
+async fn commit(store: &dyn Store, retrier: &Retrier, at: Position) -> Result<Commit, DamagedRow> {
     Ok(read::commit(store, retrier, at).await?.0)
 }
 

@@ -4,14 +4,14 @@
 //! opaque here. The source decides which rows are backed up, and must decide the same on every
 //! replica.
 
-use std::future::Future;
 use std::ops::{ControlFlow, Range};
 
+use async_trait::async_trait;
 use bytes::Bytes;
 use metafs_format::{Format, form};
 use metafs_namespace::backup::UploadProgress;
 use serde::{Deserialize, Serialize};
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 
 use crate::frame::{Position, Totals};
 use crate::inspect::Backup;
@@ -25,6 +25,7 @@ use crate::timeline::RestorePoint;
 pub struct ReplicaError(pub String);
 
 /// The leader's replica, which is backed up.
+#[async_trait]
 pub trait Source: Send + Sync + 'static {
     /// The format version of the cluster. No earlier snapshot has a higher one.
     fn format(&self) -> Format;
@@ -38,11 +39,8 @@ pub trait Source: Send + Sync + 'static {
     /// Runs `read` on a consistent snapshot, on a thread that may block. A read takes about 10 ms.
     ///
     /// # Errors
-    /// If the replica cannot be read. `read` reports its own errors in `T`.
-    fn snapshot<T, F>(&self, read: F) -> impl Future<Output = Result<T, ReplicaError>> + Send
-    where
-        T: Send + 'static,
-        F: FnOnce(&dyn Snapshot) -> T + Send + 'static;
+    /// If the replica cannot be read.
+    async fn read(&self, read: SnapshotRead) -> Result<(), ReplicaError>;
 
     /// The progress that this leader or an earlier one saved last.
     fn upload_progress(&self) -> UploadProgress;
@@ -51,10 +49,22 @@ pub trait Source: Send + Sync + 'static {
     ///
     /// # Errors
     /// If it cannot be replicated now. This is not fatal: the upload saves it again later.
-    fn save_upload_progress(
+    async fn save_upload_progress(&self, progress: UploadProgress) -> Result<(), ReplicaError>;
+}
+
+/// The argument of [`Source::read`].
+pub type SnapshotRead = Box<dyn FnOnce(&dyn Snapshot) + Send>;
+
+impl dyn Source {
+    /// Like [`Source::read`], and returns the result of `read`.
+    pub(crate) async fn snapshot<T: Send + 'static>(
         &self,
-        progress: UploadProgress,
-    ) -> impl Future<Output = Result<(), ReplicaError>> + Send;
+        read: impl FnOnce(&dyn Snapshot) -> T + Send + 'static,
+    ) -> Result<T, ReplicaError> {
+        let (sender, mut result) = oneshot::channel();
+        self.read(Box::new(move |snapshot| drop(sender.send(read(snapshot))))).await?;
+        result.try_recv().map_err(|_| ReplicaError("the snapshot was not read".into()))
+    }
 }
 
 /// Whether the change log reaches back far enough for [`Snapshot::changed_keys`].
@@ -210,6 +220,7 @@ pub struct RestoreProgress {
 /// The leader's replica, which a backup is restored into. It rejects all other writes.
 ///
 /// All changes go through Raft, in the order of the calls.
+#[async_trait]
 pub trait Sink: Send + Sync + 'static {
     /// The format version of the cluster.
     fn format(&self) -> Format;
@@ -219,9 +230,7 @@ pub trait Sink: Send + Sync + 'static {
     ///
     /// # Errors
     /// If the replica cannot be read or is not the leader's.
-    fn progress(
-        &self,
-    ) -> impl Future<Output = Result<Option<RestoreProgress>, ReplicaError>> + Send;
+    async fn progress(&self) -> Result<Option<RestoreProgress>, ReplicaError>;
 
     /// Begins a restore, or continues one.
     ///
@@ -230,11 +239,7 @@ pub trait Sink: Send + Sync + 'static {
     ///
     /// # Errors
     /// If it cannot be replicated.
-    fn begin(
-        &self,
-        plan: Plan,
-        afresh: bool,
-    ) -> impl Future<Output = Result<(), ReplicaError>> + Send;
+    async fn begin(&self, plan: Plan, afresh: bool) -> Result<(), ReplicaError>;
 
     /// Loads rows. Their keys are new, and ascend over all calls.
     ///
@@ -244,39 +249,33 @@ pub trait Sink: Send + Sync + 'static {
     ///
     /// # Errors
     /// If they cannot be replicated.
-    fn load(&self, chunk: Chunk) -> impl Future<Output = Result<(), ReplicaError>> + Send;
+    async fn load(&self, chunk: Chunk) -> Result<(), ReplicaError>;
 
     /// Applies changes in order, to rows that may exist or not. Otherwise like [`Sink::load`].
     ///
     /// # Errors
     /// If they cannot be replicated.
-    fn replay(&self, chunk: Chunk) -> impl Future<Output = Result<(), ReplicaError>> + Send;
+    async fn replay(&self, chunk: Chunk) -> Result<(), ReplicaError>;
 
     /// Waits until all chunks are applied.
     ///
     /// # Errors
     /// If one of them was not.
-    fn flush(&self) -> impl Future<Output = Result<(), ReplicaError>> + Send;
+    async fn flush(&self) -> Result<(), ReplicaError>;
 
     /// Computes the totals from the restored rows. What is in no row, such as
     /// [`Totals::counters`], is taken from `expected`, which the result is compared with.
     ///
     /// # Errors
     /// If the rows cannot be read.
-    fn totals(
-        &self,
-        expected: &Totals,
-    ) -> impl Future<Output = Result<Totals, ReplicaError>> + Send;
+    async fn totals(&self, expected: &Totals) -> Result<Totals, ReplicaError>;
 
     /// Ends the restore. After `Ok` the namespace has the plan's totals, counters included. An
     /// error explains why the backup cannot be restored, and may come before [`Sink::begin`].
     ///
     /// # Errors
     /// If it cannot be replicated.
-    fn end(
-        &self,
-        outcome: Result<(), String>,
-    ) -> impl Future<Output = Result<(), ReplicaError>> + Send;
+    async fn end(&self, outcome: Result<(), String>) -> Result<(), ReplicaError>;
 }
 
 /// Rows or changes for a [`Sink`].

@@ -1,7 +1,9 @@
-//! Random schedules of uploads, restores and faults, over rows and over objects in memory.
+//! Random schedules of uploads, restores and faults, over rows, objects and Tablestore's client.
 //!
 //! `SIM_SCHEDULES` sets their number, and `SIM_SEED` runs a single one again.
 
+#[path = "sim/emulator.rs"]
+mod emulator;
 #[path = "sim/history.rs"]
 mod history;
 #[path = "sim/object_scenarios.rs"]
@@ -12,7 +14,6 @@ mod object_uploads;
 mod objects;
 #[path = "sim/scenarios.rs"]
 mod scenarios;
-#[allow(dead_code, reason = "some of it is only for a store with faults of its own")]
 mod sim;
 #[path = "sim/store_faults/mod.rs"]
 mod store_faults;
@@ -24,7 +25,7 @@ mod wishes;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use sim::network::{Backend, Faults, Network};
+use sim::network::{Backend, FaultClass, Faults, Network};
 use sim::simulator::{Summary, run_schedule};
 use sim::store::{Client, Rows, Server};
 
@@ -79,6 +80,21 @@ fn every_restore_from_objects_gives_a_state_from_the_history() {
         .await
     });
     summary.inspect(assert_history_was_used);
+}
+
+/// The real client and the Tablestore emulator, which adds faults of its own.
+#[test]
+fn every_restore_from_tablestore_gives_a_state_from_the_history() {
+    let summary =
+        sim::run::run(300, 1_500, async |seed| run_schedule(seed, emulator::Emulator::new).await);
+    let Some(summary) = summary else { return };
+    for class in [FaultClass::Cut, FaultClass::Delay, FaultClass::Reordering] {
+        assert!(summary.injected.total(class) >= 7 * summary.schedules, "{class:?}: {summary:?}");
+    }
+    for class in [FaultClass::Repetition, FaultClass::ServiceError] {
+        assert!(summary.injected.total(class) >= summary.schedules, "{class:?}: {summary:?}");
+    }
+    assert!(summary.over_client > summary.schedules, "{summary:?}");
 }
 
 fn assert_history_was_used(summary: &Summary) {

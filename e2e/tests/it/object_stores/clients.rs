@@ -8,7 +8,7 @@ use futures::future::join_all;
 use metafs_backup::StoreErrorKind::{
     self, BadCredentials, NoBucket, NoCredentials, NoPermission, NoTable, Unreachable,
 };
-use metafs_backup::{Expect, Key, MAX_VALUE, OperationError, Row, Store};
+use metafs_backup::{Expect, Key, MAX_VALUE, OperationError, Row};
 use metafs_backup_stores::{AnyStore, Stores};
 use metafs_e2e::cluster::TIMEOUT;
 use metafs_e2e::minio::Minio;
@@ -34,30 +34,31 @@ fn fails<T: Debug>(
 
 async fn check_rows(store: &AnyStore) -> anyhow::Result<()> {
     for length in [1, MAX_VALUE] {
-        store.put(Key::base(1, 1), row(1, length), Expect::Anything).await?;
-        ensure!(store.get(Key::base(1, 1)).await? == Some(row(1, length)));
+        store.rows().put(Key::base(1, 1), row(1, length), Expect::Anything).await?;
+        ensure!(store.rows().get(Key::base(1, 1)).await? == Some(row(1, length)));
     }
     let keys =
         [(1, 9), (1, 10), (1, 16), (1, 256), (2, 0)].map(|(epoch, n)| Key::journal(epoch, n));
     for key in keys {
-        let race = join_all((0..4).map(|n| store.put(key, row(1, 100 + n), Expect::Absent))).await;
-        let winner = store.get(key).await?.map(|row| row.value.len() - 100);
+        let race =
+            join_all((0..4).map(|n| store.rows().put(key, row(1, 100 + n), Expect::Absent))).await;
+        let winner = store.rows().get(key).await?.map(|row| row.value.len() - 100);
         let expected = |n| (Some(n) == winner).then_some(()).ok_or(OperationError::ConditionFailed);
         ensure!(winner.is_some() && race == [0, 1, 2, 3].map(expected), "{race:?}");
     }
-    assert_eq!(store.list(keys[1], keys[4], 2).await?, [(keys[1], 1), (keys[2], 1)]);
-    store.delete(vec![keys[2], Key::journal(7, 7)]).await?;
-    assert_eq!(store.get(keys[2]).await?, None);
-    assert_eq!(store.list(keys[1], keys[4], 9).await?, [(keys[1], 1), (keys[3], 1)]);
+    assert_eq!(store.rows().list(keys[1], keys[4], 2).await?, [(keys[1], 1), (keys[2], 1)]);
+    store.rows().delete(vec![keys[2], Key::journal(7, 7)]).await?;
+    assert_eq!(store.rows().get(keys[2]).await?, None);
+    assert_eq!(store.rows().list(keys[1], keys[4], 9).await?, [(keys[1], 1), (keys[3], 1)]);
 
-    assert_eq!(store.get(Key::META).await?, None);
-    store.put(Key::META, row(1, 1), Expect::Absent).await?;
+    assert_eq!(store.rows().get(Key::META).await?, None);
+    store.rows().put(Key::META, row(1, 1), Expect::Absent).await?;
     for tag in 2..=40 {
-        store.put(Key::META, row(tag, 1), Expect::Tag(tag - 1)).await?;
+        store.rows().put(Key::META, row(tag, 1), Expect::Tag(tag - 1)).await?;
     }
-    let late = store.put(Key::META, row(2, 1), Expect::Tag(1)).await;
+    let late = store.rows().put(Key::META, row(2, 1), Expect::Tag(1)).await;
     assert_eq!(late, Err(OperationError::ConditionFailed));
-    assert_eq!(store.get(Key::META).await?, Some(row(40, 1)));
+    assert_eq!(store.rows().get(Key::META).await?, Some(row(40, 1)));
     Ok(())
 }
 
@@ -65,23 +66,23 @@ async fn check_rows(store: &AnyStore) -> anyhow::Result<()> {
 async fn check_store(bucket: &dyn Fn(&str) -> Location, keys: &Path) -> anyhow::Result<()> {
     let missing = Stores::connect(&bucket("missing"), Some(keys.into()))?;
     for create in [true, false] {
-        fails(missing.open("a").prepare(create).await, NoBucket, "missing")?;
+        fails(missing.open("a").rows().prepare(create).await, NoBucket, "missing")?;
     }
-    fails(missing.open("a").get(Key::base(1, 1)).await, NoBucket, "missing")?;
+    fails(missing.open("a").rows().get(Key::base(1, 1)).await, NoBucket, "missing")?;
     fails(missing.prefixes().await, NoBucket, "missing")?;
 
     let stores = Stores::connect(&bucket("backups"), Some(keys.into()))?;
     let prefixes = ["a", "a/inner", "ab", "team/hdfs-1.0"];
     for prefix in prefixes {
-        fails(stores.open(prefix).prepare(false).await, NoTable, prefix)?;
-        stores.open(prefix).prepare(true).await?;
+        fails(stores.open(prefix).rows().prepare(false).await, NoTable, prefix)?;
+        stores.open(prefix).rows().prepare(true).await?;
     }
     check_rows(&stores.open("a")).await?;
     assert_eq!(stores.prefixes().await?, prefixes);
     for store in prefixes.map(|prefix| stores.open(prefix)) {
-        store.prepare(false).await?;
+        store.rows().prepare(false).await?;
         store.destroy(&|_| ()).await?;
-        fails(store.get(Key::base(1, 1)).await, NoTable, "no backup")?;
+        fails(store.rows().get(Key::base(1, 1)).await, NoTable, "no backup")?;
     }
     Ok(())
 }
@@ -126,8 +127,10 @@ async fn each_problem_of_access_is_named_and_new_files_end_it() -> anyhow::Resul
     let store = Stores::connect(&minio.location(), Some(dir.path().into()))?.open("p");
     let install = |name| std::fs::copy(minio.credentials().join(name), dir.path().join(name));
     let reports = async |kind, text| {
-        eventually(text, TIMEOUT, async || fails(store.prepare(false).await, kind, text).map(Some))
-            .await
+        eventually(text, TIMEOUT, async || {
+            fails(store.rows().prepare(false).await, kind, text).map(Some)
+        })
+        .await
     };
     reports(NoCredentials, "accessKeyId").await?;
     install("accessKeyId")?;
@@ -139,20 +142,25 @@ async fn each_problem_of_access_is_named_and_new_files_end_it() -> anyhow::Resul
     reports(BadCredentials, "SignatureDoesNotMatch").await?;
     install("accessKeySecret")?;
     reports(NoTable, "s3://backups/p").await?;
-    store.prepare(true).await?;
-    store.put(Key::META, row(1, 1), Expect::Absent).await?;
+    store.rows().prepare(true).await?;
+    store.rows().put(Key::META, row(1, 1), Expect::Absent).await?;
 
     minio.write_limited_credentials(dir.path(), &["s3:GetObject"]).await?;
     reports(NoPermission, "cannot list").await?;
     minio.write_limited_credentials(dir.path(), &["s3:GetObject", "s3:ListBucket"]).await?;
-    let read = eventually("read access", TIMEOUT, async || Ok(store.get(Key::META).await?)).await?;
+    let read =
+        eventually("read access", TIMEOUT, async || Ok(store.rows().get(Key::META).await?)).await?;
     assert_eq!(read, row(1, 1));
-    fails(store.put(Key::META, row(2, 1), Expect::Tag(1)).await, NoPermission, "cannot write")?;
-    fails(store.delete(vec![Key::base(1, 1)]).await, NoPermission, "cannot delete")?;
+    fails(
+        store.rows().put(Key::META, row(2, 1), Expect::Tag(1)).await,
+        NoPermission,
+        "cannot write",
+    )?;
+    fails(store.rows().delete(vec![Key::base(1, 1)]).await, NoPermission, "cannot delete")?;
 
     let actions = ["s3:GetObject", "s3:ListBucket", "s3:PutObject"];
     minio.write_limited_credentials(dir.path(), &actions).await?;
     let store = Stores::connect(&minio.location(), Some(dir.path().into()))?.open("p");
     fails(store.destroy(&|_| ()).await, NoPermission, "cannot delete")?;
-    Ok(store.put(Key::META, row(2, 1), Expect::Tag(1)).await?)
+    Ok(store.rows().put(Key::META, row(2, 1), Expect::Tag(1)).await?)
 }

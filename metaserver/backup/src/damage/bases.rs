@@ -29,8 +29,8 @@ pub fn earlier(meta: &Meta, point: &RestorePoint) -> Vec<RestorePoint> {
 }
 
 /// The state of `point` from the newest intact base backup, for a reader that cannot start again.
-pub async fn intact<S: Store>(
-    store: &S,
+pub async fn intact(
+    store: &dyn Store,
     retrier: &Retrier,
     meta: &Meta,
     point: RestorePoint,

@@ -18,8 +18,8 @@ use crate::timeline;
 ///
 /// # Errors
 /// If it is newer than this program, or no revision can stand in.
-pub async fn read<S: Store>(
-    store: &S,
+pub async fn read(
+    store: &dyn Store,
     retrier: &Retrier,
 ) -> Result<(Option<Meta>, Option<DamagedRow>), DamagedRow> {
     let mut is_first = true;
@@ -72,12 +72,7 @@ fn may_precede_another_backup(meta: &Meta) -> bool {
 /// Adds what the `lost` revisions after `meta` may have recorded.
 ///
 /// `None`: they may have completed a newer backup, so that `meta` would give an old state.
-async fn catch_up<S: Store>(
-    store: &S,
-    retrier: &Retrier,
-    mut meta: Meta,
-    lost: u64,
-) -> Option<Meta> {
+async fn catch_up(store: &dyn Store, retrier: &Retrier, mut meta: Meta, lost: u64) -> Option<Meta> {
     // Each of them may have given out an epoch.
     let epochs = meta.owner.epoch..=meta.owner.epoch + lost;
     (meta.revision, meta.owner.epoch) = (meta.revision + lost, *epochs.end());

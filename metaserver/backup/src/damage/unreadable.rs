@@ -19,7 +19,7 @@ const MAX_ERRORS: u32 = 13;
 ///
 /// # Errors
 /// If it is missing, or if its reads keep failing while those of the metadata row succeed.
-pub async fn read_row<S: Store>(store: &S, retrier: &Retrier, key: Key) -> Result<Row, DamagedRow> {
+pub async fn read_row(store: &dyn Store, retrier: &Retrier, key: Key) -> Result<Row, DamagedRow> {
     let failures = AtomicU32::new(0);
     let attempt = || async {
         loop {
@@ -50,7 +50,7 @@ pub fn is_unreadable(damage: &DamagedRow) -> bool {
 }
 
 /// Waits until the store gives the row out. Meanwhile the outage has the message `reason`.
-pub async fn wait_for<S: Store>(store: &S, retrier: &Retrier, key: Key, reason: &str) {
+pub async fn wait_for(store: &dyn Store, retrier: &Retrier, key: Key, reason: &str) {
     let explain = |error| match error {
         OperationError::Store(error) => error.kind.error(reason).into(),
         other @ OperationError::ConditionFailed => other,

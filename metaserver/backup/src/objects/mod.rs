@@ -15,6 +15,7 @@ use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -146,6 +147,7 @@ fn may_be_seal(key: Key, size: u64) -> bool {
     key.area == Area::Journal && size <= MAX_SEAL
 }
 
+#[async_trait]
 impl Store for ObjectBackup {
     async fn prepare(&self, create: bool) -> Result<(), OperationError> {
         if !create {

@@ -20,8 +20,8 @@ use super::failure::mismatch;
 use super::{AttemptEnd, RestoreConfig, publish_plan, read};
 
 /// Sends chunks to the sink and publishes the progress.
-struct Loader<'a, K> {
-    sink: &'a K,
+struct Loader<'a> {
+    sink: &'a dyn Sink,
     status: &'a watch::Sender<RestoreStatus>,
     cursor: Cursor,
     started: Instant,
@@ -31,7 +31,7 @@ struct Loader<'a, K> {
     done: u64,
 }
 
-impl<K: Sink> Loader<'_, K> {
+impl Loader<'_> {
     /// Waits for a read. Meanwhile the sink finishes its chunks, or reports that it cannot.
     async fn wait<T>(&self, read: impl Future<Output = T>) -> Result<T, AttemptEnd> {
         tokio::select! {
@@ -63,9 +63,9 @@ impl<K: Sink> Loader<'_, K> {
 /// Loads a state and verifies it. `before` is the progress of earlier attempts.
 ///
 /// If the base backup is damaged, it loads the same state from an earlier one.
-pub async fn run<K: Sink, S: Store>(
-    sink: &K,
-    store: &S,
+pub async fn run(
+    sink: &dyn Sink,
+    store: &dyn Store,
     config: &RestoreConfig,
     status: &watch::Sender<RestoreStatus>,
     retrier: &Retrier,
@@ -96,9 +96,9 @@ pub async fn run<K: Sink, S: Store>(
     Err(end)
 }
 
-async fn load<K: Sink, S: Store>(
-    sink: &K,
-    store: &S,
+async fn load(
+    sink: &dyn Sink,
+    store: &dyn Store,
     config: &RestoreConfig,
     status: &watch::Sender<RestoreStatus>,
     retrier: &Retrier,
@@ -142,13 +142,13 @@ async fn load<K: Sink, S: Store>(
 
 /// Replays the batches after `from`. The first `parts` parts of the next batch are replayed
 /// already.
-async fn replay<K: Sink, S: Store>(
-    store: &S,
+async fn replay(
+    store: &dyn Store,
     retrier: &Retrier,
     config: &RestoreConfig,
     chain: &Chain,
     (from, parts): (Position, u32),
-    loader: &mut Loader<'_, K>,
+    loader: &mut Loader<'_>,
 ) -> Result<(), AttemptEnd> {
     let mut at = from;
     // The changes of this batch are loaded already, so its damage only costs a check.

@@ -15,6 +15,7 @@ mod target;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use metafs_format::Format;
 use metafs_types::RecoveryState;
 use tokio::sync::watch;
@@ -136,9 +137,19 @@ impl From<DamagedRow> for AttemptEnd {
 /// Restores a backup until it is finished, has failed, or `cancel` is triggered.
 ///
 /// The leader runs it. It continues where an earlier leader stopped.
-pub async fn run_restore<K: Sink, S: Store>(
-    sink: Arc<K>,
-    store: Arc<S>,
+pub fn run_restore(
+    sink: Arc<dyn Sink>,
+    store: Arc<dyn Store>,
+    config: RestoreConfig,
+    status: watch::Sender<RestoreStatus>,
+    cancel: CancellationToken,
+) -> BoxFuture<'static, RestoreOutcome> {
+    Box::pin(restore(sink, store, config, status, cancel))
+}
+
+async fn restore(
+    sink: Arc<dyn Sink>,
+    store: Arc<dyn Store>,
     config: RestoreConfig,
     status: watch::Sender<RestoreStatus>,
     cancel: CancellationToken,
@@ -192,9 +203,9 @@ pub async fn run_restore<K: Sink, S: Store>(
     }
 }
 
-async fn attempt<K: Sink, S: Store>(
-    sink: &K,
-    store: &S,
+async fn attempt(
+    sink: &dyn Sink,
+    store: &dyn Store,
     config: &RestoreConfig,
     status: &watch::Sender<RestoreStatus>,
     retrier: &Retrier,
@@ -204,9 +215,9 @@ async fn attempt<K: Sink, S: Store>(
     }
 }
 
-async fn try_restore<K: Sink, S: Store>(
-    sink: &K,
-    store: &S,
+async fn try_restore(
+    sink: &dyn Sink,
+    store: &dyn Store,
     config: &RestoreConfig,
     status: &watch::Sender<RestoreStatus>,
     retrier: &Retrier,
@@ -236,9 +247,9 @@ async fn try_restore<K: Sink, S: Store>(
 }
 
 /// Takes the backup over, and loads its latest state.
-async fn load_latest<K: Sink, S: Store>(
-    sink: &K,
-    store: &S,
+async fn load_latest(
+    sink: &dyn Sink,
+    store: &dyn Store,
     config: &RestoreConfig,
     status: &watch::Sender<RestoreStatus>,
     retrier: &Retrier,
@@ -287,9 +298,9 @@ async fn load_latest<K: Sink, S: Store>(
 }
 
 /// Loads the state at the target time, or the latest one, without a write to the store.
-async fn load_copy<K: Sink, S: Store>(
-    sink: &K,
-    store: &S,
+async fn load_copy(
+    sink: &dyn Sink,
+    store: &dyn Store,
     config: &RestoreConfig,
     status: &watch::Sender<RestoreStatus>,
     retrier: &Retrier,
@@ -320,8 +331,8 @@ async fn load_copy<K: Sink, S: Store>(
 }
 
 /// Fails for damage that there is no way around, or waits if the row may become readable.
-async fn stop_at<S: Store>(store: &S, retrier: &Retrier, damage: &DamagedRow) -> AttemptEnd {
-    let reason = Box::pin(last_good::explain(store, retrier, damage)).await;
+async fn stop_at(store: &dyn Store, retrier: &Retrier, damage: &DamagedRow) -> AttemptEnd {
+    let reason = last_good::explain(store, retrier, damage).await;
     if !unreadable::is_unreadable(damage) {
         return AttemptEnd::Failed(reason);
     }
@@ -344,10 +355,7 @@ fn failed(reason: impl ToString) -> AttemptEnd {
 }
 
 /// Writes heartbeats until the ownership is lost.
-async fn send_heartbeats<S: Store>(
-    ownership: &Ownership<'_, S>,
-    interval: Duration,
-) -> OwnershipError {
+async fn send_heartbeats(ownership: &Ownership<'_>, interval: Duration) -> OwnershipError {
     loop {
         tokio::time::sleep(interval).await;
         if let Err(error) = ownership.update(|meta| meta.owner.heartbeat += 1).await {

@@ -25,8 +25,8 @@ fn next_window(window: usize, bytes: usize, least: usize) -> usize {
 }
 
 /// Reads rows that must exist, in order: `in_flight` at a time, and more while they are small.
-pub fn rows<'a, S: Store>(
-    store: &'a S,
+pub fn rows<'a>(
+    store: &'a dyn Store,
     retrier: &'a Retrier,
     keys: impl Iterator<Item = Key> + Send + 'a,
     in_flight: usize,
@@ -46,8 +46,8 @@ pub fn rows<'a, S: Store>(
 }
 
 /// Reads the rows of a base backup, without the first `skip` ones.
-pub fn base<'a, S: Store>(
-    store: &'a S,
+pub fn base<'a>(
+    store: &'a dyn Store,
     retrier: &'a Retrier,
     base: &'a BaseBackup,
     skip: u64,
@@ -65,8 +65,8 @@ pub fn base<'a, S: Store>(
 ///
 /// # Errors
 /// If it is missing or damaged.
-pub async fn commit<S: Store>(
-    store: &S,
+pub async fn commit(
+    store: &dyn Store,
     retrier: &Retrier,
     at: Position,
 ) -> Result<(Commit, Vec<Change>), DamagedRow> {
@@ -75,8 +75,8 @@ pub async fn commit<S: Store>(
 }
 
 /// Reads the commit rows after `after` in order. The chain must be closed.
-pub fn commits<'a, S: Store>(
-    store: &'a S,
+pub fn commits<'a>(
+    store: &'a dyn Store,
     retrier: &'a Retrier,
     chain: &Chain,
     after: Position,
@@ -91,8 +91,8 @@ pub fn commits<'a, S: Store>(
 }
 
 /// Reads the parts of a batch in order, without the first `skip` ones.
-pub fn parts<'a, S: Store>(
-    store: &'a S,
+pub fn parts<'a>(
+    store: &'a dyn Store,
     retrier: &'a Retrier,
     batch: &Commit,
     skip: u32,

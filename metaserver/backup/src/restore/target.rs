@@ -43,8 +43,8 @@ fn resolve(
 /// Plans the restore to the time `text`; `None`: it is refused, and the status says why.
 ///
 /// `before` is the target of an earlier leader. It stays, so that "2h ago" does not move.
-pub async fn choose<S: Store>(
-    store: &S,
+pub async fn choose(
+    store: &dyn Store,
     retrier: &Retrier,
     config: &RestoreConfig,
     status: &watch::Sender<RestoreStatus>,

@@ -17,9 +17,9 @@ use crate::frame::{Segment, TAG_DATA, encode};
 use crate::meta::{Backfill, BaseBackup, Gap, HISTORY, Meta, Span, millis};
 use crate::retry::Retrier;
 use crate::status::percent;
-use crate::store::{Key, Store};
+use crate::store::Key;
 use crate::timeline;
-use crate::traits::{ReplicaError, Source};
+use crate::traits::ReplicaError;
 
 use super::garbage::collect_garbage;
 use super::session::{JournalEnd, Session};
@@ -39,9 +39,7 @@ const MAX_RUNS: usize = 1_000;
 const MAX_JOURNAL_BYTES: u64 = 1_000_000_000;
 
 /// Writes base backups and collects garbage until the session ends.
-pub async fn run<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
-) -> Result<Infallible, SessionEnd> {
+pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
     let (sender, receiver) = watch::channel(None);
     tokio::select! {
         biased;
@@ -53,10 +51,7 @@ pub async fn run<R: Source, S: Store>(
 /// Collects the garbage of each metadata row that it gets, with the number of the next base row.
 ///
 /// A store that refuses deletions must not stop the backup, so that is only logged.
-async fn collect<R, S: Store>(
-    session: &Session<'_, R, S>,
-    mut garbage: watch::Receiver<Option<(Meta, u64)>>,
-) {
+async fn collect(session: &Session<'_>, mut garbage: watch::Receiver<Option<(Meta, u64)>>) {
     let retrier = Retrier::new(session.config.random.clone(), |_| ());
     while garbage.changed().await.is_ok() {
         let Some((meta, next)) = garbage.borrow_and_update().clone() else { continue };
@@ -65,8 +60,8 @@ async fn collect<R, S: Store>(
     }
 }
 
-async fn write_bases<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
+async fn write_bases(
+    session: &Session<'_>,
     garbage: &watch::Sender<Option<(Meta, u64)>>,
 ) -> Result<Infallible, SessionEnd> {
     // The number of the next row. Numbers are never reused within an epoch, even if a write failed.
@@ -97,10 +92,7 @@ async fn write_bases<R: Source, S: Store>(
 }
 
 /// Stores the earliest time of a base backup that was completed below format 4, or reinstated.
-async fn record_base_time<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
-    meta: &Meta,
-) -> Result<(), SessionEnd> {
+async fn record_base_time(session: &Session<'_>, meta: &Meta) -> Result<(), SessionEnd> {
     if session.source.format().has(HISTORY)
         && meta.history.base_from_ms.is_none()
         && let Ok(from_ms) = timeline::base_from_ms(session.store, session.retrier, meta).await
@@ -111,7 +103,7 @@ async fn record_base_time<R: Source, S: Store>(
 }
 
 /// Whether there is damage, or the journal has too many batches or is too old.
-fn needs_new_base<R, S: Store>(session: &Session<'_, R, S>, meta: &Meta) -> bool {
+fn needs_new_base(session: &Session<'_>, meta: &Meta) -> bool {
     let Some((base, chain)) = meta.backup() else { return true };
     let UploadConfig { max_journal_batches, .. } = session.config;
     let stored_rows: u64 = base.spans.iter().map(|span| span.count).sum();
@@ -159,10 +151,7 @@ fn is_due(base: &BaseBackup, journal_end: &JournalEnd, runs: usize, max_changes:
 }
 
 /// Waits until a new base backup is due. Publishes the length of the journal meanwhile.
-async fn wait_until_due<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
-    meta: &Meta,
-) -> Result<(), SessionEnd> {
+async fn wait_until_due(session: &Session<'_>, meta: &Meta) -> Result<(), SessionEnd> {
     let Some(base) = &meta.base else { return Ok(()) };
     let runs = meta.chain(session.chain).map_or(0, |chain| chain.runs.len());
     let max_changes = session.config.max_journal_changes;
@@ -192,8 +181,8 @@ struct PendingRow {
 /// Writes a base backup, or the rest of one that an earlier leader started.
 ///
 /// `in_background`: a complete backup exists, so one write at a time is enough.
-async fn write_base<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
+async fn write_base(
+    session: &Session<'_>,
     meta: Meta,
     next: &mut u64,
     in_background: bool,
@@ -269,7 +258,7 @@ async fn write_base<R: Source, S: Store>(
 }
 
 /// The last time of this cluster's former chain, if the session writes a new one.
-async fn end_of_former_chain<R, S: Store>(session: &Session<'_, R, S>) -> Option<i64> {
+async fn end_of_former_chain(session: &Session<'_>) -> Option<i64> {
     let meta = session.ownership.meta().await;
     let (_, former) = meta.backup().filter(|(_, chain)| {
         chain.id != session.chain && chain.cluster.id == session.config.cluster.id
@@ -279,8 +268,8 @@ async fn end_of_former_chain<R, S: Store>(session: &Session<'_, R, S>) -> Option
 }
 
 /// Starts a base backup, or a new span in one that an earlier leader started.
-async fn start_backfill<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
+async fn start_backfill(
+    session: &Session<'_>,
     meta: Meta,
     next: u64,
 ) -> Result<Backfill, SessionEnd> {
@@ -326,8 +315,8 @@ fn record_written(base: &mut BaseBackup, cursor: &mut Vec<u8>, sent: Option<Pend
 }
 
 /// Publishes the progress of the backfill.
-fn publish<R, S>(
-    session: &Session<'_, R, S>,
+fn publish(
+    session: &Session<'_>,
     base: &BaseBackup,
     resumed_at: u64,
     estimated: u64,

@@ -15,8 +15,8 @@ use crate::store::Store;
 use super::UploadConfig;
 
 /// Adds the rights of such a cluster. Returns whether they allow it to replace the backup.
-pub async fn extend_claim<S: Store>(
-    store: &S,
+pub async fn extend_claim(
+    store: &dyn Store,
     retrier: &Retrier,
     config: &UploadConfig,
     claim: &mut Claim,
@@ -44,8 +44,8 @@ pub async fn extend_claim<S: Store>(
 }
 
 /// Returns the id of the former cluster, if the backup is of it, and this cluster has all of it.
-pub async fn included_backup<S: Store>(
-    store: &S,
+pub async fn included_backup(
+    store: &dyn Store,
     retrier: &Retrier,
     config: &UploadConfig,
     meta: &Meta,

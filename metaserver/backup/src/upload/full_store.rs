@@ -17,8 +17,8 @@ use crate::store::{Store, StoreErrorKind};
 use super::{UploadConfig, collect_garbage};
 
 /// Deletes what has expired whenever the store has been full for the interval of a heartbeat.
-pub async fn run<S: Store>(
-    store: &S,
+pub async fn run(
+    store: &dyn Store,
     config: &UploadConfig,
     status: &watch::Sender<UploadStatus>,
 ) -> Infallible {

@@ -20,8 +20,8 @@ const PAGE: usize = 1_000;
 /// `next` is the first number of a base row that this epoch has not used. If it is not known, pass
 /// 0: then no base row of this epoch is deleted. `deleted` is called with the number of deleted
 /// rows.
-pub async fn collect_garbage<S: Store>(
-    store: &S,
+pub async fn collect_garbage(
+    store: &dyn Store,
     retrier: &Retrier,
     meta: &Meta,
     next: u64,

@@ -6,16 +6,13 @@ use metafs_namespace::backup::UploadProgress;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::meta::Meta;
-use crate::store::Store;
-use crate::traits::{ReplicaError, Source};
+use crate::traits::ReplicaError;
 
 use super::SessionEnd;
 use super::session::Session;
 
 /// Writes a heartbeat at each interval, together with the end of the journal.
-pub async fn run<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
-) -> Result<Infallible, SessionEnd> {
+pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
     let mut tick = tokio::time::interval(session.config.heartbeat);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     tick.tick().await;
@@ -36,9 +33,7 @@ pub async fn run<R: Source, S: Store>(
 ///
 /// The change log is truncated up to the saved index. So this is the end of a committed batch: the
 /// next batch needs all changes after it.
-pub async fn save_progress<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
-) -> Result<Infallible, SessionEnd> {
+pub async fn save_progress(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
     let mut journal_end = session.journal_end.subscribe();
     let mut saved = journal_end.borrow_and_update().to;
     loop {

@@ -20,9 +20,9 @@ use crate::meta::{Gap, Owner, millis};
 use crate::owner::OwnershipError;
 use crate::pack::BlobInfo;
 use crate::status::SYNCED_MS;
-use crate::store::{Expect, Key, Row, Store};
+use crate::store::{Expect, Key, Row};
 use crate::timeline::MAX_COMMITS_IN_FLIGHT;
-use crate::traits::{ReplicaError, Source};
+use crate::traits::ReplicaError;
 
 use super::SessionEnd;
 use super::session::{JournalEnd, Session, SessionStart};
@@ -42,10 +42,7 @@ struct BuiltBatch {
 }
 
 /// Writes the journal until the session ends.
-pub async fn run<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
-    start: SessionStart,
-) -> Result<Infallible, SessionEnd> {
+pub async fn run(session: &Session<'_>, start: SessionStart) -> Result<Infallible, SessionEnd> {
     let (sender, receiver) = mpsc::channel(1);
     tokio::select! {
         biased;
@@ -67,8 +64,8 @@ struct BatchBuilder {
 }
 
 /// Builds batches as the applied index advances.
-async fn build<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
+async fn build(
+    session: &Session<'_>,
     start: SessionStart,
     sender: mpsc::Sender<BuiltBatch>,
 ) -> Result<Infallible, SessionEnd> {
@@ -101,8 +98,8 @@ async fn build<R: Source, S: Store>(
 
 /// Records a gap if the changes of a batch have waited for long. The batch before it is of
 /// `before_ms`.
-async fn record_gap<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
+async fn record_gap(
+    session: &Session<'_>,
     before_ms: i64,
     paused_ms: Option<i64>,
     built: &BuiltBatch,
@@ -133,10 +130,7 @@ impl BatchBuilder {
     ///
     /// It precedes the commit of each batch. So a cluster that is too old finds out before it takes
     /// the backup over, not in the middle of a restore.
-    async fn record_format<R: Source, S: Store>(
-        &mut self,
-        session: &Session<'_, R, S>,
-    ) -> Result<(), OwnershipError> {
+    async fn record_format(&mut self, session: &Session<'_>) -> Result<(), OwnershipError> {
         let format = session.source.format();
         if format > self.format {
             session.ownership.update(|meta| meta.format = format).await?;
@@ -146,20 +140,16 @@ impl BatchBuilder {
     }
 
     /// Builds the first batch of a chain. It has no changes, only the state at the start.
-    fn first_batch<R, S: Store>(
-        &mut self,
-        session: &Session<'_, R, S>,
-        state: ReplicaState,
-    ) -> BuiltBatch {
+    fn first_batch(&mut self, session: &Session<'_>, state: ReplicaState) -> BuiltBatch {
         self.last.to = state.index;
         self.last.index = state.index;
         self.finish_batch(session, state, 0, 0, 0, (BlobInfo::default(), Vec::new()))
     }
 
     /// Reads the changes since the last batch, writes them to parts, and builds the commit row.
-    async fn next_batch<R: Source, S: Store>(
+    async fn next_batch(
         &mut self,
-        session: &Session<'_, R, S>,
+        session: &Session<'_>,
     ) -> Result<Option<BuiltBatch>, SessionEnd> {
         let mut from = ChangeLogPosition { index: self.last.index + 1, skip: 0 };
         let (mut parts, mut changes, mut bytes) = (0u32, 0u64, 0u64);
@@ -221,9 +211,9 @@ impl BatchBuilder {
     }
 
     /// Builds the commit row of a batch.
-    fn finish_batch<R, S: Store>(
+    fn finish_batch(
         &mut self,
-        session: &Session<'_, R, S>,
+        session: &Session<'_>,
         state: ReplicaState,
         parts: u32,
         changes: u64,
@@ -259,8 +249,8 @@ impl BatchBuilder {
 }
 
 /// Writes commit rows, several at the same time, and advances the journal's end in order.
-async fn commit<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
+async fn commit(
+    session: &Session<'_>,
     mut receiver: mpsc::Receiver<BuiltBatch>,
 ) -> Result<Infallible, SessionEnd> {
     let mut writes = FuturesOrdered::new();
@@ -289,7 +279,7 @@ async fn commit<R: Source, S: Store>(
 }
 
 /// Publishes a committed batch in the status.
-fn publish<R, S>(session: &Session<'_, R, S>, built: &BuiltBatch) {
+fn publish(session: &Session<'_>, built: &BuiltBatch) {
     let BuiltBatch { journal_end, changes, entries, .. } = built;
     session.status.send_modify(|status| {
         status.uploaded.index = journal_end.index;
@@ -311,11 +301,7 @@ fn publish<R, S>(session: &Session<'_, R, S>, built: &BuiltBatch) {
 ///
 /// If the condition fails, the existing row shows why. With this session's nonce, an earlier
 /// attempt took effect. Otherwise another writer has taken the epoch.
-async fn write_commit<R, S: Store>(
-    session: &Session<'_, R, S>,
-    key: Key,
-    row: Row,
-) -> Result<(), SessionEnd> {
+async fn write_commit(session: &Session<'_>, key: Key, row: Row) -> Result<(), SessionEnd> {
     let Session { store, retrier, ownership, .. } = session;
     loop {
         if retrier.retry_conditional(|| store.put(key, row.clone(), Expect::Absent)).await.is_ok() {
@@ -334,7 +320,7 @@ async fn write_commit<R, S: Store>(
 }
 
 /// The end of a session whose epoch another writer has taken.
-async fn fenced<R, S: Store>(session: &Session<'_, R, S>) -> SessionEnd {
+async fn fenced(session: &Session<'_>) -> SessionEnd {
     match session.ownership.update(|_| ()).await {
         Err(OwnershipError::Fenced(owner)) => SessionEnd::Fenced(owner),
         Err(error) => error.into(),

@@ -6,6 +6,7 @@ use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use metafs_namespace::backup::UploadProgress;
 use metafs_namespace::features::BACKUP_LAG;
 use tokio::sync::watch;
@@ -28,17 +29,20 @@ const TICK: Duration = Duration::from_millis(250);
 const REPLICATE: Duration = Duration::from_secs(1);
 
 /// Keeps the lag in the status up to date after an upload has ended, as a fenced one does.
-pub async fn track_lag<R: Source>(source: &R, status: &watch::Sender<UploadStatus>) -> Infallible {
-    run(source, status, &saved_end(source), now_ms).await
+pub fn track_lag<'a>(
+    source: &'a dyn Source,
+    status: &'a watch::Sender<UploadStatus>,
+) -> BoxFuture<'a, Infallible> {
+    Box::pin(async move { run(source, status, &saved_end(source), now_ms).await })
 }
 
 /// The end of the journal as far as the cluster knows it without the store.
-pub fn saved_end<R: Source>(source: &R) -> watch::Sender<JournalEnd> {
+pub fn saved_end(source: &dyn Source) -> watch::Sender<JournalEnd> {
     watch::Sender::new(JournalEnd { index: source.upload_progress().index, ..Default::default() })
 }
 
-pub async fn run<R: Source>(
-    source: &R,
+pub async fn run(
+    source: &dyn Source,
     status: &watch::Sender<UploadStatus>,
     journal_end: &watch::Sender<JournalEnd>,
     now_ms: fn() -> i64,
@@ -54,8 +58,8 @@ pub async fn run<R: Source>(
 }
 
 /// `inherited_ms` is the age of the entries that wait at the start.
-async fn measure<R: Source>(
-    source: &R,
+async fn measure(
+    source: &dyn Source,
     status: &watch::Sender<UploadStatus>,
     mut journal_end: watch::Receiver<JournalEnd>,
     inherited_ms: u64,
@@ -91,8 +95,8 @@ async fn measure<R: Source>(
 }
 
 /// Replicates when the lag began. An outage costs two log entries.
-async fn replicate<R: Source>(
-    source: &R,
+async fn replicate(
+    source: &dyn Source,
     status: &watch::Sender<UploadStatus>,
     now_ms: fn() -> i64,
 ) -> Infallible {

@@ -7,8 +7,7 @@ use std::convert::Infallible;
 
 use crate::frame::DamagedRow;
 use crate::meta::Meta;
-use crate::store::{Key, Store};
-use crate::traits::Source;
+use crate::store::Key;
 
 use super::session::Session;
 use super::{SessionEnd, loss};
@@ -17,9 +16,7 @@ use super::{SessionEnd, loss};
 const PAGE: usize = 500;
 
 /// Looks for each batch once, after the metadata row has recorded it.
-pub async fn run<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
-) -> Result<Infallible, SessionEnd> {
+pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
     let committed = |meta: &Meta| meta.open_run().map_or(0, |run| run.committed);
     let mut next = Key::journal(session.ownership.epoch(), 1);
     loop {
@@ -35,10 +32,7 @@ pub async fn run<R: Source, S: Store>(
     }
 }
 
-async fn check_is_garbage<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
-    missing: Key,
-) -> Result<(), SessionEnd> {
+async fn check_is_garbage(session: &Session<'_>, missing: Key) -> Result<(), SessionEnd> {
     let is_needed = |meta: &Meta| meta.needs(missing);
     // The write fails if another owner may have deleted the batch.
     if !is_needed(&session.meta.borrow()) || !is_needed(&session.update(|_| ()).await?) {

@@ -27,6 +27,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use metafs_types::UploadPhase;
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -202,9 +203,19 @@ impl From<SnapshotError> for SessionEnd {
 ///
 /// The leader runs it, and cancels it when it has lost the leadership. The next leader of the
 /// cluster may start before that.
-pub async fn run_upload<R: Source, S: Store>(
-    source: Arc<R>,
-    store: Arc<S>,
+pub fn run_upload(
+    source: Arc<dyn Source>,
+    store: Arc<dyn Store>,
+    config: UploadConfig,
+    status: watch::Sender<UploadStatus>,
+    cancel: CancellationToken,
+) -> BoxFuture<'static, UploadOutcome> {
+    Box::pin(upload(source, store, config, status, cancel))
+}
+
+async fn upload(
+    source: Arc<dyn Source>,
+    store: Arc<dyn Store>,
     config: UploadConfig,
     status: watch::Sender<UploadStatus>,
     cancel: CancellationToken,
@@ -304,7 +315,7 @@ pub async fn run_upload<R: Source, S: Store>(
 }
 
 /// The end of a session that found a backup in `meta` that must not be replaced.
-async fn existing_backup<S: Store>(store: &S, retrier: &Retrier, meta: &Meta) -> SessionEnd {
+async fn existing_backup(store: &dyn Store, retrier: &Retrier, meta: &Meta) -> SessionEnd {
     match contents(store, retrier, meta).await.map(|contents| contents.backup) {
         Ok(Some(backup)) => SessionEnd::BackupExists(backup),
         Ok(None) => SessionEnd::Retry,
@@ -312,9 +323,9 @@ async fn existing_backup<S: Store>(store: &S, retrier: &Retrier, meta: &Meta) ->
     }
 }
 
-async fn run_session<R: Source, S: Store>(
-    source: &R,
-    store: &S,
+async fn run_session(
+    source: &dyn Source,
+    store: &dyn Store,
     config: &UploadConfig,
     status: &watch::Sender<UploadStatus>,
     retrier: &Retrier,
@@ -365,32 +376,35 @@ fn loss(sign: impl std::fmt::Display) -> String {
 ///
 /// Call it after the upload was cancelled because the user switched it off. It does nothing if
 /// another cluster is the owner. It retries until it succeeds, so the caller needs a timeout.
-pub async fn release<S: Store>(store: &S, cluster: &Cluster) {
-    let retrier = Retrier::new(Random::default(), |_| ());
-    let claim = Claim {
-        cluster: cluster.clone(),
-        activity: Activity::Released,
-        takeover: false,
-        owner_timeout: Duration::MAX,
-        rights: Rights::default(),
-    };
-    loop {
-        let before = match read_meta(store, &retrier).await {
-            Ok(Some(meta)) if meta.owner.cluster.id == cluster.id => meta,
-            _ => return,
+pub fn release<'a>(store: &'a dyn Store, cluster: &'a Cluster) -> BoxFuture<'a, ()> {
+    Box::pin(async move {
+        let retrier = Retrier::new(Random::default(), |_| ());
+        let claim = Claim {
+            cluster: cluster.clone(),
+            activity: Activity::Released,
+            takeover: false,
+            owner_timeout: Duration::MAX,
+            rights: Rights::default(),
         };
-        if before.owner.activity == Activity::Released {
-            return;
+        loop {
+            let before = match read_meta(store, &retrier).await {
+                Ok(Some(meta)) if meta.owner.cluster.id == cluster.id => meta,
+                _ => return,
+            };
+            if before.owner.activity == Activity::Released {
+                return;
+            }
+            match Ownership::take(store, &retrier, &claim, Some(&before), retrier.random.nonce())
+                .await
+            {
+                // Closes the run, so the next owner need not.
+                Ok(Some(ownership)) => match ownership.seal().await {
+                    Ok(_) => return,
+                    Err(_) => continue,
+                },
+                Ok(None) => continue,
+                Err(_) => return,
+            }
         }
-        match Ownership::take(store, &retrier, &claim, Some(&before), retrier.random.nonce()).await
-        {
-            // Closes the run, so the next owner need not.
-            Ok(Some(ownership)) => match ownership.seal().await {
-                Ok(_) => return,
-                Err(_) => continue,
-            },
-            Ok(None) => continue,
-            Err(_) => return,
-        }
-    }
+    })
 }

@@ -44,13 +44,13 @@ pub struct SessionStart {
 }
 
 /// One session of an upload. It holds one epoch.
-pub struct Session<'a, R, S> {
-    pub source: &'a R,
-    pub store: &'a S,
+pub struct Session<'a> {
+    pub source: &'a dyn Source,
+    pub store: &'a dyn Store,
     pub config: &'a UploadConfig,
     pub status: &'a watch::Sender<UploadStatus>,
     pub retrier: &'a Retrier,
-    pub ownership: &'a Ownership<'a, S>,
+    pub ownership: &'a Ownership<'a>,
     /// The chain that the session writes.
     pub chain: u64,
     /// The end of the journal. Only [`super::journal`] changes it.
@@ -63,7 +63,7 @@ pub struct Session<'a, R, S> {
     pub suspect_base: Mutex<Option<u128>>,
 }
 
-impl<R, S: Store> Session<'_, R, S> {
+impl Session<'_> {
     /// Whether damage makes a new base backup due. What took an older one may take this one next.
     pub fn distrusts(&self, base_id: u128) -> bool {
         *self.suspect_base.lock() == Some(base_id) || self.findings.lock().is_damaged_base(base_id)
@@ -106,10 +106,7 @@ impl<R, S: Store> Session<'_, R, S> {
     }
 
     /// Changes the metadata row. Each write is also a heartbeat, and has the end of the journal.
-    pub async fn update(&self, change: impl Fn(&mut Meta)) -> Result<Meta, OwnershipError>
-    where
-        R: Source,
-    {
+    pub async fn update(&self, change: impl Fn(&mut Meta)) -> Result<Meta, OwnershipError> {
         let journal_end = *self.journal_end.borrow();
         let (epoch, applied) = (self.ownership.epoch(), self.status.borrow().applied);
         let meta = self

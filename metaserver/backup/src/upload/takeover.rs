@@ -25,14 +25,14 @@ use super::session::{JournalEnd, SessionStart};
 use super::{SessionEnd, UploadConfig, existing_backup};
 
 /// Takes the ownership, and finds out where the journal continues.
-pub async fn take_over<'a, R: Source, S: Store>(
-    source: &R,
-    store: &'a S,
+pub async fn take_over<'a>(
+    source: &dyn Source,
+    store: &'a dyn Store,
     config: &UploadConfig,
     status: &watch::Sender<UploadStatus>,
     retrier: &'a Retrier,
     findings: &Mutex<Findings>,
-) -> Result<(Ownership<'a, S>, SessionStart), SessionEnd> {
+) -> Result<(Ownership<'a>, SessionStart), SessionEnd> {
     retrier.retry(|| store.prepare(true)).await;
     let saved = source.upload_progress();
     let mut claim = Claim {
@@ -171,9 +171,9 @@ enum Continuation {
     JournalDamaged,
 }
 
-async fn check_chain<R: Source, S: Store>(
-    source: &R,
-    store: &S,
+async fn check_chain(
+    source: &dyn Source,
+    store: &dyn Store,
     config: &UploadConfig,
     retrier: &Retrier,
     meta: &Meta,

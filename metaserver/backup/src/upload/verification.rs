@@ -9,8 +9,7 @@ use std::time::Duration;
 
 use crate::meta::{Findings, FoundDamage, HISTORY, Meta};
 use crate::retry::Retrier;
-use crate::store::{Store, StoreError, StoreErrorKind};
-use crate::traits::Source;
+use crate::store::{StoreError, StoreErrorKind};
 use crate::verify::{Damage, ReadError, Reading, verify};
 
 use super::SessionEnd;
@@ -23,9 +22,7 @@ const RETRY: Duration = Duration::from_secs(300);
 const SETTLE: Duration = Duration::from_secs(600);
 
 /// Verifies until the session ends.
-pub async fn run<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
-) -> Result<Infallible, SessionEnd> {
+pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
     let Session { config, status, .. } = session;
     // Its own failed requests do not stop the upload, and are shown apart.
     let publish = (*status).clone();
@@ -59,7 +56,7 @@ pub async fn run<R: Source, S: Store>(
 }
 
 /// Waits for the schedule or a request, and for a complete backup that is not known as damaged.
-async fn wait_until_due<R: Source, S: Store>(session: &Session<'_, R, S>, min_pause: Duration) {
+async fn wait_until_due(session: &Session<'_>, min_pause: Duration) {
     let config = session.config;
     let scheduled = async {
         let Some(interval) = config.verify_interval else { return pending().await };
@@ -81,10 +78,7 @@ async fn wait_until_due<R: Source, S: Store>(session: &Session<'_, R, S>, min_pa
     session.wait_for_meta(is_ready).await;
 }
 
-async fn record_damage<R: Source, S: Store>(
-    session: &Session<'_, R, S>,
-    damages: &[Damage],
-) -> Result<(), SessionEnd> {
+async fn record_damage(session: &Session<'_>, damages: &[Damage]) -> Result<(), SessionEnd> {
     let current = damages.iter().find(|damage| damage.is_current);
     let message = current.or(damages.first()).map(|d| d.message.clone()).unwrap_or_default();
     tracing::error!(damage = message, "the backup is damaged");

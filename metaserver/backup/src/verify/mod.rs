@@ -14,6 +14,7 @@ mod sort;
 use std::io::{self, Write};
 
 use futures::TryStreamExt as _;
+use futures::future::BoxFuture;
 use metafs_namespace::export::{Header, Writer};
 use metafs_types::{Backup, RestoreWindow, moment};
 
@@ -64,22 +65,24 @@ impl Verified {
 ///
 /// # Errors
 /// Only [`ReadError::Damaged`] means damage.
-pub async fn verify<S: Store>(
-    store: &S,
-    retrier: &Retrier,
-    reading: &Reading<'_>,
-) -> Result<Verified, ReadError> {
-    loop {
-        let mut reader = Reader { store, retrier, reading, done: 0, total: 0 };
-        if let Some(verified) = verify_all(&mut reader).await? {
-            return Ok(verified);
+pub fn verify<'a>(
+    store: &'a dyn Store,
+    retrier: &'a Retrier,
+    reading: &'a Reading<'a>,
+) -> BoxFuture<'a, Result<Verified, ReadError>> {
+    Box::pin(async move {
+        loop {
+            let mut reader = Reader { store, retrier, reading, done: 0, total: 0 };
+            if let Some(verified) = verify_all(&mut reader).await? {
+                return Ok(verified);
+            }
+            tracing::info!("a new base backup has replaced the one being verified; starting again");
         }
-        tracing::info!("a new base backup has replaced the one being verified; starting again");
-    }
+    })
 }
 
 /// `None`: the owner has replaced and deleted the latest base backup meanwhile.
-async fn verify_all<S: Store>(reader: &mut Reader<'_, S>) -> Result<Option<Verified>, ReadError> {
+async fn verify_all(reader: &mut Reader<'_>) -> Result<Option<Verified>, ReadError> {
     let (store, retrier) = (reader.store, reader.retrier);
     let (meta, window) = open(store, retrier).await?;
     let periods = &meta.history.periods;
@@ -120,8 +123,8 @@ async fn verify_all<S: Store>(reader: &mut Reader<'_, S>) -> Result<Option<Verif
 }
 
 /// Reads a second time what looks damaged: the network or this machine may have changed it.
-async fn verify_one<S: Store>(
-    reader: &mut Reader<'_, S>,
+async fn verify_one(
+    reader: &mut Reader<'_>,
     base: &BaseBackup,
     chain: &Chain,
 ) -> Result<(RestorePoint, u64), Stop> {
@@ -141,8 +144,8 @@ async fn verify_one<S: Store>(
 }
 
 /// Compares one state with its checksum.
-pub(crate) async fn check_state<S: Store>(
-    store: &S,
+pub(crate) async fn check_state(
+    store: &dyn Store,
     retrier: &Retrier,
     point: &RestorePoint,
 ) -> Result<(), Stop> {
@@ -151,15 +154,20 @@ pub(crate) async fn check_state<S: Store>(
 }
 
 /// Reads the batches of the latest state, and returns the first one that is damaged.
-pub async fn damaged_batch<S: Store>(store: &S, retrier: &Retrier) -> Option<DamagedRow> {
-    let meta = current_meta(store, retrier).await.ok()?;
-    let read_all = async {
-        let RestorePoint { base, chain, .. } = timeline::latest(store, retrier, &meta).await?;
-        let batches = read::commits(store, retrier, &chain, base.start, IN_FLIGHT);
-        batches.try_for_each(|_| std::future::ready(Ok(()))).await
-    };
-    let damage = read_all.await.err()?;
-    current_meta(store, retrier).await.ok()?.needs(damage.key).then_some(damage)
+pub fn damaged_batch<'a>(
+    store: &'a dyn Store,
+    retrier: &'a Retrier,
+) -> BoxFuture<'a, Option<DamagedRow>> {
+    Box::pin(async move {
+        let meta = current_meta(store, retrier).await.ok()?;
+        let read_all = async {
+            let RestorePoint { base, chain, .. } = timeline::latest(store, retrier, &meta).await?;
+            let batches = read::commits(store, retrier, &chain, base.start, IN_FLIGHT);
+            batches.try_for_each(|_| std::future::ready(Ok(()))).await
+        };
+        let damage = read_all.await.err()?;
+        current_meta(store, retrier).await.ok()?.needs(damage.key).then_some(damage)
+    })
 }
 
 /// Writes the last state that was backed up at or before the time `at` as an export.
@@ -168,62 +176,76 @@ pub async fn damaged_batch<S: Store>(store: &S, retrier: &Retrier) -> Option<Dam
 ///
 /// # Errors
 /// Then the export has no end, and no import completes with it.
-pub async fn export<S: Store>(
-    store: &S,
-    retrier: &Retrier,
-    reading: &Reading<'_>,
-    at: Option<&str>,
+pub fn export<'a>(
+    store: &'a dyn Store,
+    retrier: &'a Retrier,
+    reading: &'a Reading<'a>,
+    at: Option<&'a str>,
     out: Box<dyn Write + Send>,
-) -> Result<Verified, ReadError> {
-    let now_ms = now_ms();
-    let (meta, window) = open(store, retrier).await?;
-    let (text, at) = (at, at.map(doubtful_times::time_of));
-    let at = at.map(|text| moment::resolve(text, now_ms, window.earliest_ms, window.latest_ms));
-    let at = at.transpose().map_err(|error| ReadError::Time(error.to_string()))?;
-    if let Some(target) = text.zip(at) {
-        let checked = doubtful_times::check(store, retrier, &meta, window, target, now_ms);
-        checked.await.map_err(ReadError::Time)?;
-    }
-    let at = at.map(|time_ms| meta.check_no_gap(time_ms)).transpose().map_err(ReadError::Time)?;
-    let write = async {
-        let point = match at {
-            Some(time_ms) => timeline::at(store, retrier, &meta, time_ms).await?,
-            None => timeline::latest(store, retrier, &meta).await?,
+) -> BoxFuture<'a, Result<Verified, ReadError>> {
+    Box::pin(async move {
+        let now_ms = now_ms();
+        let (meta, window) = open(store, retrier).await?;
+        let (text, at) = (at, at.map(doubtful_times::time_of));
+        let at = at.map(|text| moment::resolve(text, now_ms, window.earliest_ms, window.latest_ms));
+        let at = at.transpose().map_err(|error| ReadError::Time(error.to_string()))?;
+        if let Some(target) = text.zip(at) {
+            let checked = doubtful_times::check(store, retrier, &meta, window, target, now_ms);
+            checked.await.map_err(ReadError::Time)?;
+        }
+        let at =
+            at.map(|time_ms| meta.check_no_gap(time_ms)).transpose().map_err(ReadError::Time)?;
+        let write = async {
+            let point = match at {
+                Some(time_ms) => timeline::at(store, retrier, &meta, time_ms).await?,
+                None => timeline::latest(store, retrier, &meta).await?,
+            };
+            let point = bases::intact(store, retrier, &meta, point).await;
+            let Totals { directories, files, bytes: length, .. } = point.last.totals;
+            let time_ms = point.last.time_ms;
+            let header = Header { settings: None, time_ms, directories, files, length };
+            let writer = Writer::new(meta.format, &header).map_err(io::Error::other)?;
+            let mut reader = Reader { store, retrier, reading, done: 0, total: size(&point) };
+            let rows = reader.check(&point, Some(Export { writer, out })).await?;
+            Ok(Verified::of(&point, rows, window, reader.done))
         };
-        let point = bases::intact(store, retrier, &meta, point).await;
-        let Totals { directories, files, bytes: length, .. } = point.last.totals;
-        let time_ms = point.last.time_ms;
-        let header = Header { settings: None, time_ms, directories, files, length };
-        let writer = Writer::new(meta.format, &header).map_err(io::Error::other)?;
-        let mut reader = Reader { store, retrier, reading, done: 0, total: size(&point) };
-        let rows = reader.check(&point, Some(Export { writer, out })).await?;
-        Ok(Verified::of(&point, rows, window, reader.done))
-    };
-    match write.await {
-        Ok(exported) => Ok(exported),
-        Err(stop) => Err(match judge(store, retrier, stop, None, at.is_none()).await? {
-            Some(damage) => ReadError::Damaged(vec![damage]),
-            None => ReadError::Time("this state has left the window meanwhile; try again".into()),
-        }),
-    }
+        match write.await {
+            Ok(exported) => Ok(exported),
+            Err(stop) => Err(match judge(store, retrier, stop, None, at.is_none()).await? {
+                Some(damage) => ReadError::Damaged(vec![damage]),
+                None => {
+                    ReadError::Time("this state has left the window meanwhile; try again".into())
+                }
+            }),
+        }
+    })
 }
 
 /// The times that [`export`] and a restore accept.
 ///
 /// # Errors
 /// If there is no backup, or its metadata cannot be read.
-pub async fn window<S: Store>(store: &S, retrier: &Retrier) -> Result<RestoreWindow, ReadError> {
-    Ok(open(store, retrier).await?.1)
+pub fn window<'a>(
+    store: &'a dyn Store,
+    retrier: &'a Retrier,
+) -> BoxFuture<'a, Result<RestoreWindow, ReadError>> {
+    Box::pin(async move { Ok(open(store, retrier).await?.1) })
 }
 
 /// The times in the [`window`] at which nothing was backed up.
-pub async fn gaps<S: Store>(store: &S, retrier: &Retrier, window: RestoreWindow) -> Vec<Gap> {
-    let mut gaps = current_meta(store, retrier).await.map(|meta| meta.gaps).unwrap_or_default();
-    gaps.retain(|gap| gap.to_ms > window.earliest_ms && gap.from_ms < window.latest_ms);
-    gaps
+pub fn gaps<'a>(
+    store: &'a dyn Store,
+    retrier: &'a Retrier,
+    window: RestoreWindow,
+) -> BoxFuture<'a, Vec<Gap>> {
+    Box::pin(async move {
+        let mut gaps = current_meta(store, retrier).await.map(|meta| meta.gaps).unwrap_or_default();
+        gaps.retain(|gap| gap.to_ms > window.earliest_ms && gap.from_ms < window.latest_ms);
+        gaps
+    })
 }
 
-async fn open<S: Store>(store: &S, retrier: &Retrier) -> Result<(Meta, RestoreWindow), ReadError> {
+async fn open(store: &dyn Store, retrier: &Retrier) -> Result<(Meta, RestoreWindow), ReadError> {
     if !table_exists(store, retrier).await {
         return Err(ReadError::NoBackup);
     }
@@ -232,14 +254,14 @@ async fn open<S: Store>(store: &S, retrier: &Retrier) -> Result<(Meta, RestoreWi
     Ok((meta, window.map_err(|row| ReadError::of_meta(&row))?))
 }
 
-async fn current_meta<S: Store>(store: &S, retrier: &Retrier) -> Result<Meta, ReadError> {
+async fn current_meta(store: &dyn Store, retrier: &Retrier) -> Result<Meta, ReadError> {
     let meta = read_meta(store, retrier).await.map_err(|row| ReadError::of_meta(&row))?;
     meta.filter(|meta| meta.base.is_some()).ok_or(ReadError::NoBackup)
 }
 
 /// Tells damage from garbage collection; `None`: no backup needs the row any more.
-async fn judge<S: Store>(
-    store: &S,
+async fn judge(
+    store: &dyn Store,
     retrier: &Retrier,
     stop: Stop,
     base_id: Option<u128>,

@@ -48,8 +48,8 @@ pub(super) fn size(RestorePoint { base, last, .. }: &RestorePoint) -> u64 {
     base.bytes + last.chain_bytes.saturating_sub(base.start_bytes)
 }
 
-pub(super) struct Reader<'a, S> {
-    pub store: &'a S,
+pub(super) struct Reader<'a> {
+    pub store: &'a dyn Store,
     pub retrier: &'a Retrier,
     pub reading: &'a Reading<'a>,
     /// Bytes that were fetched.
@@ -58,7 +58,7 @@ pub(super) struct Reader<'a, S> {
     pub total: u64,
 }
 
-impl<S: Store> Reader<'_, S> {
+impl Reader<'_> {
     /// Compares a state with its checksum. Returns the number of its rows.
     pub async fn check(&mut self, point: &RestorePoint, out: Option<Export>) -> Result<u64, Stop> {
         let RestorePoint { base, chain, last } = point;

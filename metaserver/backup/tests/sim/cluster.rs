@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::ops::{Bound, ControlFlow, Range};
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use bytes::Bytes;
 use metafs_backup::{
     Change, ChangeLogCoverage, Chunk, Cluster, Cursor, Plan, ReplicaError, RestoreProgress, Sink,
-    Snapshot, Source, Target, Totals,
+    Snapshot, SnapshotRead, Source, Target, Totals,
 };
 use metafs_format::Format;
 use metafs_namespace::backup::UploadProgress;
@@ -173,6 +174,7 @@ pub fn leader_replica(history: &SharedHistory) -> Arc<Replica> {
     Arc::new(Replica { history: history.clone(), id, applied: watch::Sender::new(applied) })
 }
 
+#[async_trait]
 impl Source for Replica {
     fn format(&self) -> Format {
         self.history.lock().format
@@ -187,14 +189,11 @@ impl Source for Replica {
         self.applied.subscribe()
     }
 
-    async fn snapshot<T, F>(&self, read: F) -> Result<T, ReplicaError>
-    where
-        T: Send + 'static,
-        F: FnOnce(&dyn Snapshot) -> T + Send + 'static,
-    {
+    async fn read(&self, read: SnapshotRead) -> Result<(), ReplicaError> {
         tokio::task::yield_now().await;
         let applied = *self.applied.borrow();
-        Ok(read(&View { history: self.history.clone(), applied }))
+        read(&View { history: self.history.clone(), applied });
+        Ok(())
     }
 
     fn upload_progress(&self) -> UploadProgress {
@@ -318,6 +317,7 @@ impl Replica {
     }
 }
 
+#[async_trait]
 impl Sink for Replica {
     fn format(&self) -> Format {
         self.history.lock().format

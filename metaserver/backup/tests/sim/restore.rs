@@ -45,9 +45,9 @@ pub async fn restore_rows(rows: Rows, rng: &SeededRng) -> Result<Restored, Strin
 }
 
 /// Restores the state at a time.
-pub async fn restore_to<S: Store>(
+pub async fn restore_to(
     time_ms: i64,
-    store: Arc<S>,
+    store: Arc<dyn Store>,
     rng: &SeededRng,
 ) -> Result<Restored, String> {
     let history = History { format: Format::NEWEST, ..History::new("check", State::new()) };
@@ -57,14 +57,14 @@ pub async fn restore_to<S: Store>(
 }
 
 /// Takes over the backup in a store, and restores it.
-pub async fn restore_from<S: Store>(store: Arc<S>, rng: &SeededRng) -> Result<Restored, String> {
+pub async fn restore_from(store: Arc<dyn Store>, rng: &SeededRng) -> Result<Restored, String> {
     restore_into(Format::NEWEST, store, rng).await
 }
 
 /// Like [`restore_from`], into a cluster of this format version.
-pub async fn restore_into<S: Store>(
+pub async fn restore_into(
     format: Format,
-    store: Arc<S>,
+    store: Arc<dyn Store>,
     rng: &SeededRng,
 ) -> Result<Restored, String> {
     let history = Arc::new(Mutex::new(History { format, ..History::new("check", State::new()) }));
@@ -74,9 +74,9 @@ pub async fn restore_into<S: Store>(
 }
 
 /// Restores into a cluster. An error is the reason of the failure, or why the target is refused.
-pub async fn restore_with<S: Store>(
+pub async fn restore_with(
     history: &SharedHistory,
-    store: Arc<S>,
+    store: Arc<dyn Store>,
     config: RestoreConfig,
 ) -> Result<Restored, String> {
     let (sender, mut status) = watch::channel(RestoreStatus::default());

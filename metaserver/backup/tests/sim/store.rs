@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use metafs_backup::{Expect, Key, OperationError, Row, Store, StoreError, StoreErrorKind};
 use parking_lot::Mutex;
 
@@ -74,6 +75,7 @@ impl Client {
     }
 }
 
+#[async_trait]
 impl Store for Client {
     async fn prepare(&self, create: bool) -> Result<(), OperationError> {
         let exists = self

@@ -13,16 +13,18 @@ use crate::progress::Progress;
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(13);
 
 pub async fn find_contents(store: &AnyStore) -> anyhow::Result<Option<Contents>> {
-    retry(store, async |retrier, _| match inspect(store, retrier).await {
+    retry(store, async |retrier, _| match inspect(store.rows(), retrier).await {
         Ok(contents) => Ok(contents),
-        Err(damage) => Err(anyhow::Error::msg(explain_damage(store, retrier, &damage).await)),
+        Err(damage) => {
+            Err(anyhow::Error::msg(explain_damage(store.rows(), retrier, &damage).await))
+        }
     })
     .await?
 }
 
 /// The contents without their totals, so that a damaged backup can be deleted or set aside.
 pub async fn read_outline(store: &AnyStore) -> anyhow::Result<Contents> {
-    let contents = retry(store, async |retrier, _| outline(store, retrier).await).await??;
+    let contents = retry(store, async |retrier, _| outline(store.rows(), retrier).await).await??;
     contents.with_context(|| format!("there is no backup at {store}"))
 }
 

@@ -41,7 +41,8 @@ pub async fn delete(store: &AnyStore, selector: &BackupSelector) -> anyhow::Resu
     let contents = read_outline(store).await?;
     match deletion(&contents, id)? {
         Deletion::ReplacedBackup => {
-            retry(store, async |retrier, _| delete_replaced(store, retrier, id).await).await??;
+            retry(store, async |retrier, _| delete_replaced(store.rows(), retrier, id).await)
+                .await??;
         }
         Deletion::Table => {
             check_owner_is_gone(store, &contents, selector).await?;
@@ -68,7 +69,7 @@ fn count_deleted(retrier: &Retrier, progress: &Progress) -> impl Fn(u64) + Sync 
 pub async fn put_back(store: &AnyStore, selector: &BackupSelector) -> anyhow::Result<String> {
     check_owner_is_gone(store, &read_outline(store).await?, selector).await?;
     let id = &selector.cluster_id;
-    retry(store, async |retrier, _| reinstate(store, retrier, id).await).await??;
+    retry(store, async |retrier, _| reinstate(store.rows(), retrier, id).await).await??;
     Ok(format!("the backup of cluster {id} can be restored now\n"))
 }
 

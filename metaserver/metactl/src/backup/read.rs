@@ -40,7 +40,7 @@ impl Scratch {
 pub async fn verify(store: &AnyStore, scratch: PathBuf, output: Output) -> anyhow::Result<String> {
     let result = retry(store, async |retrier, progress| {
         let progress = |percent| progress.set(format!("verified {percent}% of {store}"));
-        let result = verify::verify(store, retrier, &Reading::new(scratch, &progress)).await;
+        let result = verify::verify(store.rows(), retrier, &Reading::new(scratch, &progress)).await;
         with_last_good_time(store, retrier, result).await
     });
     let result = result.await.context("the backup was not verified")?;
@@ -51,7 +51,8 @@ pub async fn verify(store: &AnyStore, scratch: PathBuf, output: Output) -> anyho
     }
     let verified = result.with_context(|| store.to_string())?;
     let Verified { backup, window, base_backups, bytes, known_damage, .. } = &verified;
-    let gaps = retry(store, async |retrier, _| verify::gaps(store, retrier, *window).await).await?;
+    let gaps =
+        retry(store, async |retrier, _| verify::gaps(store.rows(), retrier, *window).await).await?;
     let restorable = Restorable { window: Some(*window), gaps, damage: None };
     let mut text = format!(
         "The backup at {store} is intact.\nLatest state: {}\nRestorable: {}\nRead: {}, base \
@@ -79,7 +80,8 @@ pub async fn export(
     let result = retry(store, async |retrier, progress| {
         let progress = |percent| progress.set(format!("exported {percent}% of {store}"));
         let reading = Reading::new(scratch, &progress);
-        let result = verify::export(store, retrier, &reading, at.as_deref(), Box::new(out)).await;
+        let result =
+            verify::export(store.rows(), retrier, &reading, at.as_deref(), Box::new(out)).await;
         with_last_good_time(store, retrier, result).await
     });
     let exported = result.await?.with_context(|| store.to_string())?;
@@ -94,7 +96,7 @@ async fn with_last_good_time(
 ) -> Result<Verified, ReadError> {
     if let Err(ReadError::Damaged(damage)) = &mut result
         && let Some(Damage { key: Some(key), in_base: false, message, .. }) = damage.first_mut()
-        && let Some(time_ms) = last_good_ms(store, retrier, *key).await
+        && let Some(time_ms) = last_good_ms(store.rows(), retrier, *key).await
     {
         let _ = write!(message, ". Before it, the last good time is {}", moment::show(time_ms));
     }

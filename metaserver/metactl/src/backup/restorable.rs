@@ -17,14 +17,15 @@ pub struct Restorable {
 
 impl Restorable {
     pub async fn read(store: &AnyStore, retrier: &Retrier, checks_journal: bool) -> Self {
-        let mut found = Self { window: window(store, retrier).await.ok(), ..Self::default() };
-        if checks_journal && let Some(damage) = damaged_batch(store, retrier).await {
-            let good = found.window.zip(last_good_ms(store, retrier, damage.key).await);
+        let mut found =
+            Self { window: window(store.rows(), retrier).await.ok(), ..Self::default() };
+        if checks_journal && let Some(damage) = damaged_batch(store.rows(), retrier).await {
+            let good = found.window.zip(last_good_ms(store.rows(), retrier, damage.key).await);
             found.window = good.map(|(window, latest_ms)| RestoreWindow { latest_ms, ..window });
             found.damage = Some(damage.to_string());
         }
         if let Some(window) = found.window {
-            found.gaps = gaps(store, retrier, window).await;
+            found.gaps = gaps(store.rows(), retrier, window).await;
         }
         found
     }

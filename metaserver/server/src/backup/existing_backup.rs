@@ -54,9 +54,9 @@ pub(super) async fn run(
     });
     loop {
         let search = async {
-            let inspected = inspect(store, &retrier).await;
+            let inspected = inspect(store.rows(), &retrier).await;
             if inspected.is_err()
-                && let Ok(Some(contents)) = outline(store, &retrier).await
+                && let Ok(Some(contents)) = outline(store.rows(), &retrier).await
                 && is_decided_despite_damage(contents.backup.as_ref().map(|b| &b.summary), settings)
             {
                 return Ok(Some(contents));

@@ -159,13 +159,10 @@ fn own_cluster(node: &Replica) -> Cluster {
 }
 
 /// Creates the store for the backup that the settings name.
-fn store(
-    backup: &BackupSettings,
-    credentials: Option<PathBuf>,
-) -> Result<Arc<AnyStore>, StoreError> {
+fn store(backup: &BackupSettings, credentials: Option<PathBuf>) -> Result<AnyStore, StoreError> {
     let invalid = |message| StoreError { kind: StoreErrorKind::Rejected, message };
     let stores = Stores::connect(&backup.location().map_err(invalid)?, credentials)?;
-    Ok(Arc::new(stores.open(&backup.prefix)))
+    Ok(stores.open(&backup.prefix))
 }
 
 /// Publishes the first status of a task.
@@ -210,7 +207,7 @@ async fn find_within(
         outage.wait_for(Option::is_some).await.ok();
     };
     let contents = tokio::select! {
-        contents = inspect(&*store, &retrier) => Some(contents),
+        contents = inspect(store.rows(), &retrier) => Some(contents),
         _ = tokio::time::timeout(timeout, fails) => None,
     };
     let Some(contents) = contents else {
@@ -247,7 +244,7 @@ async fn run_task(
     match &task {
         Task::None => {}
         Task::Release(_) => {
-            let release = tokio::time::timeout(RELEASE_TIMEOUT, release(&*store, &cluster));
+            let release = tokio::time::timeout(RELEASE_TIMEOUT, release(store.rows(), &cluster));
             tokio::select! {
                 () = cancel.cancelled() => {}
                 released = release => match released {
@@ -278,7 +275,9 @@ async fn run_task(
                 ..UploadConfig::new(cluster).paced(store.batch_interval())
             };
             let status = live.upload.clone();
-            match run_upload(replica.clone(), store, config, status, cancel.clone()).await {
+            match run_upload(replica.clone(), store.into_rows(), config, status, cancel.clone())
+                .await
+            {
                 UploadOutcome::Cancelled => tracing::debug!("stopped the upload"),
                 UploadOutcome::Fenced(owner) => {
                     let owner = owner.cluster.name;
@@ -301,7 +300,7 @@ async fn run_task(
             };
             let sink = Arc::new(ReplicaSink::new(replica));
             let status = live.restore.clone();
-            let outcome = run_restore(sink, store, config, status, cancel).await;
+            let outcome = run_restore(sink, store.into_rows(), config, status, cancel).await;
             tracing::info!(?outcome, "the restore has ended");
         }
     }

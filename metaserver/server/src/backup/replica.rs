@@ -3,8 +3,9 @@
 use std::ops::{Bound, ControlFlow, Range};
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use bytes::Bytes;
-use metafs_backup::{ChangeLogCoverage, ReplicaError, Snapshot, Source, Totals};
+use metafs_backup::{ChangeLogCoverage, ReplicaError, Snapshot, SnapshotRead, Source, Totals};
 use metafs_namespace::backup::{self, UploadProgress};
 use metafs_namespace::{Format, Op, Rows, RowsError, View, keys};
 use metafs_store::SnapshotRows;
@@ -31,21 +32,19 @@ impl LeaderReplica {
     }
 }
 
+#[async_trait]
 impl Source for LeaderReplica {
     fn applied(&self) -> watch::Receiver<u64> {
         self.node.applied()
     }
 
-    async fn snapshot<T, F>(&self, read: F) -> Result<T, ReplicaError>
-    where
-        T: Send + 'static,
-        F: FnOnce(&dyn Snapshot) -> T + Send + 'static,
-    {
+    async fn read(&self, read: SnapshotRead) -> Result<(), ReplicaError> {
         let node = self.node.clone();
         let reading = tokio::task::spawn_blocking(move || {
             node.with_snapshot(|rows| {
                 let view = View::new(rows)?;
-                Ok(read(&ReplicaSnapshot { rows, view }))
+                read(&ReplicaSnapshot { rows, view });
+                Ok(())
             })
         });
         reading.await.map_err(|e| ReplicaError(e.to_string()))?.map_err(unreadable)

@@ -7,6 +7,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::Poll;
 
+use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::FuturesOrdered;
 use futures::{StreamExt as _, poll};
@@ -170,6 +171,7 @@ fn changed(changes: Vec<Change>) -> Result<RestoreAction, ReplicaError> {
     Ok(RestoreAction::Changed(rows.collect()))
 }
 
+#[async_trait]
 impl Sink for ReplicaSink {
     async fn progress(&self) -> Result<Option<RestoreProgress>, ReplicaError> {
         // A ReadIndex: this server must have applied all steps of earlier leaders.
