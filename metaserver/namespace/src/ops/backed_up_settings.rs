@@ -16,13 +16,14 @@ use crate::settings::{BackupMode, MAX_INLINE_LIMIT, Settings};
 impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Copies the settings of a backup that is loaded, before the cluster's own replace them.
     pub(super) fn keep_restored_settings(&mut self) -> Result<(), RowsError> {
-        // A resumed restore may bring trees that are newer than the retention it has inherited.
         let earlier: Option<Settings> = self.row(RESTORED_SETTINGS_KEY)?;
-        if let (Some(earlier), Some(present)) = (earlier, self.settings.clone())
-            && earlier.undelete == present.undelete
-        {
-            let mut settings = Settings::clone(&present);
-            self.raise_retention(&mut settings)?;
+        if let (Some(earlier), Some(present)) = (earlier, self.settings.clone()) {
+            // A resumed restore may bring newer settings, and trees with a longer retention.
+            let inherit = present.still_inherited(&earlier);
+            let mut settings = Settings { inherit, ..Settings::clone(&present) };
+            if earlier.undelete == present.undelete {
+                self.raise_retention(&mut settings)?;
+            }
             (self.settings, self.settings_changed) = (Some(Arc::new(settings)), true);
         }
         match self.overlay.raw(BACKED_UP_SETTINGS_KEY)? {
@@ -61,6 +62,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let mut complete = settings.completed_by(restored.as_ref());
             if settings.inherits("undelete") {
                 self.raise_retention(&mut complete)?;
+            }
+            // The row remembers what was inherited, for a restore that resumes.
+            if let Some(restored) = restored.filter(|_| is_recovery) {
+                let row = Settings { inherit: settings.inherit.clone(), ..restored };
+                self.overlay.set_raw(RESTORED_SETTINGS_KEY, Some(keys::encode(&row)?))?;
             }
             settings = Arc::new(complete);
             (self.settings, self.settings_changed) = (Some(settings.clone()), true);

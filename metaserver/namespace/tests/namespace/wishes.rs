@@ -5,6 +5,7 @@ use metafs_namespace::backup::{READ_ONLY, RestorePhase, read_restored_settings};
 use metafs_namespace::command::RestoreAction;
 use metafs_namespace::settings::TablestoreMode::{AsyncUpload, Disabled, Recovery};
 use metafs_namespace::settings::{BackupMode, Hours, OnRecovered, UndeleteSettings};
+use metafs_namespace::undelete::Release;
 use metafs_namespace::{Format, Mutation, Op, Settings};
 
 use crate::fs::{Fs, mkdirs, options};
@@ -189,4 +190,58 @@ fn a_resumed_restore_keeps_trees_as_long_as_their_owner_last_wished() {
     step(&mut fs, 5, RestoreAction::Complete(totals)).unwrap();
     assert!(is_kept_after(&mut fs, 167));
     assert!(!is_kept_after(&mut fs, 2));
+}
+
+#[test]
+fn a_resumed_restore_updates_the_inherited_settings_but_no_stated_one() {
+    let mut source = source(Format::V5);
+    let stated = Settings { trash_interval_minutes: 60, ..in_mode(Recovery) };
+    let mut fs = Fs::formed(Some(Format::V5), inheriting(stated, &["trashIntervalMinutes"]));
+    load(&mut fs, &source);
+    let newer = Settings {
+        supergroup: "newer".into(),
+        trash_interval_minutes: 1,
+        max_directory_items: 5,
+        ..settings(&source)
+    };
+    set(&mut source, newer);
+    step(&mut fs, 3, RestoreAction::Begin { afresh: false }).unwrap();
+    let own = Settings {
+        tablestore: in_mode(AsyncUpload).tablestore,
+        max_directory_items: 9,
+        ..settings(&fs)
+    };
+    set(&mut fs, own.clone());
+    let (rows, totals) = backup(&source);
+    let changes = rows.into_iter().map(|(key, row)| (key, Some(row))).collect();
+    step(&mut fs, 4, RestoreAction::Changed(changes)).unwrap();
+    step(&mut fs, 5, RestoreAction::Complete(totals)).unwrap();
+    assert_eq!(settings(&fs), Settings { supergroup: "newer".into(), ..own });
+}
+
+#[test]
+fn a_repeated_release_spares_a_later_deletion_of_the_same_path() {
+    let mut fs = source(Format::V5);
+    fs.must(Mutation::Release(Release::One(1)));
+    fs.must(mkdirs("/deleted"));
+    fs.must(Mutation::Delete { path: "/deleted".into(), recursive: true });
+    fs.mutate(Mutation::Release(Release::One(1))).unwrap_err();
+    assert!(is_kept_after(&mut fs, 0));
+}
+
+#[test]
+fn a_drill_deletes_no_kept_tree_or_checkpoint_and_closes_no_file() {
+    let (mut source, checkpoint) = (source(Format::V5), "/user/ann/.Trash/200101000000");
+    source.must(mkdirs(checkpoint));
+    source.must(Mutation::Create { path: "/f".into(), options: options(), holder: "c".into() });
+    let mut fs = Fs::formed(Some(Format::V5), inheriting(in_mode(Recovery), &[]));
+    load(&mut fs, &source);
+    fs.now += 96 * HOUR_MS;
+    let errors = [
+        fs.apply(Op::ExpireKept).unwrap_err(),
+        fs.apply(Op::ExpireLeases { max_files: 9 }).unwrap_err(),
+        fs.mutate(Mutation::Release(Release::One(1))).unwrap_err(),
+        fs.mutate(Mutation::Delete { path: checkpoint.into(), recursive: true }).unwrap_err(),
+    ];
+    assert_eq!(errors.map(|error| error.message), [READ_ONLY; 4]);
 }
