@@ -107,6 +107,22 @@ async fn the_objects_of_format_4_are_restored_with_their_kept_trees() {
     .await;
 }
 
+#[tokio::test]
+async fn files_that_were_cut_back_stay_in_the_verdict_until_they_are_deleted() {
+    with_cluster(one_server(Format::NEWEST), TIMEOUT * 2, async |cluster| {
+        cluster.metactl_ok(["import", &sample(4).export().to_string_lossy()]).await?;
+        let is_shown =
+            async || anyhow::Ok(cluster.metactl_ok(["status"]).await?.contains("wrong bytes"));
+        for root in ROOTS {
+            ensure!(is_shown().await?);
+            cluster.client().delete(&format!("{root}/blocks/cut")).await?;
+        }
+        ensure!(!is_shown().await?);
+        Ok(())
+    })
+    .await;
+}
+
 fn sample(format: u32) -> Sample {
     Sample::of(&Path::new(env!("CARGO_MANIFEST_DIR")).join("samples"), format)
 }

@@ -18,6 +18,10 @@ pub struct Vitals {
     pub clock_ahead_seconds: i64,
     /// An administrator has turned safe mode on.
     pub safe_mode: bool,
+    /// A transfer of the leadership has named this server as the leader of the present term.
+    pub leads_on_request: bool,
+    /// Files exist that may have wrong bytes, because their blocks were cut back after a restore.
+    pub has_suspect_files: bool,
     /// Size of the server's volume.
     pub volume_bytes: u64,
     /// Time until the certificate or its CA expires; negative after that.

@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use metafs_admin_api::{StorageTotals, Vitals};
 
+use crate::backup::has_suspect_files;
 use crate::state::certificates::Certificates;
 use crate::state::{ServerState, now_ms};
 use crate::system::disk::Space;
@@ -11,10 +12,13 @@ use crate::system::disk::Space;
 /// This blocks, as it reads the size of the volume.
 pub(super) fn vitals(server: &ServerState) -> Vitals {
     let safe_mode = server.node().map(|node| node.view(|view| view.is_in_safe_mode()));
+    let suspect = server.node().map(|node| node.view(|view| has_suspect_files(view).ok()));
     Vitals {
         now_ms: now_ms(),
         clock_ahead_seconds: server.clock().ahead_seconds(),
         safe_mode: matches!(safe_mode, Some(Ok(Ok(true)))),
+        leads_on_request: false,
+        has_suspect_files: matches!(suspect, Some(Ok(Some(true)))),
         volume_bytes: Space::of(&server.config().data_dir).unwrap_or_default().total,
         certificate_seconds_left: server.certificates().and_then(Certificates::seconds_left),
         security_problems: server.security_problems().all(),

@@ -11,6 +11,7 @@ mod replica;
 mod restore;
 mod settings_differences;
 mod status;
+mod suspect_files;
 mod target_time;
 mod task;
 mod totals;
@@ -43,6 +44,7 @@ use task::{Situation, Task, next_task};
 pub use metrics::BackupMetrics;
 pub use opening::prepare_opening;
 pub use status::backup_status;
+pub use suspect_files::has_suspect_files;
 pub use target_time::check_target_time;
 
 /// Interval at which the task is decided again, besides after each change of the role.

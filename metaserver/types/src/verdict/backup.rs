@@ -12,6 +12,7 @@ use crate::{
 const MIN_OUTAGE_SECONDS: u64 = 5;
 
 pub(super) fn check(status: &Status, found: &mut Found) {
+    check_suspect_files(status, found);
     let Some(backup) = &status.backup else { return };
     let must_upload = status.role == Role::Active && backup.mode == BackupMode::AsyncUpload;
     match &backup.upload {
@@ -86,9 +87,17 @@ fn check_restore(restore: &RecoveryStatus, is_read_only: bool, found: &mut Found
         let text = format!("Blocks are lost in {lost} of the restored files.");
         found.add(Reason::RestoredFilesLost, text);
     }
-    let suspect = restore.blocks.map_or(0, |blocks| blocks.suspect_files);
+}
+
+/// They are counted until the cluster is writable. Then the namespace records their blocks.
+fn check_suspect_files(status: &Status, found: &mut Found) {
+    let blocks = status.backup.as_ref().and_then(|backup| backup.recovery.as_ref()?.blocks);
+    let suspect = blocks.map_or(0, |blocks| blocks.suspect_files);
     if suspect > 0 {
         let text = format!("{suspect} of the restored files may have wrong bytes.");
+        found.add(Reason::RestoredFilesSuspect, text);
+    } else if status.vitals.as_ref().is_some_and(|vitals| vitals.has_suspect_files) {
+        let text = "Restored files may have wrong bytes. hdfs fsck lists them as SUSPECT.";
         found.add(Reason::RestoredFilesSuspect, text);
     }
 }
