@@ -193,6 +193,7 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
     }
     if let (Some(index), Some(time)) = (recovered_index, recovered_time_ms) {
         let _ = writeln!(out, "Point: index {index}, {time} ms since the epoch");
+        let _ = writeln!(out, "Restored time: {}", moment::show(*time));
     }
     if let (Some(target), Some(time)) = (target_time_ms, recovered_time_ms) {
         let (target, time) = (moment::show(*target), moment::show(*time));
@@ -214,7 +215,7 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
         let _ = writeln!(out, "Blocks that will be orphans: {}", blocks.orphaned_blocks);
     } else if target_time_ms.is_some() && *state == RecoveryState::Finished {
         out.push_str(
-            "Blocks: counted once the DataNodes have reported, until you open the cluster\n",
+            "Blocks: counted once the DataNodes have reported, while the cluster is read-only\n",
         );
     }
     if settings_differences.as_ref().is_some_and(Vec::is_empty) {

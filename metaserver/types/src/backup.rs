@@ -293,7 +293,7 @@ pub struct RecoveryStatus {
     /// What going back in time costs. The leader reports it until the cluster is opened.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocks: Option<RestoredBlocks>,
-    /// The settings that differ from those in the backup, until the cluster is made writable.
+    /// The settings that differ from those in the backup that was restored.
     /// `None`: the backup contains no settings, or is not loaded yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings_differences: Option<Vec<SettingDifference>>,

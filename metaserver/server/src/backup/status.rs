@@ -182,7 +182,7 @@ pub fn backup_status(server: &ServerState, node: &Replica) -> Option<BackupStatu
     };
     let read_restored =
         || node.view(|view| backup::read_restored_settings(view.rows()).ok()?).ok()?;
-    let restored = (mode == BackupMode::Recovery).then(read_restored).flatten();
+    let restored = has_restore.then(read_restored).flatten();
     let differences = restored.map(|restored| settings_differences::between(&restored, &settings));
     Some(BackupStatus {
         mode,
