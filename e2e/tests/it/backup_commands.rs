@@ -65,8 +65,8 @@ async fn the_backup_of_each_format_is_intact_and_its_export_is_imported_whole() 
 fn a_base_object(backup: &Path) -> anyhow::Result<PathBuf> {
     let areas = backup.read_dir()?.flatten();
     let bases = areas.filter(|area| area.file_name().to_string_lossy().starts_with("base"));
-    let mut objects = bases.flat_map(|area| area.path().read_dir()).flatten();
-    Ok(objects.next().context("there is no base backup")??.path())
+    let objects = bases.flat_map(|area| area.path().read_dir()).flatten().flatten();
+    objects.map(|object| object.path()).min().context("there is no base backup")
 }
 
 #[tokio::test]
@@ -106,6 +106,9 @@ async fn a_backup_is_exported_as_before_a_mistake_and_the_leader_repairs_damage(
         })
         .await;
 
+        // The parity stands in for the only object of the base backup, until it is lost too.
+        std::fs::remove_file(a_base_object(&bucket.path().join("a/b"))?)?;
+        succeeds(cluster, &format!("export {}", exports.path().join("g").display())).await?;
         std::fs::remove_file(a_base_object(&bucket.path().join("a/b"))?)?;
         for command in ["verify", "export", "verify --on-leader"] {
             fails(cluster, command, "is damaged: remote row base").await?;

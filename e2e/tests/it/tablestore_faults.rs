@@ -167,8 +167,11 @@ async fn foreign_tables_and_missing_or_damaged_backups_are_reported() {
         let (problem, message) = restore_fails(&missing).await?;
         ensure!(problem == Problem::NoCopy, "{problem:?}: {message}");
 
-        let row = json!({ "table": "ours_metafs", "primaryKey": ["base-0", 1, 0, 0] });
-        emulator.control("POST", "/damage", &row.to_string()).await?;
+        // The only row of the base backup, and its parity.
+        for part in [0, 1] {
+            let row = json!({ "table": "ours_metafs", "primaryKey": ["base-0", 1, 0, part] });
+            emulator.control("POST", "/damage", &row.to_string()).await?;
+        }
         let (problem, message) = restore_fails(&restore).await?;
         ensure!(problem == Problem::Damaged, "{problem:?}: {message}");
         ensure!(message.contains("base (epoch 1, number 0)"), "{message}");

@@ -1,6 +1,6 @@
-//! Refuses a target time at which the cluster time was ahead of the real time.
+//! Refuses a target time at which the cluster time may have differed from the real time.
 //!
-//! Batches carry the cluster time, so such a target would give a state that is too old.
+//! Batches carry the cluster time, so such a target would give the state of another time.
 
 use metafs_types::{RestoreWindow, moment};
 
@@ -48,7 +48,7 @@ pub async fn check(
     let Some(since) = since_ms.map(moment::show) else { return Ok(()) };
     Err(format!(
         "The state at {} is not known: after {since}, a wrong clock put the time of the cluster \
-         ahead. Choose that time or an earlier one, or leave the time out for the latest state. \
+         in doubt. Choose that time or an earlier one, or omit the time for the latest state. \
          To use a time as the cluster recorded it, such as a modification time, add the words \
          \"{CLUSTER_TIME}\" to it. The backup has the cluster times {}",
         moment::show(time_ms),

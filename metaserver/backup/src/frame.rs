@@ -12,7 +12,7 @@
 //! | | payload |
 
 use bytes::Bytes;
-use metafs_format::{Form, Format, form};
+use metafs_format::{Feature, Form, Format, form};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -24,6 +24,10 @@ pub const TAG_DATA: i64 = 1;
 
 /// [`Row::tag`] of a seal.
 pub const TAG_SEAL: i64 = 2;
+
+/// [`Commit::confirmed`].
+pub const CONFIRMED_BATCHES: Feature =
+    Feature { format: Format::V5, name: "The confirmation of batches" };
 
 /// Length of format, hash and header length.
 const PREFIX: usize = 1 + 16 + 4;
@@ -126,6 +130,9 @@ pub struct Commit {
     pub chain_bytes: u64,
     /// Describes the changes in the payload.
     pub blob_info: BlobInfo,
+    /// The store had confirmed this number of batches of the epoch before this one was written.
+    #[serde(skip)]
+    pub confirmed: u64,
 }
 
 /// Header of a seal. It takes the place of the next batch, and so ends the journal of an epoch.
@@ -139,7 +146,7 @@ pub struct Seal {
 form!(Totals);
 form!(Segment);
 form!(Part);
-form!(Commit { 1 => totals });
+form!(Commit { 1 => totals, 2 => confirmed since CONFIRMED_BATCHES });
 form!(Seal);
 
 /// The first byte of a row. Older programs recognise by it that they cannot read the row.

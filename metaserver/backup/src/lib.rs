@@ -51,7 +51,7 @@ pub use manage::{ManageError, delete_replaced, reinstate};
 pub use meta::{Activity, Cluster, Gap, Owner, Target};
 pub use owner::foreign_table;
 pub use pack::{Change, MAX_BLOB, RowTooLarge};
-pub use restore::{FailureKind, RestoreConfig, RestoreOutcome, run_restore};
+pub use restore::{FailureKind, RestoreConfig, RestoreOutcome, copy, run_restore};
 pub use retry::{Outage, Random, Retrier};
 pub use rights::RestoredBackup;
 pub use store::{
@@ -60,7 +60,7 @@ pub use store::{
 };
 pub use tablestore::TablestoreStore;
 pub use traits::{
-    ChangeLogCoverage, Chunk, Cursor, Plan, ReplicaError, RestoreProgress, Sink, Snapshot,
+    ChangeLogCoverage, Chunk, Clocks, Cursor, Plan, ReplicaError, RestoreProgress, Sink, Snapshot,
     SnapshotRead, Source,
 };
 pub use upload::{SnapshotError, UploadConfig, UploadOutcome, release, run_upload, track_lag};

@@ -246,8 +246,10 @@ impl<'a> Ownership<'a> {
         let Some(run) = meta.open_run() else { return Ok(meta) };
         // An upload writes again what follows a lost batch. A restore must not end there silently.
         let committed = match meta.owner.activity {
-            Activity::Restoring => last_committed(self.store, self.retrier, run).await,
-            Activity::Uploading | Activity::Released => run.committed,
+            Activity::Restoring | Activity::Released => {
+                last_committed(self.store, self.retrier, run).await
+            }
+            Activity::Uploading => run.committed,
         };
         let last = self.seal_run(run.epoch, committed).await;
         self.update(|meta| meta.close_run(run.epoch, last)).await

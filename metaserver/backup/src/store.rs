@@ -8,6 +8,7 @@ use std::fmt;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use metafs_format::form;
 use serde::{Deserialize, Serialize};
 
 /// Number of partition keys over which the rows of a base backup are spread.
@@ -41,12 +42,14 @@ pub struct Key {
     pub epoch: u64,
     /// Number of the batch, or of the base row.
     pub number: u64,
-    /// Number of the part; 0 in other areas.
+    /// Number of the part. Elsewhere it is 0, or 1 for a parity and for the copy of the metadata.
     pub part: u64,
 }
 
+form!(Key);
+
 impl Key {
-    /// The only row of [`Area::Meta`].
+    /// The metadata row.
     pub const META: Self = Self { area: Area::Meta, epoch: 0, number: 0, part: 0 };
 
     /// The commit row of a batch, or the seal in its place.
@@ -72,6 +75,9 @@ impl fmt::Display for Key {
             Area::Meta => f.write_str("meta"),
             Area::Journal => write!(f, "journal (epoch {epoch}, batch {number})"),
             Area::Part => write!(f, "part (epoch {epoch}, batch {number}, part {part})"),
+            Area::Base(_) if *part > 0 => {
+                write!(f, "parity of base (epoch {epoch}, number {number})")
+            }
             Area::Base(_) => write!(f, "base (epoch {epoch}, number {number})"),
         }
     }

@@ -156,7 +156,7 @@ async fn close(store: &dyn Store, retrier: &Retrier, base: &BaseBackup, chain: &
 /// The last batch of an open run before its first gap or seal. A lost batch is not such a gap.
 pub async fn last_committed(store: &dyn Store, retrier: &Retrier, run: Run) -> u64 {
     let (mut last, mut next, mut beyond) = (run.committed, run.committed + 1, BTreeSet::new());
-    for _ in 0..MAX_PAGES {
+    'pages: for _ in 0..MAX_PAGES {
         let (from, to) = (Key::journal(run.epoch, next), Key::journal(run.epoch + 1, 0));
         let page = retrier.retry(|| store.list(from, to, PAGE)).await;
         if page.is_empty() {
@@ -164,7 +164,7 @@ pub async fn last_committed(store: &dyn Store, retrier: &Retrier, run: Run) -> u
         }
         for (Key { number, .. }, tag) in page {
             if tag == TAG_SEAL {
-                return last;
+                break 'pages;
             }
             beyond.insert(number);
             last = last.max(number.saturating_sub(MAX_COMMITS_IN_FLIGHT as u64));
@@ -173,6 +173,13 @@ pub async fn last_committed(store: &dyn Store, retrier: &Retrier, run: Run) -> u
             }
             next = number + 1;
         }
+    }
+    // A batch behind the gap may know that the store had confirmed the missing one.
+    for batch in beyond.split_off(&(last + 1)) {
+        if let Ok(later) = commit(store, retrier, Position { epoch: run.epoch, batch }).await {
+            last = last.max(later.confirmed);
+        }
+        last += u64::from(batch == last + 1);
     }
     last
 }

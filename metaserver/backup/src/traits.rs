@@ -33,6 +33,9 @@ pub trait Source: Send + Sync + 'static {
     /// While a wrong clock has left the replicated time ahead: the times since its jump, ms.
     fn doubtful_times(&self) -> Option<Range<i64>>;
 
+    /// The present time.
+    fn clocks(&self) -> Clocks;
+
     /// Watches the applied index.
     fn applied(&self) -> watch::Receiver<u64>;
 
@@ -50,6 +53,15 @@ pub trait Source: Send + Sync + 'static {
     /// # Errors
     /// If it cannot be replicated now. This is not fatal: the upload saves it again later.
     async fn save_upload_progress(&self, progress: UploadProgress) -> Result<(), ReplicaError>;
+}
+
+/// Two readings of the present time, in ms since the epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Clocks {
+    /// The time that a change would get now.
+    pub cluster_ms: i64,
+    /// The clock of the leader's machine.
+    pub wall_ms: i64,
 }
 
 /// The argument of [`Source::read`].

@@ -5,4 +5,5 @@
 pub mod bases;
 pub mod last_good;
 pub mod metadata;
+pub mod parity;
 pub mod unreadable;

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::frame::Position;
+use crate::store::Key;
 
 /// The identity of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -71,6 +72,16 @@ pub struct BaseBackup {
     pub bytes: u64,
     /// The highest applied index at which a row was read.
     pub newest: u64,
+}
+
+impl BaseBackup {
+    /// The keys of its rows in the store, in the order in which they are read.
+    pub fn keys(&self) -> std::vec::IntoIter<Key> {
+        let of = |&Span { epoch, first, count }| {
+            (first..first + count).map(move |number| Key::base(epoch, number))
+        };
+        Vec::from_iter(self.spans.iter().flat_map(of)).into_iter()
+    }
 }
 
 impl Chain {

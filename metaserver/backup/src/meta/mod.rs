@@ -16,6 +16,7 @@ use std::time::Duration;
 use metafs_format::{Feature, Format, FormatTooLow, form};
 use serde::{Deserialize, Serialize};
 
+use crate::damage::parity::PARITY;
 use crate::frame::{DamagedRow, Position, TAG_DATA, decode, encode};
 use crate::store::{Area, Key, Row};
 
@@ -97,6 +98,9 @@ pub struct Meta {
     pub safeguards: Safeguards,
     #[serde(skip)]
     pub gaps: Vec<Gap>,
+    /// The first parity that was written. Each later base backup has one too.
+    #[serde(skip)]
+    pub first_parity: Option<Key>,
 }
 
 form!(Meta {
@@ -104,6 +108,7 @@ form!(Meta {
     2 => history since HISTORY,
     3 => safeguards since SAFEGUARDS,
     4 => gaps since GAPS,
+    5 => first_parity since PARITY,
 } from_format_1 meta_of_format_1);
 
 /// Format 1 lacks `replaced` and `superseded`.
@@ -160,6 +165,7 @@ impl Meta {
                 replaced: Vec::new(),
                 superseded: false,
                 gaps: Vec::new(),
+                first_parity: None,
                 format: Format::default(),
                 history: BackupHistory::default(),
                 safeguards: Safeguards::default(),

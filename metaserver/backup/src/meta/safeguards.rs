@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::chain::Cluster;
 use super::history::millis;
+use crate::traits::Clocks;
 
 /// [`Safeguards`].
 pub const SAFEGUARDS: Feature = Feature { format: Format::V5, name: "The safeguards of a backup" };
@@ -18,7 +19,12 @@ pub const DEFAULT_REPLACED_RETENTION: Duration = Duration::from_secs(24 * 3600);
 /// Above this number the oldest [`DoubtfulTimes`] are dropped: each heartbeat writes the list.
 const MAX_DOUBTFUL: usize = 32;
 
-/// The times after `from_ms` up to `to_ms`, in which the time of a cluster was ahead.
+/// A smaller difference between the leader's clock and the cluster time raises no doubt, ms.
+const MAX_SKEW_MS: i64 = 10_000;
+/// [`DoubtfulTimes::to_ms`] while the doubt lasts.
+const OPEN: i64 = i64::MAX;
+
+/// The times after `from_ms` up to `to_ms`, in which the time of a cluster may have been wrong.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DoubtfulTimes {
     pub cluster_id: String,
@@ -45,7 +51,24 @@ impl Safeguards {
         }
     }
 
-    pub fn add_doubtful(&mut self, cluster: &Cluster, Range { start, end }: Range<i64>) {
+    /// Records a doubt from the time at which the clock is behind until it agrees again.
+    ///
+    /// Either the cluster time is ahead, or the clock is wrong and slows it. In the second case it
+    /// is still behind after the clock is corrected. `trusted_ms` is the last time without doubt.
+    pub fn compare_clocks(&mut self, cluster: &Cluster, clocks: Clocks, trusted_ms: i64) {
+        let behind_ms = clocks.cluster_ms.saturating_sub(clocks.wall_ms);
+        if behind_ms > MAX_SKEW_MS {
+            self.add_doubtful(cluster, trusted_ms..OPEN);
+        } else if behind_ms >= -MAX_SKEW_MS {
+            for times in
+                self.doubtful.iter_mut().filter(|t| t.cluster_id == cluster.id && t.to_ms == OPEN)
+            {
+                times.to_ms = clocks.cluster_ms.max(clocks.wall_ms);
+            }
+        }
+    }
+
+    fn add_doubtful(&mut self, cluster: &Cluster, Range { start, end }: Range<i64>) {
         match self.doubtful.last_mut() {
             Some(last) if last.cluster_id == cluster.id && start <= last.to_ms => {
                 (last.from_ms, last.to_ms) = (last.from_ms.min(start), last.to_ms.max(end));

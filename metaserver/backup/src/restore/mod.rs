@@ -7,6 +7,7 @@
 //! and seals the journal first. So the backup does not change while it is read, and the previous
 //! owner learns that it is fenced. It continues where a restore that only read has ended.
 
+pub mod copy;
 mod failure;
 mod load;
 pub(crate) mod read;
@@ -31,7 +32,7 @@ use crate::rights::Rights;
 use crate::status::{Moment, RestoreStatus};
 use crate::store::Store;
 use crate::timeline;
-use crate::traits::{Plan, ReplicaError, RestoreProgress, Sink};
+use crate::traits::{Cursor, Plan, ReplicaError, RestoreProgress, Sink};
 
 use failure::{newer_format, no_backup};
 
@@ -253,8 +254,13 @@ async fn load_latest(
     config: &RestoreConfig,
     status: &watch::Sender<RestoreStatus>,
     retrier: &Retrier,
-    before: Option<RestoreProgress>,
+    mut before: Option<RestoreProgress>,
 ) -> Result<(), AttemptEnd> {
+    // A copy catches up first. If that fails, the owner keeps the backup, and can repair it.
+    if before.as_ref().is_some_and(|b| b.plan.is_copy() && b.cursor != Cursor::Start) {
+        load_copy(sink, store, config, status, retrier, before).await?;
+        before = sink.progress().await?;
+    }
     let claim = Claim {
         cluster: config.cluster.clone(),
         activity: Activity::Restoring,

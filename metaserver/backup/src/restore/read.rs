@@ -6,6 +6,7 @@ use bytes::Bytes;
 use futures::stream::{BoxStream, FuturesOrdered};
 use futures::{Stream, StreamExt, stream};
 
+use crate::damage::parity;
 use crate::damage::unreadable::read_row;
 use crate::frame::{Commit, DamagedRow, Position, read_commit, read_part, read_segment};
 use crate::meta::{BaseBackup, Chain};
@@ -53,11 +54,10 @@ pub fn base<'a>(
     skip: u64,
     in_flight: usize,
 ) -> impl Stream<Item = Result<Vec<Change>, DamagedRow>> + 'a {
-    let numbers = base.spans.iter().flat_map(|span| {
-        (span.first..span.first + span.count).map(|number| Key::base(span.epoch, number))
-    });
     let skip = usize::try_from(skip).unwrap_or(usize::MAX);
-    rows(store, retrier, numbers.skip(skip), in_flight)
+    rows(store, retrier, base.keys().skip(skip), in_flight)
+        .then(move |read| parity::repaired(store, retrier, base, read))
+        .boxed()
         .map(|read| read.and_then(|(key, row)| read_segment(key, &row)))
 }
 

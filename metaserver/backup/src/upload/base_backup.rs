@@ -13,7 +13,8 @@ use metafs_types::{Progress, UploadPhase};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::frame::{Segment, TAG_DATA, encode};
+use crate::damage::parity::{self, PARITY, Parity};
+use crate::frame::{DamagedRow, Segment, TAG_DATA, encode};
 use crate::meta::{Backfill, BaseBackup, Gap, HISTORY, Meta, Span, millis};
 use crate::retry::Retrier;
 use crate::status::percent;
@@ -188,6 +189,14 @@ async fn write_base(
     in_background: bool,
 ) -> Result<(), SessionEnd> {
     let Backfill { mut base, mut cursor } = start_backfill(session, meta, *next).await?;
+    let mut sum = match start_parity(session, &base).await {
+        Ok(sum) => sum,
+        Err(damage) => {
+            tracing::warn!(%damage, "the unfinished base backup is damaged; starting it again");
+            session.update(|meta| meta.backfill = None).await?;
+            return Ok(());
+        }
+    };
     let (started, resumed_at) = (Instant::now(), base.rows);
     let mut saved = started;
     let mut read = cursor.clone();
@@ -221,6 +230,9 @@ async fn write_base(
                 let row = encode(TAG_DATA, &Segment { key, blob_info }, &blob);
                 let (rows, bytes) = (u64::from(blob_info.changes), row.value.len() as u64);
                 pending.push_back(PendingRow { rows, bytes, last: last.clone(), index });
+                if let Some(sum) = &mut sum {
+                    sum.add(&row.value);
+                }
                 writes.push_back(session.put_own_row(key, row));
                 read = last;
             }
@@ -236,15 +248,45 @@ async fn write_base(
             saved = Instant::now();
         }
     }
+    let parity_key = parity::key_of(&base).filter(|_| sum.is_some());
+    if let Some((key, sum)) = parity_key.zip(sum) {
+        session.put_own_row(key, sum.into_row()).await;
+    }
+    let rows = base.rows;
+    complete(session, Backfill { base, cursor }, parity_key).await?;
+    tracing::info!(rows, seconds = started.elapsed().as_secs_f32(), "base backup complete");
+    Ok(())
+}
+
+/// The parity of the rows that earlier leaders have written; `None`: the format has no parity.
+async fn start_parity(
+    session: &Session<'_>,
+    base: &BaseBackup,
+) -> Result<Option<Parity>, DamagedRow> {
+    if !session.source.format().has(PARITY) {
+        return Ok(None);
+    }
+    Parity::default()
+        .with_stored(session.store, session.retrier, base.keys().collect())
+        .await
+        .map(Some)
+}
+
+/// Records a base backup whose rows are written as the complete one.
+async fn complete(
+    session: &Session<'_>,
+    complete: Backfill,
+    parity_key: Option<Key>,
+) -> Result<(), SessionEnd> {
     // Together, base backup and journal give a real state of the namespace only once the journal
     // has reached the newest row of the base backup.
-    let newest = base.newest;
+    let newest = complete.base.newest;
     let ended = |_| ReplicaError("the journal has ended".into());
     session.journal_end.subscribe().wait_for(|d| d.index >= newest).await.map_err(ended)?;
     let former_ms = end_of_former_chain(session).await;
-    let complete = Backfill { base, cursor };
     let finish = |meta: &mut Meta| {
         complete_base(meta, &complete, session.config);
+        meta.first_parity = meta.first_parity.or(parity_key);
         if let Some((from_ms, to_ms)) = former_ms.zip(meta.history.base_from_ms)
             && from_ms.saturating_add_unsigned(millis(session.config.max_gap)) < to_ms
         {
@@ -252,8 +294,6 @@ async fn write_base(
         }
     };
     session.update(finish).await?;
-    let seconds = started.elapsed().as_secs_f32();
-    tracing::info!(rows = complete.base.rows, seconds, "base backup complete");
     Ok(())
 }
 

@@ -3,6 +3,9 @@
 //! A batch leads from the state at one applied index to the state at a later one. It exists once
 //! its commit row does, and its parts are written before. Several commit rows may be in flight. The
 //! first gap ends the journal, here as in a restore.
+//!
+//! Each batch says which earlier ones the store has confirmed, so that a reader can tell a deleted
+//! batch from one that was never written. An empty batch says so for the last changes.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -15,7 +18,9 @@ use metafs_types::UploadPhase;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use crate::frame::{Commit, Part, Position, TAG_DATA, TAG_SEAL, Totals, encode, read_commit};
+use crate::frame::{
+    CONFIRMED_BATCHES, Commit, Part, Position, TAG_DATA, TAG_SEAL, Totals, encode, read_commit,
+};
 use crate::meta::{Gap, Owner, millis};
 use crate::owner::OwnershipError;
 use crate::pack::BlobInfo;
@@ -61,6 +66,8 @@ struct BatchBuilder {
     next: u64,
     /// The format version in the metadata row.
     format: Format,
+    /// The last batch with changes, unless a later one has confirmed it.
+    unconfirmed: Option<Position>,
 }
 
 /// Builds batches as the applied index advances.
@@ -71,22 +78,38 @@ async fn build(
 ) -> Result<Infallible, SessionEnd> {
     let mut applied = session.source.applied();
     let format = session.ownership.meta().await.format;
-    let mut builder =
-        BatchBuilder { last: start.journal_end, totals: start.totals, next: 1, format };
+    let mut builder = BatchBuilder {
+        last: start.journal_end,
+        totals: start.totals,
+        next: 1,
+        format,
+        unconfirmed: None,
+    };
     if builder.totals.is_none() {
         let state = session.source.snapshot(|snapshot| ReplicaState::of(snapshot)).await??;
         builder.record_format(session).await?;
         let built = builder.first_batch(session, state);
         sender.send(built).await.ok();
     }
-    let mut paused_ms = start.paused_ms;
+    let (mut paused_ms, mut committed) = (start.paused_ms, session.journal_end.subscribe());
     loop {
         let JournalEnd { index, time_ms, .. } = builder.last;
-        if applied.wait_for(|applied| *applied > index).await.is_err() {
-            return Err(ReplicaError("the replica has been closed".into()).into());
-        }
+        let is_due = |end: &JournalEnd| builder.unconfirmed.is_some_and(|at| end.at >= at);
+        let has_entries = tokio::select! {
+            biased;
+            more = applied.wait_for(|applied| *applied > index) => {
+                more.map_err(|_| ReplicaError("the replica has been closed".into()))?;
+                true
+            }
+            _ = committed.wait_for(is_due) => false,
+        };
         let started = Instant::now();
-        if let Some(built) = builder.next_batch(session).await? {
+        let built = if has_entries {
+            builder.next_batch(session).await?
+        } else {
+            builder.confirmation(session)
+        };
+        if let Some(built) = built {
             builder.record_format(session).await?;
             record_gap(session, time_ms, paused_ms.take(), &built).await?;
             // This waits while enough batches are in flight.
@@ -106,7 +129,8 @@ async fn record_gap(
 ) -> Result<(), OwnershipError> {
     let (to_ms, lag_ms) = (built.journal_end.time_ms, session.status.borrow().lag_ms);
     let waited_ms = paused_ms.map_or(lag_ms, |paused_ms| to_ms.abs_diff(paused_ms));
-    let first_ms = paused_ms.unwrap_or(first_change_ms((session.config.now_ms)(), lag_ms, to_ms));
+    let first_ms =
+        paused_ms.unwrap_or(first_change_ms(session.source.clocks().cluster_ms, lag_ms, to_ms));
     let from_ms = first_ms.max(before_ms);
     if built.changes > 0
         && waited_ms > millis(session.config.max_gap)
@@ -120,7 +144,7 @@ async fn record_gap(
 /// The time of the first change of a batch, which has waited for `lag_ms`. The last is of `to_ms`.
 fn first_change_ms(now_ms: i64, lag_ms: u64, to_ms: i64) -> i64 {
     let first_ms = now_ms.saturating_sub_unsigned(lag_ms);
-    // The first change cannot follow the last, unless this clock is ahead of the cluster's time.
+    // The first change cannot follow the last, unless the cluster's time has jumped since.
     let is_ahead = first_ms > to_ms.saturating_add_unsigned(SYNCED_MS);
     if is_ahead { to_ms.saturating_sub_unsigned(lag_ms) } else { first_ms }
 }
@@ -144,6 +168,24 @@ impl BatchBuilder {
         self.last.to = state.index;
         self.last.index = state.index;
         self.finish_batch(session, state, 0, 0, 0, (BlobInfo::default(), Vec::new()))
+    }
+
+    /// Builds a batch without changes, which only confirms those before it.
+    fn confirmation(&mut self, session: &Session<'_>) -> Option<BuiltBatch> {
+        let JournalEnd { index, time_ms, .. } = self.last;
+        let state = ReplicaState { index, time_ms, totals: self.totals.clone()? };
+        Some(self.finish_batch(session, state, 0, 0, 0, Default::default()))
+    }
+
+    /// Returns [`Commit::confirmed`] for the batch at `position`.
+    fn confirm(&mut self, session: &Session<'_>, position: Position, changes: u64) -> u64 {
+        if !session.source.format().has(CONFIRMED_BATCHES) {
+            return 0;
+        }
+        let end = session.journal_end.borrow().at;
+        self.unconfirmed =
+            if changes > 0 { Some(position) } else { self.unconfirmed.filter(|at| *at > end) };
+        if end.epoch == position.epoch { end.batch } else { 0 }
     }
 
     /// Reads the changes since the last batch, writes them to parts, and builds the commit row.
@@ -236,6 +278,7 @@ impl BatchBuilder {
             chain_changes,
             chain_bytes,
             blob_info,
+            confirmed: self.confirm(session, position, changes),
         };
         let entries = index - self.last.index;
         self.next += 1;

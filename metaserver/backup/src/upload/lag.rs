@@ -13,7 +13,6 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use crate::meta::millis;
-use crate::retry::now_ms;
 use crate::status::{SYNCED_MS, UploadStatus};
 use crate::traits::Source;
 
@@ -33,7 +32,7 @@ pub fn track_lag<'a>(
     source: &'a dyn Source,
     status: &'a watch::Sender<UploadStatus>,
 ) -> BoxFuture<'a, Infallible> {
-    Box::pin(async move { run(source, status, &saved_end(source), now_ms).await })
+    Box::pin(async move { run(source, status, &saved_end(source)).await })
 }
 
 /// The end of the journal as far as the cluster knows it without the store.
@@ -45,15 +44,15 @@ pub async fn run(
     source: &dyn Source,
     status: &watch::Sender<UploadStatus>,
     journal_end: &watch::Sender<JournalEnd>,
-    now_ms: fn() -> i64,
 ) -> Infallible {
     let since_ms = source.upload_progress().behind_since_ms;
-    let saved_ms = since_ms.and_then(|since_ms| now_ms().saturating_sub(since_ms).try_into().ok());
+    let saved_ms = since_ms
+        .and_then(|since_ms| source.clocks().cluster_ms.saturating_sub(since_ms).try_into().ok());
     let inherited_ms = status.borrow().lag_ms.max(saved_ms.unwrap_or(0));
     tokio::select! {
         biased;
         never = measure(source, status, journal_end.subscribe(), inherited_ms) => never,
-        never = replicate(source, status, now_ms) => never,
+        never = replicate(source, status) => never,
     }
 }
 
@@ -95,16 +94,12 @@ async fn measure(
 }
 
 /// Replicates when the lag began. An outage costs two log entries.
-async fn replicate(
-    source: &dyn Source,
-    status: &watch::Sender<UploadStatus>,
-    now_ms: fn() -> i64,
-) -> Infallible {
+async fn replicate(source: &dyn Source, status: &watch::Sender<UploadStatus>) -> Infallible {
     loop {
         sleep(REPLICATE).await;
         let (saved, lag_ms) = (source.upload_progress(), status.borrow().lag_ms);
-        let behind_since_ms =
-            (lag_ms >= SYNCED_MS).then(|| now_ms().saturating_sub_unsigned(lag_ms));
+        let behind_since_ms = (lag_ms >= SYNCED_MS)
+            .then(|| source.clocks().cluster_ms.saturating_sub_unsigned(lag_ms));
         let moved_ms = behind_since_ms.unwrap_or(0).abs_diff(saved.behind_since_ms.unwrap_or(0));
         let progress = UploadProgress { behind_since_ms, ..saved };
         if moved_ms >= SYNCED_MS

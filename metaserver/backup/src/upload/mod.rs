@@ -308,7 +308,7 @@ async fn upload(
     tokio::select! {
         biased;
         () = cancel.cancelled() => UploadOutcome::Cancelled,
-        never = lag::run(&*source, &status, &journal_end, config.now_ms) => match never {},
+        never = lag::run(&*source, &status, &journal_end) => match never {},
         end = upload => end,
         never = Box::pin(full_store::run(&*store, &config, &status)) => match never {},
     }

@@ -109,6 +109,7 @@ impl Session<'_> {
     pub async fn update(&self, change: impl Fn(&mut Meta)) -> Result<Meta, OwnershipError> {
         let journal_end = *self.journal_end.borrow();
         let (epoch, applied) = (self.ownership.epoch(), self.status.borrow().applied);
+        let trusted_ms = self.trusted_ms();
         let meta = self
             .ownership
             .update(|meta| {
@@ -122,10 +123,12 @@ impl Session<'_> {
                     }
                 }
                 meta.format = meta.format.max(self.source.format());
-                if meta.format.has(SAFEGUARDS)
-                    && let Some(times) = self.source.doubtful_times()
-                {
-                    meta.safeguards.add_doubtful(&self.config.cluster, times);
+                if meta.format.has(SAFEGUARDS) {
+                    meta.safeguards.compare_clocks(
+                        &self.config.cluster,
+                        self.source.clocks(),
+                        trusted_ms,
+                    );
                 }
                 self.record_own_state(meta);
                 change(meta);
@@ -144,6 +147,15 @@ impl Session<'_> {
         });
         self.meta.send_replace(meta.clone());
         Ok(meta)
+    }
+
+    /// The last time that was right, should the clocks disagree now.
+    fn trusted_ms(&self) -> i64 {
+        let checked_ms = self.status.borrow().checkpointed.time_ms;
+        let known_ms =
+            [checked_ms, self.journal_end.borrow().time_ms].into_iter().find(|ms| *ms > 0);
+        let jumped_ms = self.source.doubtful_times().map(|times| times.start);
+        jumped_ms.or(known_ms).unwrap_or_else(|| self.source.clocks().wall_ms)
     }
 
     /// Stores the retention and the findings, unless they are still those of another cluster.

@@ -18,7 +18,7 @@ use futures::future::BoxFuture;
 use metafs_namespace::export::{Header, Writer};
 use metafs_types::{Backup, RestoreWindow, moment};
 
-use crate::damage::{bases, metadata};
+use crate::damage::{bases, metadata, parity};
 use crate::doubtful_times;
 use crate::frame::{DamagedRow, Totals};
 use crate::inspect::{summary, table_exists};
@@ -30,7 +30,7 @@ use crate::store::Store;
 use crate::timeline::{self, RestorePoint};
 
 use merge::Export;
-use reader::{IN_FLIGHT, Reader, size};
+use reader::{IN_FLIGHT, ParityUse, Reader, size};
 
 pub(crate) use error::Stop;
 pub use error::{Damage, ReadError};
@@ -96,7 +96,7 @@ async fn verify_all(reader: &mut Reader<'_>) -> Result<Option<Verified>, ReadErr
     let (mut latest, mut base_backups, mut damage) = (None, 0, Vec::new());
     for (number, (base, chain)) in backups.into_iter().enumerate() {
         let is_current = number == 0;
-        match verify_one(reader, base, chain).await {
+        match verify_one(reader, &meta, base, chain).await {
             Ok(found) => {
                 latest.get_or_insert(found);
                 base_backups += 1;
@@ -125,6 +125,7 @@ async fn verify_all(reader: &mut Reader<'_>) -> Result<Option<Verified>, ReadErr
 /// Reads a second time what looks damaged: the network or this machine may have changed it.
 async fn verify_one(
     reader: &mut Reader<'_>,
+    meta: &Meta,
     base: &BaseBackup,
     chain: &Chain,
 ) -> Result<(RestorePoint, u64), Stop> {
@@ -132,7 +133,10 @@ async fn verify_one(
     loop {
         let attempt = async {
             let point = RestorePoint::end_of(reader.store, reader.retrier, base, chain).await?;
-            reader.check(&point, None).await.map(|rows| (point, rows))
+            reader
+                .check(&point, None, ParityUse::Verify(parity::expected(meta, base)))
+                .await
+                .map(|rows| (point, rows))
         };
         match attempt.await {
             Err(Stop::Row(_) | Stop::Mismatch(_)) if is_first => {
@@ -150,7 +154,10 @@ pub(crate) async fn check_state(
     point: &RestorePoint,
 ) -> Result<(), Stop> {
     let reading = &Reading::new(std::env::temp_dir(), &|_| ());
-    Reader { store, retrier, reading, done: 0, total: 0 }.check(point, None).await.map(drop)
+    Reader { store, retrier, reading, done: 0, total: 0 }
+        .check(point, None, ParityUse::Repair)
+        .await
+        .map(drop)
 }
 
 /// Reads the batches of the latest state, and returns the first one that is damaged.
@@ -206,7 +213,8 @@ pub fn export<'a>(
             let header = Header { settings: None, time_ms, directories, files, length };
             let writer = Writer::new(meta.format, &header).map_err(io::Error::other)?;
             let mut reader = Reader { store, retrier, reading, done: 0, total: size(&point) };
-            let rows = reader.check(&point, Some(Export { writer, out })).await?;
+            let rows =
+                reader.check(&point, Some(Export { writer, out }), ParityUse::Repair).await?;
             Ok(Verified::of(&point, rows, window, reader.done))
         };
         match write.await {

@@ -3,11 +3,13 @@
 use std::io;
 use std::path::PathBuf;
 
-use futures::TryStreamExt as _;
+use futures::{StreamExt as _, TryStreamExt as _};
 
 use super::error::Stop;
 use super::merge::{Export, Journal};
 use super::sort::Sorter;
+use crate::damage::parity::{self, Parity};
+use crate::damage::unreadable::read_row;
 use crate::frame::{Commit, DamagedRow, decode};
 use crate::restore::read;
 use crate::retry::Retrier;
@@ -48,6 +50,15 @@ pub(super) fn size(RestorePoint { base, last, .. }: &RestorePoint) -> u64 {
     base.bytes + last.chain_bytes.saturating_sub(base.start_bytes)
 }
 
+/// What a reader does with the parity of a base backup.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum ParityUse {
+    /// It computes a damaged row, as a restore does.
+    Repair,
+    /// It reports a damaged row, and checks the parity with this key.
+    Verify(Option<Key>),
+}
+
 pub(super) struct Reader<'a> {
     pub store: &'a dyn Store,
     pub retrier: &'a Retrier,
@@ -60,7 +71,12 @@ pub(super) struct Reader<'a> {
 
 impl Reader<'_> {
     /// Compares a state with its checksum. Returns the number of its rows.
-    pub async fn check(&mut self, point: &RestorePoint, out: Option<Export>) -> Result<u64, Stop> {
+    pub async fn check(
+        &mut self,
+        point: &RestorePoint,
+        out: Option<Export>,
+        parity_use: ParityUse,
+    ) -> Result<u64, Stop> {
         let RestorePoint { base, chain, last } = point;
         let (store, retrier) = (self.store, self.retrier);
         let is_tiny = out.is_none() && size(point) < TINY;
@@ -92,13 +108,24 @@ impl Reader<'_> {
         }
 
         let mut merge = compute(is_tiny, move || journal.finish()).await?;
-        let segments = base.spans.clone().into_iter().flat_map(|span| {
-            (span.first..span.first + span.count).map(move |number| Key::base(span.epoch, number))
-        });
-        let mut segments = read::rows(store, retrier, segments, IN_FLIGHT);
-        while let Some((key, row)) = segments.try_next().await? {
+        let mut segments = read::rows(store, retrier, base.keys(), IN_FLIGHT);
+        let mut sum = Parity::default();
+        while let Some(read) = segments.next().await {
+            let (key, row) = match parity_use {
+                ParityUse::Repair => parity::repaired(store, retrier, base, read).await?,
+                ParityUse::Verify(_) => read?,
+            };
             self.count(&row);
-            merge = compute(is_tiny, move || merge.add(key, &row)).await?;
+            (merge, sum) = compute(is_tiny, move || {
+                sum.add(&row.value);
+                Ok((merge.add(key, &row)?, sum))
+            })
+            .await?;
+        }
+        if let ParityUse::Verify(Some(key)) = parity_use
+            && read_row(store, retrier, key).await?.value != sum.into_row().value
+        {
+            return Err(DamagedRow::new(key, "does not match the base backup").into());
         }
         let checksum = last.totals.checksum;
         compute(is_tiny, move || merge.finish(checksum)).await

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 use metafs_backup::{
-    Change, ChangeLogCoverage, Chunk, Cluster, Cursor, Plan, ReplicaError, RestoreProgress, Sink,
-    Snapshot, SnapshotRead, Source, Target, Totals,
+    Change, ChangeLogCoverage, Chunk, Clocks, Cluster, Cursor, Plan, ReplicaError, RestoreProgress,
+    Sink, Snapshot, SnapshotRead, Source, Target, Totals,
 };
 use metafs_format::Format;
 use metafs_namespace::backup::UploadProgress;
@@ -62,6 +62,8 @@ pub struct History {
     pub ahead_ms: i64,
     /// When it jumped ahead, if the leader knows that the clock was wrong.
     pub jumped_ms: Option<i64>,
+    /// How far the leader's clock is ahead of the real time.
+    pub skew_ms: i64,
 }
 
 impl History {
@@ -84,6 +86,7 @@ impl History {
             loading: State::new(),
             ahead_ms: 0,
             jumped_ms: None,
+            skew_ms: 0,
         }
     }
 
@@ -183,6 +186,11 @@ impl Source for Replica {
     fn doubtful_times(&self) -> Option<Range<i64>> {
         let history = self.history.lock();
         Some(history.jumped_ms?..now_ms() + history.ahead_ms)
+    }
+
+    fn clocks(&self) -> Clocks {
+        let history = self.history.lock();
+        Clocks { cluster_ms: now_ms() + history.ahead_ms, wall_ms: now_ms() + history.skew_ms }
     }
 
     fn applied(&self) -> watch::Receiver<u64> {

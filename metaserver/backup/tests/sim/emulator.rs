@@ -16,7 +16,7 @@ use metafs_tablestore::{
     Client, Config, Credentials, RangeRead, RetryPolicy, SignatureVersion, Transport,
     TransportError,
 };
-use metafs_tablestore_emulator::service::{FaultKind, FaultPlan, FaultRule, Operation};
+use metafs_tablestore_emulator::service::{Damage, FaultKind, FaultPlan, FaultRule, Operation};
 use metafs_tablestore_emulator::store::{self, Memory, Rocks};
 use metafs_tablestore_emulator::{LocalTransport, Service, Settings};
 use parking_lot::Mutex;
@@ -82,6 +82,18 @@ fn client(rng: &SeededRng, clock: Clock, transport: Arc<dyn Transport>) -> Clien
 }
 
 impl Emulator {
+    /// Deletes the metadata row (`part` 0) or its copy (1), or sets one of its columns to a number.
+    pub fn damage_metadata(&self, part: u8, column: Option<&str>, value: Option<i64>) {
+        let damage = Damage {
+            instance: None,
+            table: format!("{PREFIX}_metafs"),
+            primary_key: vec!["meta".into(), 0.into(), 0.into(), part.into()],
+            column: column.map(Into::into),
+            value: value.into(),
+        };
+        self.server.service.damage(&damage).unwrap();
+    }
+
     pub fn new(rng: &SeededRng, on_change: OnChange) -> Self {
         let clock = Clock(Instant::now());
         let dir = rng.one_in(20).then(|| tempfile::tempdir().unwrap());
@@ -132,7 +144,8 @@ impl Backend for Emulator {
             assert_eq!(error.code(), Some(ErrorCode::ObjectNotExist), "{error}");
         }
         store.prepare(true).await.unwrap();
-        for (key, row) in rows {
+        // The store writes the copy of the metadata row by itself.
+        for (key, row) in rows.iter().filter(|(key, _)| key.area != Area::Meta || key.part == 0) {
             store.put(*key, row.clone(), Expect::Absent).await.unwrap();
         }
         Some(Arc::new(store))
@@ -177,8 +190,8 @@ fn read_row(row: &model::Row) -> (Key, Row) {
         base => Area::Base(u8::from_str_radix(base.strip_prefix("base-").unwrap(), 16).unwrap()),
     };
     let (epoch, number, part) = (number("epoch"), number("number"), number("part"));
-    let value = row.get("value").and_then(Value::as_binary).unwrap().clone();
-    let tag = row.get("tag").and_then(Value::as_integer).unwrap();
+    let value = row.get("value").and_then(Value::as_binary).cloned().unwrap_or_default();
+    let tag = row.get("tag").and_then(Value::as_integer).unwrap_or_default();
     (Key { area, epoch, number, part }, Row { tag, value })
 }
 

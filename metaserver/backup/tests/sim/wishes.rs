@@ -1,7 +1,7 @@
 //! Only a stated wish destroys: drills beside the owner, omitted settings, and wrong clocks.
 
 use metafs_backup::status::UploadStatus;
-use metafs_backup::{Key, RestoreConfig, RestoredBackup, UploadConfig};
+use metafs_backup::{Area, Key, RestoreConfig, RestoredBackup, Retrier, UploadConfig, copy};
 use metafs_format::Format;
 use metafs_types::{UploadPhase, moment};
 use tokio::time::{Duration, sleep, timeout};
@@ -170,4 +170,99 @@ async fn a_time_after_a_jump_of_the_clock_is_restored_only_as_a_cluster_time() {
         let recorded = format!("{} cluster time", moment::show(time_ms + 4 * DAY_MS));
         assert_eq!(site.restore(&new, &recorded).await.unwrap().state, state);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_time_that_a_slow_clock_has_held_back_is_refused() {
+    let (site, history) = (Site::new(), cluster("a", Format::V5));
+    let mut owner = site.lead(&history, keep_an_hour);
+    let mut right = owner.write_for(3).await;
+    owner.write_for(2).await;
+    history.lock().skew_ms = -DAY_MS;
+    let mut doubtful = Vec::new();
+    for _ in 0..30 {
+        history.lock().ahead_ms -= 500;
+        doubtful.extend(owner.write_for(1).await);
+    }
+    // The next leader has a right clock, but the cluster time is still behind.
+    drop(owner);
+    history.lock().skew_ms = 0;
+    let mut owner = site.lead(&history, keep_an_hour);
+    doubtful.extend(owner.write_for(3).await);
+    history.lock().ahead_ms = 0;
+    right.extend(owner.write_for(4).await.split_off(2));
+
+    site.assert_restores(&right).await;
+    for (time_ms, _) in doubtful {
+        let reason = restore_to(time_ms, site.store.clone(), &site.rng).await.err().unwrap();
+        assert!(reason.contains("wrong clock"), "{reason}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_clock_that_is_ahead_neither_fences_an_owner_nor_ends_the_retention_of_its_backup() {
+    let (site, next) = (Site::new(), cluster("b", Format::V5));
+    let mut owner = site.lead(&cluster("a", Format::V5), |_| ());
+    owner.write_for(1).await;
+    let lead = |clock: fn() -> i64| {
+        jump_ahead(&next);
+        next.lock().skew_ms += 4 * DAY_MS;
+        site.lead(&next, |config| {
+            (config.now_ms, config.replace_backup_of) = (clock, Some("a".into()))
+        })
+    };
+    let mut waiting = lead(|| now_ms() + 4 * DAY_MS);
+    owner.write_for(10).await;
+    assert_eq!(waiting.status.borrow().phase, UploadPhase::WaitingForOwner);
+    drop(owner);
+    waiting.write_for(1).await;
+    drop(waiting);
+    lead(|| now_ms() + 8 * DAY_MS).write_for(3).await;
+    assert_eq!(site.contents().await.replaced.len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_drill_that_cannot_load_the_later_changes_fences_no_owner() {
+    let site = Site::new();
+    let mut owner = site.lead(&cluster("a", Format::V5), keep_one_base);
+    owner.write_for(3).await;
+    let drill = site.drill("b").await;
+    owner.write_for(1).await;
+    let key = site.damage(|area| area == Area::Journal);
+    owner.write_for(1).await;
+
+    let cursor = drill.lock().progress.as_ref().unwrap().cursor;
+    let retrier = Retrier::new(site.rng.random(), |_| ());
+    assert_eq!(copy::damage_after(&*site.store, &retrier, cursor).await.unwrap().key, key);
+    drill.lock().progress.as_mut().unwrap().ended = None;
+    let config =
+        RestoreConfig { takeover: true, ..restore_config(drill.lock().cluster.clone(), &site.rng) };
+    assert!(restore_with(&drill, site.store.clone(), config).await.is_err());
+    assert_eq!(site.contents().await.owner.id, "a");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_copy_that_cannot_resume_has_every_upload_of_the_owner_or_is_refused() {
+    let mut outcomes = std::collections::BTreeSet::new();
+    for delay_ms in (200..700).step_by(10) {
+        let site = Site::new();
+        let mut owner = site.lead(&cluster("a", Format::V4), keep_one_base);
+        owner.write_for(1).await;
+        let drill = site.drill("b").await;
+        let plan = drill.lock().progress.clone().unwrap().plan;
+        site.store.network.faults.lock().slow_ms = 30;
+        let fence = async {
+            sleep(Duration::from_millis(delay_ms)).await;
+            let (retrier, own) =
+                (Retrier::new(site.rng.random(), |_| ()), drill.lock().cluster.clone());
+            copy::fence_for_copy(&*site.store, &retrier, own, Format::V4, &plan).await
+        };
+        let (_, fenced) = tokio::join!(owner.write_for(2), fence);
+        let has_all = site.latest().await.state == drill.lock().loading;
+        let is_owner = site.contents().await.owner.id == "b";
+        assert_eq!(fenced.is_ok(), has_all, "{delay_ms}");
+        assert_eq!(fenced.err().is_none_or(|reason| reason.contains("was fenced")), is_owner);
+        outcomes.insert((has_all, is_owner));
+    }
+    assert_eq!(outcomes.len(), 3, "the upload comes before, during and after the fence");
 }

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use metafs_backup::{ChangeLogCoverage, ReplicaError, Snapshot, SnapshotRead, Source, Totals};
+use metafs_backup::{
+    ChangeLogCoverage, Clocks, ReplicaError, Snapshot, SnapshotRead, Source, Totals,
+};
 use metafs_namespace::backup::{self, UploadProgress};
 use metafs_namespace::{Format, Op, Rows, RowsError, View, keys};
 use metafs_store::SnapshotRows;
@@ -58,6 +60,14 @@ impl Source for LeaderReplica {
         let (jumps, time_ms) = self.node.view(|view| (view.time_jumps(), view.time_ms())).ok()?;
         let clock = self.server.clock();
         jumps.ok()?.contradicted(clock.wall_ms(), clock.time(time_ms))
+    }
+
+    fn clocks(&self) -> Clocks {
+        let (clock, replicated_ms) = (self.server.clock(), self.node.view(|view| view.time_ms()));
+        Clocks {
+            cluster_ms: clock.time_or_wall(replicated_ms.unwrap_or(0)),
+            wall_ms: clock.wall_ms(),
+        }
     }
 
     fn upload_progress(&self) -> UploadProgress {

@@ -260,6 +260,12 @@ impl Clock {
         self.time.lock().time(self.read()).map_or(replicated_ms, |time| time.max(replicated_ms))
     }
 
+    /// Like [`Self::time`]. Before this process knows the time, it reads the wall clock.
+    pub fn time_or_wall(&self, replicated_ms: i64) -> i64 {
+        let now = self.read();
+        self.time.lock().time(now).unwrap_or(now.wall_ms).max(replicated_ms)
+    }
+
     /// Updates the cluster time, and logs when the wall clock becomes wrong or right. Called about
     /// once a second. Returns the cluster time if this process knows it.
     pub fn observe(&self, replicated_ms: i64, leadership: Leadership) -> Option<i64> {

@@ -143,6 +143,7 @@ pub async fn run_schedule<R: Backend>(
     let (format, retention) = match rng.below(6) {
         0 => (Format::V3, None),
         1 => (Format::V4, None),
+        _ if seed.is_multiple_of(8) => (Format::V5, Some(Duration::from_secs(1 << rng.below(7)))),
         _ => (Format::V4, Some(Duration::from_secs(1 << rng.below(7)))),
     };
     let changes = Arc::new(Mutex::new(Changes::default()));
@@ -301,6 +302,8 @@ impl<R: Backend> Simulator<R> {
             restored_from,
             restored_to: history.lock().target(),
             history: self.retention,
+            // The checks restore any time in the window. Gaps have tests of their own.
+            max_gap: Duration::MAX,
             verify_interval: Some(Duration::from_secs(1 + self.rng.below(20))),
             ..upload_config(cluster, &self.rng)
         };

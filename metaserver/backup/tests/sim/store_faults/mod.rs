@@ -1,5 +1,6 @@
 //! A store whose objects are damaged, archived or locked, or that is full or set back.
 
+mod lost_rows;
 mod restores;
 mod schedules;
 mod uploads;
@@ -42,6 +43,10 @@ struct Site {
 
 fn empty_store(rng: &SeededRng) -> ObjectServer {
     ObjectServer::new(Network::new(rng, Faults::default()), Box::new(|_| ()))
+}
+
+fn is_parity(name: &str) -> bool {
+    name.starts_with("p/base/") && name.ends_with('1')
 }
 
 fn flip(server: &ObjectServer, name: &str, byte: usize, bit: u64) {

@@ -10,7 +10,7 @@ use crate::objects::PREFIX;
 use crate::sim::clock::now_ms;
 use crate::sim::restore::restore_to;
 
-fn last_good_time(reason: &str) -> i64 {
+pub fn last_good_time(reason: &str) -> i64 {
     let (_, rest) = reason.split_once("last good time is ").unwrap_or_else(|| panic!("{reason}"));
     let text = rest.split_inclusive('Z').next().unwrap();
     moment::resolve(text, now_ms(), 0, now_ms()).unwrap()
@@ -55,6 +55,7 @@ async fn a_run_that_only_damaged_metadata_lists_is_restored() {
 #[tokio::test(start_paused = true)]
 async fn an_earlier_base_backup_stands_in_for_a_damaged_or_archived_one() {
     let site = Site::with_history().await;
+    site.bucket().objects.retain(|name, _| !is_parity(name));
     for name in site.names("p/base/") {
         let (damaged, archived) = (site.copy(), site.copy());
         flip(&damaged, &name, 30, 0);
@@ -77,9 +78,9 @@ async fn a_damaged_batch_names_a_time_that_restores_the_state_before_it() {
     site.until_synced().await;
     let mut batches = Vec::new();
     for _ in 0..6 {
-        let before = site.state();
+        let (before, next) = (site.state(), site.names("p/journal/").len());
         site.write_for(1).await;
-        batches.push((site.names("p/journal/").pop().unwrap(), before));
+        batches.push((site.names("p/journal/").remove(next), before));
     }
     for (name, before) in batches {
         let copy = site.copy();
@@ -175,4 +176,22 @@ async fn a_damaged_revision_that_alone_has_reinstated_a_backup_is_not_skipped() 
     assert!(reason.contains("another backup") && reason.contains("from about"), "{reason}");
     site.bucket().objects.remove(&names[1]);
     site.assert_restores(&site.copy()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_skew_of_the_leaders_clock_hides_no_part_of_an_outage() {
+    for (skew_ms, restarts) in [(40_000, false), (40_000, true), (-9_000, true)] {
+        let mut site = Site::with_history().await;
+        site.server.network.faults.lock().lost = 1000;
+        let in_outage_ms = now_ms() + 8_000;
+        site.write_for(60).await;
+        site.replica.history.lock().skew_ms = skew_ms;
+        if restarts {
+            site.lead();
+        }
+        site.server.network.faults.lock().lost = 0;
+        site.write_for(10).await;
+        let reason = restore_to(in_outage_ms, site.server.client(), &site.rng).await.err().unwrap();
+        assert!(last_good_time(&reason) < in_outage_ms);
+    }
 }

@@ -19,13 +19,16 @@ async fn a_new_leader_names_damaged_metadata_and_continues_under_a_higher_epoch(
 #[tokio::test(start_paused = true)]
 async fn a_store_that_is_set_back_or_emptied_is_reported_and_gets_a_new_backup() {
     // Within 2 s there is no heartbeat, so only batches are lost.
-    for (seconds, is_emptied) in [(25, false), (2, false), (2, true)] {
+    // After an idle time the owner has listed all batches, so only the revision shows the loss.
+    for (seconds, idle, is_emptied) in [(25, 0, false), (2, 0, false), (2, 30, false), (2, 0, true)]
+    {
         let mut site = Site::new(1, Some(HOUR));
         (site.config.heartbeat, site.config.max_journal_changes) = (10 * SECOND, u64::MAX);
         site.lead();
         site.write_for(2).await;
         let earlier = if is_emptied { BTreeMap::new() } else { site.objects() };
         site.write_for(seconds).await;
+        sleep(idle * SECOND).await;
         site.bucket().objects = earlier;
         site.write_for(12).await;
         site.until_damage("the store has lost").await;

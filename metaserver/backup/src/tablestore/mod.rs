@@ -4,7 +4,8 @@
 //! is binary.
 
 use async_trait::async_trait;
-use metafs_format::Format;
+mod meta_copy;
+
 use metafs_tablestore::error::{ErrorCode, Retry, ServiceError};
 use metafs_tablestore::filter::{Comparator, Filter};
 use metafs_tablestore::model::{self, PrimaryKey, RowExistence, Value};
@@ -14,7 +15,6 @@ use metafs_tablestore::{
 };
 
 use crate::link::Link;
-use crate::meta::Meta;
 use crate::store::{Area, Expect, Key, OperationError, Row, Store, StoreError, StoreErrorKind};
 
 const COLUMNS: [(&str, PrimaryKeyType); 4] = [
@@ -69,6 +69,33 @@ impl TablestoreStore {
         }
     }
 
+    async fn read(&self, key: Key) -> Result<Option<Row>, OperationError> {
+        let (client, table) = (self.client.clone(), self.table.clone());
+        let request = async move {
+            client.get_row(table.as_str(), &primary_key(key), &ReadOptions::default()).await
+        };
+        let got = self.reads.transfer(key.area, request).await?;
+        Ok(got.row.as_ref().map(from_columns))
+    }
+
+    async fn write(&self, key: Key, row: Row, expect: Expect) -> Result<(), OperationError> {
+        let row = model::Row::new(primary_key(key))
+            .with(TAG, row.tag)
+            .with(VALUE, Value::binary(row.value));
+        let write = RowWrite::put(self.table.as_str(), row);
+        let write =
+            match expect {
+                Expect::Anything => write,
+                Expect::Absent => write.expect(RowExistence::ExpectNotExist),
+                Expect::Tag(tag) => write
+                    .expect(RowExistence::ExpectExist)
+                    .only_if(Filter::column(TAG, Comparator::Equal, tag)),
+            };
+        let client = self.client.clone();
+        self.writes.transfer(key.area, async move { client.write_row(&write).await }).await?;
+        Ok(())
+    }
+
     /// Checks that the table is one of this crate.
     fn check(&self, found: &TableDescription) -> Result<(), OperationError> {
         let columns = found.primary_key.iter().map(|column| (&column.name[..], column.r#type));
@@ -117,30 +144,10 @@ fn read_tag(row: &model::Row) -> i64 {
     row.get(TAG).and_then(Value::as_integer).unwrap_or_default()
 }
 
-/// The column with a second copy of the metadata row, of which a table keeps no earlier revision.
-const SPARE: &str = "spare";
-
-fn to_columns(key: Key, row: Row) -> model::Row {
-    let has_spare = key == Key::META && Meta::decode(&row).is_ok_and(|m| m.format >= Format::V5);
-    let value = Value::binary(row.value);
-    let stored = model::Row::new(primary_key(key)).with(TAG, row.tag).with(VALUE, value.clone());
-    if has_spare { stored.with(SPARE, value) } else { stored }
-}
-
 /// A missing value, or one of another type, is found when the row is decoded.
-fn from_columns(key: Key, stored: &model::Row) -> Row {
-    let [row, spare] = [VALUE, SPARE].map(|column| Row {
-        tag: read_tag(stored),
-        value: stored.get(column).and_then(Value::as_binary).cloned().unwrap_or_default(),
-    });
-    if key == Key::META
-        && Meta::decode(&row).is_err_and(|damage| !damage.is_newer())
-        && Meta::decode(&spare).is_ok()
-    {
-        tracing::warn!("the metadata of the backup is damaged; using its second copy");
-        return spare;
-    }
-    row
+fn from_columns(stored: &model::Row) -> Row {
+    let value = stored.get(VALUE).and_then(Value::as_binary).cloned().unwrap_or_default();
+    Row { tag: read_tag(stored), value }
 }
 
 /// Classifies an error of the service. It uses some codes for several causes.
@@ -217,28 +224,15 @@ impl Store for TablestoreStore {
     }
 
     async fn get(&self, key: Key) -> Result<Option<Row>, OperationError> {
-        let (client, table) = (self.client.clone(), self.table.clone());
-        let request = async move {
-            client.get_row(table.as_str(), &primary_key(key), &ReadOptions::default()).await
-        };
-        let got = self.reads.transfer(key.area, request).await?;
-        Ok(got.row.map(|stored| from_columns(key, &stored)))
+        if key == Key::META { self.read_meta().await } else { self.read(key).await }
     }
 
     async fn put(&self, key: Key, row: Row, expect: Expect) -> Result<(), OperationError> {
-        let row = to_columns(key, row);
-        let write = RowWrite::put(self.table.as_str(), row);
-        let write =
-            match expect {
-                Expect::Anything => write,
-                Expect::Absent => write.expect(RowExistence::ExpectNotExist),
-                Expect::Tag(tag) => write
-                    .expect(RowExistence::ExpectExist)
-                    .only_if(Filter::column(TAG, Comparator::Equal, tag)),
-            };
-        let client = self.client.clone();
-        self.writes.transfer(key.area, async move { client.write_row(&write).await }).await?;
-        Ok(())
+        if key == Key::META {
+            self.write_meta(row, expect).await
+        } else {
+            self.write(key, row, expect).await
+        }
     }
 
     async fn delete(&self, keys: Vec<Key>) -> Result<(), OperationError> {
@@ -284,16 +278,6 @@ mod tests {
             ServiceError { code, raw_code, message: message.into(), status: 400, request_id };
         let operation = Operation::GetRow;
         kind(&Error { operation, attempts: 1, earlier_unknown: false, kind: error.into() })
-    }
-
-    #[test]
-    fn damaged_metadata_is_read_from_its_second_copy() {
-        let meta = Meta::with_new_owner(None, &Default::default(), 1, crate::Activity::Uploading);
-        assert!(to_columns(Key::META, meta.encode()).get(SPARE).is_none());
-        let row = Meta { format: Format::V5, ..meta }.encode();
-        let spare = to_columns(Key::META, row.clone()).get(SPARE).unwrap().clone();
-        let damaged = to_columns(Key::META, Row { value: row.value.slice(1..), ..row });
-        assert_eq!(from_columns(Key::META, &damaged.with(SPARE, spare)), row);
     }
 
     #[test]
