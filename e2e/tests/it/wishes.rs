@@ -70,6 +70,10 @@ async fn a_restore_only_reads_until_it_uploads_and_then_has_all_files_and_settin
         );
         let (outdated, shown) = restore(Format::NEWEST, mode("Recovery")).await?;
         ensure!(shown.contains("Settings: as in the backup"), "{shown}");
+        let (status, drill) = (owner.server(0).status().await?, outdated.server(0).status().await?);
+        ensure!(!status.integrity.halted && drill.cluster_id != status.cluster_id);
+        ensure!(drill.members.keys().all(|id| !status.members.contains_key(id)));
+        set(owner, json!({ "maxDirectoryItems": 77 })).await?;
         back_up(owner, "/meanwhile").await?;
 
         for path in ["/own", "/after-the-same-request"] {
@@ -80,6 +84,7 @@ async fn a_restore_only_reads_until_it_uploads_and_then_has_all_files_and_settin
         wait_until_fenced(owner).await?;
         let settings = restored.server(0).admin().settings().await?;
         ensure!(settings.supergroup == "admins" && settings.trash_interval_minutes == 0);
+        ensure!(settings.max_directory_items == 77);
 
         let refused = set(&outdated, mode("AsyncUpload")).await;
         ensure!(format!("{refused:?}").contains("that this cluster lacks"), "{refused:?}");
@@ -105,8 +110,28 @@ async fn at_format_4_only_a_restore_that_lacks_nothing_takes_the_backup_over() {
 
         let (restored, _) = restore(Format::V4, mode("Recovery")).await?;
         set(&restored, mode("AsyncUpload")).await?;
+        owner.client().mkdirs("/right-after-the-step").await?;
         back_up(&restored, "/own").await?;
         wait_until_fenced(owner).await
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_that_gets_the_mode_recovery_again_keeps_its_own_files() {
+    with_cluster(single(), TIMEOUT * 6, async |owner| {
+        let dir = tempfile::tempdir()?;
+        let mode = |mode| json!({ "backup": backup(dir.path(), mode) });
+        set(owner, mode("AsyncUpload")).await?;
+        back_up(owner, "/first").await?;
+        let (copy, _) = restore(Format::NEWEST, mode("Recovery")).await?;
+        set(&copy, mode("Disabled")).await?;
+        copy.client().create("/own", b"content", true).await?;
+        back_up(owner, "/meanwhile").await?;
+        set(&copy, mode("Recovery")).await?;
+        set(&copy, mode("AsyncUpload")).await?;
+        ensure!(copy.client().open("/own").await? == b"content");
+        back_up(owner, "/last").await
     })
     .await;
 }
@@ -146,13 +171,16 @@ async fn a_start_with_a_clock_that_is_ahead_expires_nothing_and_misleads_no_rest
         ensure!(format!("{refused:?}").contains("wrong clock"), "{refused:?}");
 
         let mut passed_ms = 0;
-        eventually("a round of the trash", TIMEOUT, async || {
-            passed_ms += 10_000;
-            cluster.server(0).advance_clocks(passed_ms)?;
-            let entries = cluster.client().list("/user/ann/.Trash").await?;
-            Ok(entries.iter().all(|entry| entry.name != "Current").then_some(()))
-        })
-        .await?;
+        for _round in 0..2 {
+            cluster.client().mkdirs("/user/ann/.Trash/Current").await?;
+            eventually("a round of the trash", TIMEOUT, async || {
+                passed_ms += 10_000;
+                cluster.server(0).advance_clocks(passed_ms)?;
+                let entries = cluster.client().list("/user/ann/.Trash").await?;
+                Ok(entries.iter().all(|entry| entry.name != "Current").then_some(()))
+            })
+            .await?;
+        }
         ensure!(cluster.client().open(&in_trash).await? == b"content");
         cluster.metactl_ok(["undelete", "restore", "/deleted"]).await.map(drop)
     })

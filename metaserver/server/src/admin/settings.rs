@@ -6,7 +6,6 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use metafs_admin_api::{Done, ErrorCode};
-use metafs_format::Form as _;
 use metafs_namespace::{Op, Settings};
 use tokio::time::{Instant, timeout_at};
 
@@ -48,8 +47,6 @@ pub async fn put(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Do
     }
     let set = Op::SetSettings(Box::new(settings));
     let Some(resumption) = resumption else { return admin.propose(set).await };
-    // Settings that are refused must fence no cluster.
-    node.format().require(set.needs()).map_err(|error| conflict(error.to_string()))?;
     let Json(_) = admin.propose(resumption).await?;
     let done = admin.propose(set).await?;
     let mut applied = node.applied();

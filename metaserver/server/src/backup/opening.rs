@@ -2,28 +2,34 @@
 //!
 //! The owner may have uploaded more since. So the restore resumes: it fences the owner and loads
 //! the rest, and only then do clients write. That state is replicated, and outlasts the leader.
+//! A cluster that cannot resume fences the owner here, and is refused if it lacks a change.
 
 use std::time::Duration;
 
-use metafs_backup::{Backup, Plan};
+use metafs_backup::{Backup, Plan, Random, Retrier, copy};
+use metafs_format::Form as _;
 use metafs_namespace::backup::RestorePhase;
 use metafs_namespace::command::{RestoreAction, RestoreStep};
 use metafs_namespace::features::RESUMED_RESTORE;
 use metafs_namespace::settings::{BackupMode, BackupSettings};
 use metafs_namespace::{Format, Op, Settings};
+use tokio::time::timeout;
 
-use super::find_within;
 use super::restore::Checkpoint;
+use super::{find_within, own_cluster, store};
 use crate::replica::Replica;
 use crate::state::ServerState;
 
 /// How long a slow store may take to say what it has.
 const STORE_TIMEOUT: Duration = Duration::from_secs(15);
 
+/// How long the step looks for damage. The restore finds the rest, also before it fences.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(3);
+
 /// Returns the operation that must precede the settings `next`, if any.
 ///
 /// # Errors
-/// Why the settings are refused. Nothing has changed then, and no cluster is fenced.
+/// Why the settings are refused. No cluster is fenced then, unless the message says so.
 pub async fn prepare_opening(
     server: &ServerState,
     node: &Replica,
@@ -36,29 +42,56 @@ pub async fn prepare_opening(
     let (Some(wanted), BackupMode::Recovery, Some(restore)) = (wanted, mode?, finished) else {
         return Ok(None);
     };
-    let plan = Checkpoint::decode(&restore)?.map(|checkpoint| checkpoint.plan);
-    let Some(plan) = plan.filter(Plan::is_copy) else { return Ok(None) };
-    let credentials = server.config().tablestore_credentials.clone();
-    let stored = find_within(STORE_TIMEOUT, &wanted, credentials).await;
-    let resumes = stored
-        .map_err(|error| format!("the backup cannot be read: {error}"))
-        .and_then(|stored| must_resume(&plan, stored.as_ref(), &wanted, node.format()))
-        .and_then(|resumes| {
-            let present = node.settings().and_then(|present| present.backup());
-            match present.filter(|_| resumes) {
-                Some(present) => check_same_place(&present, &wanted).map(|()| true),
-                None => Ok(resumes),
-            }
-        })
-        .map_err(|reason| {
-            anyhow::anyhow!(
-                "The restored cluster stays read-only, because {reason}. To make it writable as it \
-                 is and without a backup, set the mode to Disabled"
-            )
-        })?;
+    let checkpoint = Checkpoint::decode(&restore)?.filter(|checkpoint| checkpoint.plan.is_copy());
+    let Some(checkpoint) = checkpoint else { return Ok(None) };
+    // It was writable before it got this mode again. A restore would load over its own changes.
+    if node.view(|view| view.backup_totals(0))??.checksum != checkpoint.plan.totals.checksum {
+        return Ok(None);
+    }
+    // Settings that are refused must fence no cluster.
+    node.format().require(Op::SetSettings(Box::new(next.clone())).needs())?;
+    let resumes = prepare_store(server, node, &wanted, &checkpoint).await.map_err(|reason| {
+        anyhow::anyhow!(
+            "The restored cluster stays read-only, because {reason}. To make it writable as it is \
+             and without a backup, set the mode to Disabled"
+        )
+    })?;
     let action = RestoreAction::Begin { afresh: false };
     let step = RestoreStep { number: restore.next_step, cursor: restore.cursor, action };
     Ok(resumes.then_some(Op::Restore(step)))
+}
+
+/// Returns whether the restore resumes. If not, the owner of the restored backup is fenced.
+async fn prepare_store(
+    server: &ServerState,
+    node: &Replica,
+    wanted: &BackupSettings,
+    Checkpoint { plan, cursor, .. }: &Checkpoint,
+) -> Result<bool, String> {
+    let credentials = server.config().tablestore_credentials.clone();
+    let stored = find_within(STORE_TIMEOUT, wanted, credentials.clone()).await;
+    let stored = stored.map_err(|error| format!("the backup cannot be read: {error}"))?;
+    let resumes = must_resume(plan, stored.as_ref(), wanted, node.format())?;
+    let store = store(wanted, credentials).map_err(|error| error.to_string())?;
+    let (publish, outage) = tokio::sync::watch::channel(None);
+    let retrier = Retrier::new(Random::default(), move |now| drop(publish.send_replace(now)));
+    if resumes {
+        if let Some(present) = node.settings().and_then(|present| present.backup()) {
+            check_same_place(&present, wanted)?;
+        }
+        let search = copy::damage_after(store.rows(), &retrier, *cursor);
+        if let Ok(Some(damage)) = timeout(CHECK_TIMEOUT, search).await {
+            return Err(format!("the later changes in the backup cannot be loaded: {damage}"));
+        }
+    } else if stored.is_some_and(|stored| plan.includes(&stored)) {
+        let fence =
+            copy::fence_for_copy(store.rows(), &retrier, own_cluster(node), node.format(), plan);
+        timeout(STORE_TIMEOUT, fence).await.map_err(|_| {
+            let cause = outage.borrow().clone().map_or("no answer".into(), |outage| outage.message);
+            format!("the store has not confirmed that the former owner is fenced: {cause}")
+        })??;
+    }
+    Ok(resumes)
 }
 
 /// A restore resumes under the present settings, so it fences the owner of the backup they name.
@@ -79,16 +112,13 @@ fn must_resume(
     format: Format,
 ) -> Result<bool, String> {
     let Some(stored) = stored else { return Ok(false) };
-    let (id, name) = (&stored.summary.cluster_id, &stored.summary.cluster_name);
+    let id = &stored.summary.cluster_id;
     if plan.is_of(id) && stored.index >= plan.index && format.has(RESUMED_RESTORE) {
         Ok(true)
     } else if plan.includes(stored) || wanted.replace_backup_of.as_ref() == Some(id) {
         Ok(false)
     } else {
-        Err(format!(
-            "the backup now has changes of {name} ({id}) that this cluster lacks. To get them, \
-             restore the backup into a new cluster"
-        ))
+        Err(copy::lacks_changes(&stored.summary))
     }
 }
 
