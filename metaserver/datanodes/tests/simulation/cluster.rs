@@ -32,6 +32,8 @@ pub struct Server {
 pub struct Cluster {
     pub now: Instant,
     started: Instant,
+    /// How far the wall clock is ahead, ms.
+    pub ahead_ms: i64,
     pub rows: MemoryRows,
     pub index: u64,
     changes: BlockChanges,
@@ -62,6 +64,7 @@ impl Cluster {
         let mut cluster = Self {
             now,
             started: now,
+            ahead_ms: 0,
             rows: MemoryRows::default(),
             index: 0,
             changes: BlockChanges::default(),
@@ -118,7 +121,9 @@ impl Cluster {
         if op.uses_block_counters() && !self.is_cleared() {
             return Err(FsError::new(ErrorKind::SafeMode, "the namespace is behind"));
         }
-        let time_ms = START_MS + i64::try_from((self.now - self.started).as_millis()).unwrap();
+        let time_ms = START_MS
+            + self.ahead_ms
+            + i64::try_from((self.now - self.started).as_millis()).unwrap();
         let mut batch = Batch::new(&self.rows).unwrap();
         let reply = batch.apply(&Command { time_ms, op }).unwrap();
         let changes = batch.finish().unwrap();

@@ -56,6 +56,19 @@ fn a_late_datanode_starts_safe_mode_although_the_counters_have_passed_its_blocks
 }
 
 #[test]
+fn a_wrong_clock_deletes_neither_a_needed_replica_nor_one_that_the_namespace_has_lost() {
+    for days in [-4, 4] {
+        let (mut cluster, lost) = after_reset(Format::V5);
+        cluster.ahead_ms = days * 86_400_000;
+        cluster.elect(cluster.leader);
+        cluster.datanodes[0].is_down = false;
+        cluster.run(100);
+        assert_eq!(cluster.holders(lost), [0]);
+        assert_eq!(cluster.commands, 0);
+    }
+}
+
+#[test]
 fn the_state_id_passes_that_of_the_lost_leader_with_or_without_safe_mode() {
     for is_late in [false, true] {
         let (mut cluster, _) = after_reset(Format::V4);
