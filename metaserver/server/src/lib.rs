@@ -9,7 +9,7 @@
 //! - [`serving`]: how the frontends use the namespace.
 //! - [`leader`], [`backup`]: the leader's background work.
 //! - [`security`]: loads the server's credentials, and keeps checking them.
-//! - [`damage`]: verification, healing, and continuing from one survivor.
+//! - [`damage`]: verification, the modes after damage, and continuing from one survivor.
 //! - [`admin`], [`telemetry`]: the admin API; logs, health checks and metrics.
 //! - [`system`]: threads, ports, memory and disk space.
 

@@ -1,7 +1,6 @@
 //! Finds damage of a volume, and decides what still runs and how the cluster goes on.
 
 pub(crate) mod halted;
-pub(crate) mod healing;
 pub(crate) mod mode;
 pub(crate) mod remains;
 pub(crate) mod salvage;

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{join, join_all};
@@ -85,8 +86,14 @@ async fn former_addresses(server: &ServerState) -> BTreeSet<String> {
     spawn_blocking(move || continuation::former_addresses(&dir)).await.unwrap_or_default()
 }
 
+/// Runs until the server stops.
+pub async fn watch_former(server: Arc<ServerState>, node: Arc<Replica>) {
+    ask_former_until_grown(&server, &node).await;
+    std::future::pending().await
+}
+
 /// Lets a survivor ask the former members until its cluster has grown back, and then forget them.
-pub async fn watch_former(server: &ServerState, node: &Replica) {
+async fn ask_former_until_grown(server: &ServerState, node: &Replica) {
     let addresses = former_addresses(server).await;
     if addresses.is_empty() {
         return;

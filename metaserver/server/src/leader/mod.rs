@@ -5,6 +5,7 @@
 
 mod assessment;
 mod block_manager;
+mod healing;
 mod housekeeping;
 mod runner;
 mod standing;
@@ -30,6 +31,12 @@ pub(crate) fn start(server: &Arc<ServerState>, node: &Arc<Replica>, tasks: &mut 
     spawn(tasks, &member, trash::Trash::default);
     spawn(tasks, &member, block_manager::Blocks::default);
     tasks.spawn("the sweep of replicas", block_manager::sweep(server.datanodes().clone()));
+}
+
+/// Starts the task that replaces damaged members. It runs on a damaged server too.
+pub(crate) fn start_healing(server: &Arc<ServerState>, node: &Arc<Replica>, tasks: &mut Tasks) {
+    let member = Member { server: server.clone(), node: node.clone() };
+    spawn(tasks, &member, healing::Healing::default);
 }
 
 /// Starts the task that looks after tokens, if the frontends authenticate.

@@ -29,7 +29,6 @@ use crate::admin::{self, AdminState};
 use crate::backup::{self, BackupMetrics};
 use crate::clock::Leadership;
 use crate::damage::halted::Halted;
-use crate::damage::healing;
 use crate::damage::mode::{Mode, is_damage};
 use crate::damage::{salvage, succession};
 use crate::leader;
@@ -278,7 +277,11 @@ async fn serve(
 
     tasks.spawn("the verifier", server.verifier().clone().run(node.clone()));
     tasks.spawn("the check of the members", security::members::watch(server.clone(), node.clone()));
-    tasks.spawn("healing", healing::run(server.clone(), node.clone()));
+    tasks.spawn(
+        "the watch of former members",
+        succession::watch_former(server.clone(), node.clone()),
+    );
+    leader::start_healing(&server, &node, &mut tasks);
     let role = roles::run(server.clone(), node.clone(), observer_metrics.clone(), election_max);
     tasks.spawn("the task for the server's role", role);
     if stalled.is_some() || server.restart().is_cancelled() {

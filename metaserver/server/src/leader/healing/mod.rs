@@ -7,15 +7,15 @@ mod plan;
 mod verification;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
 use futures::future::join_all;
 use metafs_admin_api::{LearnerRequest, NodeId, Phase, SetAsideRequest, Status, VotersRequest};
-use metafs_consensus::{self as consensus, RaftRole, Space};
+use metafs_consensus::{self as consensus, Space};
 use tokio::time::{sleep, timeout};
 
+use super::runner::{self, Duty, Member, Term};
 use crate::damage::succession;
 use crate::replica::Replica;
 use crate::state::ServerState;
@@ -35,28 +35,27 @@ const RESTART_TIMEOUT: Duration = Duration::from_secs(60);
 const PAUSE_FACTOR: u32 = 4;
 const MAX_PAUSE: Duration = Duration::from_secs(600);
 
-/// Runs until the server stops.
-pub async fn run(server: Arc<ServerState>, node: Arc<Replica>) {
-    tokio::join!(heal(&server, &node), succession::watch_former(&server, &node));
+#[derive(Default)]
+pub(super) struct Healing {
+    passed: Passed,
+    has_asked: bool,
 }
 
-async fn heal(server: &ServerState, node: &Replica) {
-    let healer = Healer { server, node };
-    // The start has not waited for slow answers.
-    succession::ask_others(server, node).await;
-    let mut passed = Passed::default();
-    loop {
-        let pause = if node.raft_role() == (RaftRole::Leader { confirmed: true }) {
-            healer.step(&mut passed).await
-        } else {
-            passed = Passed::default();
-            healer.report(None);
-            if !succession::hears_leader(server, node) {
-                succession::ask_others(server, node).await;
-            }
-            INTERVAL
-        };
-        sleep(pause).await;
+impl Duty for Healing {
+    const NAME: &'static str = "healing";
+
+    async fn lead(&mut self, Member { server, node }: &Member, _: Term) -> runner::Step {
+        Ok(Healer { server, node }.step(&mut self.passed).await)
+    }
+
+    async fn follow(&mut self, Member { server, node }: &Member) -> runner::Step {
+        Healer { server, node }.report(None);
+        // Once in any case, as the start has not waited for slow answers.
+        if !std::mem::replace(&mut self.has_asked, true) || !succession::hears_leader(server, node)
+        {
+            succession::ask_others(server, node).await;
+        }
+        Ok(INTERVAL)
     }
 }
 
