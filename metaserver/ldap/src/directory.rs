@@ -5,6 +5,7 @@
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -65,24 +66,25 @@ pub struct Membership {
     pub is_cut: bool,
 }
 
+/// It is boxed, so that the LDAP client is compiled in this crate, and not in its user's.
+type Answer<T> = Pin<Box<dyn Future<Output = anyhow::Result<T>> + Send>>;
+
 impl Directory {
     /// Returns the groups of a user.
-    pub async fn groups(self: Arc<Self>, user: String) -> anyhow::Result<Membership> {
-        self.ask(move |directory, mut ldap| {
+    pub fn groups(self: Arc<Self>, user: String) -> Answer<Membership> {
+        Box::pin(self.ask(move |directory, mut ldap| {
             let user = user.clone();
             async move { directory.search_groups(&mut ldap, &user).await }
-        })
-        .await
+        }))
     }
 
     /// Whether the filter for users finds an entry for any name.
-    pub async fn has_users(self: Arc<Self>) -> anyhow::Result<bool> {
-        self.ask(|directory, mut ldap| async move {
+    pub fn has_users(self: Arc<Self>) -> Answer<bool> {
+        Box::pin(self.ask(|directory, mut ldap| async move {
             let filter = directory.user_filter.replace(USER, "*");
             let found = directory.user_search(&filter).run(&mut ldap).await?;
             Ok(!found.entries.is_empty())
-        })
-        .await
+        }))
     }
 
     /// Asks one server after the other, until one answers.
