@@ -9,6 +9,7 @@
 
 mod idle;
 pub mod page;
+mod printer;
 pub mod rpc;
 pub mod scale;
 pub mod webhdfs;

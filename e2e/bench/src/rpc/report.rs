@@ -1,14 +1,13 @@
-//! Prints the comparison as a table, and writes it as JSON.
+//! The results of a comparison.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use metafs_e2e::load::Measurement;
-use metafs_e2e::procfs;
 use serde::{Deserialize, Serialize};
 
 use super::target::System;
-use crate::webhdfs::report::milliseconds;
+use crate::printer::{self, Conditions, figure, milliseconds, outcome};
 
 /// The result of one turn for one system.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -170,10 +169,8 @@ pub fn cpu(sample: &Sample) -> Option<f64> {
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
-    version: &'static str,
-    machine: String,
-    load_before: f64,
-    quick: bool,
+    #[serde(flatten)]
+    conditions: Conditions,
     rounds: u32,
     turns: u32,
     seconds: f64,
@@ -187,10 +184,7 @@ impl Report {
     /// Creates a report without rows.
     pub fn new(quick: bool, rounds: u32, turns: u32, seconds: f64, window: u32) -> Self {
         Self {
-            version: env!("CARGO_PKG_VERSION"),
-            machine: procfs::machine(),
-            load_before: procfs::load_average(),
-            quick,
+            conditions: Conditions::now(quick),
             rounds,
             turns,
             seconds,
@@ -228,29 +222,15 @@ impl Report {
 
     /// Describes the conditions of the comparison.
     pub fn heading(&self) -> String {
-        let mut out = format!(
-            "metafs {}: three servers, compared with a NameNode and three JournalNodes, all on one \
-             machine with the load generator ({}); medians of {} turns of {} s; {} in flight per \
-             client\n",
-            self.version,
-            self.machine,
+        let mut out = self.conditions.heading(&format!(
+            "three servers, compared with a NameNode and three JournalNodes, all on one machine \
+             with the load generator; medians of {} turns of {} s; {} in flight per client",
             self.rounds * self.turns,
             self.seconds,
             self.window
-        );
+        ));
         if let Some(protection) = self.protection {
             let _ = writeln!(out, "with Kerberos, TLS and the protection {protection}");
-        }
-        if self.load_before >= 0.5 {
-            let _ = writeln!(
-                out,
-                "WARNING: other programs were running (load average {}). The rates are too low; \
-                 the CPU time per operation is less affected.",
-                self.load_before
-            );
-        }
-        if self.quick {
-            out.push_str("--quick: these figures mean nothing\n");
         }
         out
     }
@@ -268,24 +248,7 @@ impl Report {
             "target",
             "",
         ];
-        let mut lines: Vec<[String; 9]> = vec![header.map(str::to_owned)];
-        lines.extend(self.rows.iter().map(cells));
-        let widths: [usize; 9] = std::array::from_fn(|column| {
-            lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0)
-        });
-        let mut out = self.heading() + "\n";
-        for (number, line) in lines.iter().enumerate() {
-            for (cell, width) in line.iter().zip(widths) {
-                let _ = write!(out, "| {cell:<width$} ");
-            }
-            out.push_str("|\n");
-            if number == 0 {
-                for width in widths {
-                    let _ = write!(out, "|{}", "-".repeat(width + 2));
-                }
-                out.push_str("|\n");
-            }
-        }
+        let mut out = self.heading() + &printer::table(header, self.rows.iter().map(cells));
         for row in &self.rows {
             let times = [System::Metafs, System::MetafsOpen].map(|system| row.median(system, cpu));
             if let [Some(secure), Some(open)] = times {
@@ -298,15 +261,6 @@ impl Report {
 
     pub fn json(&self) -> anyhow::Result<String> {
         Ok(serde_json::to_string_pretty(self)? + "\n")
-    }
-}
-
-fn figure(value: f64) -> String {
-    match value {
-        100.0.. => format!("{value:.0}"),
-        10.0.. => format!("{value:.1}"),
-        0.05.. => format!("{value:.2}"),
-        _ => format!("{value:.4}"),
     }
 }
 
@@ -341,11 +295,6 @@ fn cells(row: &Row) -> [String; 9] {
     .into_iter()
     .flatten()
     .collect();
-    let reached = match row.reached() {
-        Some(true) => "reached",
-        Some(false) => "MISSED",
-        None => "",
-    };
     [
         row.name.clone(),
         result(row.peer()),
@@ -355,7 +304,7 @@ fn cells(row: &Row) -> [String; 9] {
         cpu_time(System::Metafs),
         ratio(cpu),
         goals.join(", "),
-        reached.to_owned(),
+        outcome(row.reached()),
     ]
 }
 

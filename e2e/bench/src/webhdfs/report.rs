@@ -1,15 +1,15 @@
-//! Prints the results of the benchmark as a table, and writes them as JSON.
+//! The results of the benchmark.
 
 use std::fmt::Write as _;
 use std::path::Path;
 
 use metafs_e2e::load::Measurement;
-use metafs_e2e::procfs;
 use metafs_e2e::server::Timings;
 use rustix::fs::statfs;
 use serde::Serialize;
 
 use super::args::Args;
+use crate::printer::{self, Conditions, figure, milliseconds, outcome};
 
 /// The file system type of tmpfs in statfs(2).
 const TMPFS_MAGIC: i128 = 0x0102_1994;
@@ -90,11 +90,6 @@ impl Row {
     }
 }
 
-/// Formats a latency.
-pub fn milliseconds(us: u32) -> String {
-    format!("{:.2} ms", f64::from(us) / 1_000.0)
-}
-
 /// The results of a run, and its conditions.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -102,10 +97,8 @@ pub struct Report {
     /// Precedes the names of the next rows.
     #[serde(skip)]
     pub prefix: &'static str,
-    version: &'static str,
-    machine: String,
-    load_before: f64,
-    quick: bool,
+    #[serde(flatten)]
+    conditions: Conditions,
     audit_log: bool,
     pipeline: usize,
     disk_in_memory: bool,
@@ -119,10 +112,7 @@ impl Report {
     pub fn new(args: &Args, data_dir: &Path, timings: Timings) -> anyhow::Result<Self> {
         Ok(Self {
             prefix: "",
-            version: env!("CARGO_PKG_VERSION"),
-            machine: procfs::machine(),
-            load_before: procfs::load_average(),
-            quick: args.quick,
+            conditions: Conditions::now(args.quick),
             audit_log: args.audit,
             pipeline: args.pipeline.max(1),
             disk_in_memory: i128::from(statfs(data_dir)?.f_type) == TMPFS_MAGIC,
@@ -141,58 +131,28 @@ impl Report {
 
     /// Describes the conditions of the run.
     pub fn heading(&self) -> String {
-        let mut out = format!(
-            "metafs {}: three servers on loopback, {}; heartbeat {} ms, election {}-{} ms; \
-             audit log {}; {} in flight per connection\n",
-            self.version,
-            self.machine,
+        let mut out = self.conditions.heading(&format!(
+            "three servers on loopback; heartbeat {} ms, election {}-{} ms; \
+             audit log {}; {} in flight per connection",
             self.heartbeat_ms,
             self.election_ms[0],
             self.election_ms[1],
             if self.audit_log { "on" } else { "off" },
             self.pipeline,
-        );
+        ));
         if self.disk_in_memory {
             out.push_str(
                 "WARNING: the volumes are in memory, where fsync costs nothing. Set --data-dir to \
                  a directory on a disk.\n",
             );
         }
-        if self.load_before >= 0.5 {
-            let _ = writeln!(
-                out,
-                "WARNING: other programs were running (load average {}). The rates are too low; \
-                 the CPU time per operation is less affected.",
-                self.load_before
-            );
-        }
-        if self.quick {
-            out.push_str("--quick: these figures mean nothing\n");
-        }
         out
     }
 
     /// Formats all rows as a table.
     pub fn table(&self) -> String {
-        let header = ["WHAT", "FIGURE", "TARGET", "", "SERVERS CPU/OP", "GENERATOR CPU/OP", "NOTE"]
-            .map(str::to_owned);
-        let lines: Vec<[String; 7]> =
-            std::iter::once(header).chain(self.rows.iter().map(cells)).collect();
-        let mut out = self.heading();
-        for line in &lines {
-            for (column, cell) in line.iter().enumerate() {
-                let width =
-                    lines.iter().map(|other| other[column].chars().count()).max().unwrap_or(0);
-                let _ = if column == 0 || column == 6 {
-                    write!(out, "{cell:<width$}  ")
-                } else {
-                    write!(out, "{cell:>width$}  ")
-                };
-            }
-            out.truncate(out.trim_end().len());
-            out.push('\n');
-        }
-        out
+        let header = ["what", "figure", "target", "", "servers' CPU", "generator's CPU", "note"];
+        self.heading() + &printer::table(header, self.rows.iter().map(cells))
     }
 
     pub fn json(&self) -> anyhow::Result<String> {
@@ -201,25 +161,17 @@ impl Report {
 }
 
 fn cells(row: &Row) -> [String; 7] {
-    let figure = |value: f64| {
-        if value >= 100.0 { format!("{value:.0}") } else { format!("{value:.2}") }
-    };
     let goal = match row.goal {
         Some(Goal::AtLeast(minimum)) => format!(">= {}", figure(minimum)),
         Some(Goal::Below(limit)) => format!("< {}", figure(limit)),
         None => String::new(),
-    };
-    let reached = match row.reached {
-        Some(true) => "reached",
-        Some(false) => "MISSED",
-        None => "",
     };
     let cpu = |us: Option<f64>| us.map_or_else(String::new, |us| format!("{us:.1} us"));
     [
         row.name.clone(),
         format!("{} {}", figure(row.value), row.unit),
         goal,
-        reached.into(),
+        outcome(row.reached),
         cpu(row.server_cpu_us),
         cpu(row.generator_cpu_us),
         row.note.clone(),

@@ -12,7 +12,8 @@ use metafs_e2e::webhdfs;
 use metafs_e2e::{paths, procfs};
 
 use super::args::Scale;
-use super::report::{Goal, Row, milliseconds};
+use super::report::{Goal, Row};
+use crate::printer::milliseconds;
 
 /// Number of connections that create the large tree.
 const TREE_CONNECTIONS: usize = 256;
