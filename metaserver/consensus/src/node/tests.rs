@@ -125,8 +125,12 @@ async fn slow_state_machine_delays_neither_heartbeats_nor_votes() {
     let started = Instant::now();
     let mut writes = tokio::task::JoinSet::new();
     // A follower would campaign within two timeouts. The stall must end before the writes time out.
-    while started.elapsed() < nodes[leader].timings.election_max() * 4 {
-        for _ in 0..5 {
+    let stall = nodes[leader].timings.election_max() * 4;
+    let mut part = 0.0;
+    while part < 1.0 {
+        // On a busy machine there are fewer rounds, with more writes each.
+        part = started.elapsed().div_duration_f64(stall).min(1.0);
+        while (writes.len() as f64) < part * 2500.0 {
             let (node, number) = (nodes[leader].clone(), writes.len());
             writes.spawn(async move { node.propose(add(&format!("/{number}"))).await });
         }
