@@ -11,6 +11,7 @@
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use parking_lot::Mutex;
 use prometheus_client::metrics::gauge::Gauge;
@@ -206,6 +207,13 @@ impl ClusterTime {
     }
 }
 
+/// Returns the wall clock's time in milliseconds since the epoch.
+pub fn now_ms() -> i64 {
+    SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .map_or(0, |since| i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
+}
+
 /// The clock of a server.
 #[derive(Debug)]
 pub struct Clock {
@@ -230,14 +238,12 @@ impl Default for Clock {
 
 impl Clock {
     fn read(&self) -> Reading {
-        let ms = |id| {
-            let time = clock_gettime(id);
-            time.tv_sec.saturating_mul(1000).saturating_add(time.tv_nsec / 1_000_000)
-        };
+        let boot = clock_gettime(ClockId::Boottime);
+        let boot_ms = boot.tv_sec.saturating_mul(1000).saturating_add(boot.tv_nsec / 1_000_000);
         let [wall, elapsed] = &self.test_offsets_ms;
         Reading {
-            wall_ms: ms(ClockId::Realtime) + wall.load(Ordering::Relaxed),
-            elapsed_ms: ms(ClockId::Boottime) + elapsed.load(Ordering::Relaxed),
+            wall_ms: now_ms().saturating_add(wall.load(Ordering::Relaxed)),
+            elapsed_ms: boot_ms + elapsed.load(Ordering::Relaxed),
         }
     }
 

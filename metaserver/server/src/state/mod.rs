@@ -10,7 +10,7 @@ pub(crate) mod security_problems;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use metafs_admin_api::verdict::Verdict;
 use metafs_admin_api::{Integrity, NodeId, TrashStatus};
@@ -27,6 +27,7 @@ use self::member_authentication::MemberAuthentication;
 use self::notice::Notice;
 use self::peers::Peers;
 use self::security_problems::Problems;
+pub use crate::clock::now_ms;
 use crate::clock::{Clock, Stamp};
 use crate::damage::halted::Halted;
 use crate::damage::verifier::Verifier;
@@ -277,11 +278,4 @@ impl ServerState {
             }
         }
     }
-}
-
-/// Returns the wall clock's time in milliseconds since the epoch.
-pub fn now_ms() -> i64 {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |since| i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
 }
