@@ -177,7 +177,7 @@ mod tests {
         Command::new(std::env::current_exe().unwrap())
             .args([
                 "--exact",
-                "logging::tests::panics_are_logged_with_their_location",
+                "telemetry::logging::tests::panics_are_logged_with_their_location",
                 "--nocapture",
             ])
             .env(CHILD, "yes")

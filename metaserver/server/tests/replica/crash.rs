@@ -171,13 +171,20 @@ async fn killed_member_loses_no_acknowledged_write() {
         let mut child = spawn(dir.path(), None);
         let out = BufReader::new(child.stdout.take().unwrap());
         // Reading blocks, so it happens in another thread.
-        let lines =
-            std::thread::spawn(move || out.lines().map_while(Result::ok).collect::<Vec<String>>());
+        let (sender, printed) = std::sync::mpsc::channel();
+        std::thread::spawn(move || {
+            out.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+        });
         // Some rounds end during the start, most of them during writes.
         tokio::time::sleep(Duration::from_millis(30 + 170 * round)).await;
+        // On a busy machine, the start takes longer than that.
+        let next = || printed.recv_timeout(crate::common::TIMEOUT).ok();
+        let awaited = if round < ROUNDS / 2 { 0 } else { 100 };
+        let mut lines = Vec::from_iter(std::iter::from_fn(next).take(awaited));
         child.kill().unwrap();
         child.wait().unwrap();
-        read_acknowledged(&lines.join().unwrap(), &mut expected);
+        lines.extend(printed);
+        read_acknowledged(&lines, &mut expected);
         if dir.path().join("volume/state/CURRENT").exists() {
             assert_matches_log(&dir.path().join("volume")).await;
         }
