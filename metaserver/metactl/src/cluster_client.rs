@@ -167,7 +167,7 @@ impl ClusterClient {
         if reports.iter().all(|report| report.status.is_err()) {
             let reasons: Vec<_> =
                 reports.into_iter().filter_map(|report| report.status.err()).collect();
-            bail!("no server answers: {}", reasons.join("; "));
+            bail!("no server answers: {}. Name another one with --server.", reasons.join("; "));
         }
         reports.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(reports)

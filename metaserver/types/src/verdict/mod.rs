@@ -134,6 +134,9 @@ fn headline(facts: &Facts<'_>, found: &Found) -> String {
             "The cluster is not restored, so it serves no client."
         }
         _ if found.has_any(&[BlocksMissing, RestoredFilesLost]) => "Some files cannot be read.",
+        _ if found.0.iter().any(|problem| problem.level == Level::Critical) => {
+            "The cluster runs, but has a critical problem."
+        }
         _ => "The cluster runs, but needs attention.",
     };
     text.to_owned()

@@ -93,7 +93,7 @@ reasons! {
     Warning BackupUnreadable "not-verified" "The verification cannot read the backup.",
     Warning BackupNotVerified "not-verified" "No verification has succeeded for two intervals.",
     Warning MemberBehind "member-behind" "A member lacks more than 10,000 log entries.",
-    Warning DiskFillingUp "disk-full" "Less than 20% of the volume of a server is free.",
+    Warning DiskFillingUp "disk-full" "A server has filled 80% of the space that it can use.",
     Warning DataNodesFull "datanodes-full" "Less than 15% of the DataNodes' space is free.",
     Warning KeptSpaceNeeded "kept-space" "Space is short while deleted files are kept.",
     Warning NotAsDeclared "operator" "A condition says that a part of the spec is not in force.",
