@@ -29,10 +29,10 @@ use crate::credentials::Credentials;
 use crate::relay::{RelayRequest, Relayed};
 use crate::signature::{RequestLine, is_token, sign};
 use crate::{
-    ApiError, CHALLENGE_HEADER, CompactRequest, ContinueRequest, DatanodesStatus, Done, ErrorCode,
-    Format, FormatRequest, GiveUpRequest, GivenUp, HaltRequest, InitRequest, LearnerRequest,
-    LogLevel, NodeId, Orphans, RoleRequest, SafeMode, SetAsideRequest, Status, StoredBackup,
-    TransferRequest, VERSION, VERSION_HEADER, VotersRequest,
+    ApiError, Authentication, CHALLENGE_HEADER, CompactRequest, ContinueRequest, DatanodesStatus,
+    Done, ErrorCode, Format, FormatRequest, GiveUpRequest, GivenUp, HaltRequest, InitRequest,
+    LearnerRequest, LogLevel, NodeId, NoticeRequest, Orphans, RoleRequest, SafeMode,
+    SetAsideRequest, Status, StoredBackup, TransferRequest, VERSION, VERSION_HEADER, VotersRequest,
 };
 
 /// Maximum size of a response in bytes.
@@ -236,6 +236,26 @@ impl Client {
     /// Tells a voter that it is about to get the leadership.
     pub async fn give_notice(&self) -> Result<Done, ClientError> {
         self.call(Method::POST, "/v1/notice", None::<&()>).await
+    }
+
+    /// Like [`Self::give_notice`], with the cause of the handover.
+    pub async fn give_notice_of(&self, request: &NoticeRequest) -> Result<Done, ClientError> {
+        self.call(Method::POST, "/v1/notice", Some(request)).await
+    }
+
+    /// Finds out what the server's web port at `web` demands of a client without credentials. This
+    /// is for version 0.2.0, whose [`Credentials`] do not say it. It shows at most one method.
+    pub async fn probe_authentication(&self, web: &str) -> Option<Authentication> {
+        let url = format!("{}://{web}/conf?name=hadoop.security.authentication", self.scheme);
+        let response = self.http.get(url).timeout(self.timeout).send().await.ok()?;
+        let challenges = response.headers().get_all(header::WWW_AUTHENTICATE);
+        let kerberos = challenges.iter().any(|challenge| challenge == "Negotiate");
+        let open = Authentication::default();
+        match response.status().as_u16() {
+            200 => Some(open),
+            401 => Some(Authentication { kerberos, service_accounts: !kerberos, ..open }),
+            _ => None,
+        }
     }
 
     /// Halts a former member of a cluster that has continued.

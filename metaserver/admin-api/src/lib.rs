@@ -23,7 +23,7 @@
 //! | POST /v1/halt | [`HaltRequest`] -> [`Done`] | a former member |
 //! | GET /v1/backup | -> [`StoredBackup`] or `null` | every member |
 //! | POST /v1/backup/verify | -> [`Done`] | the leader |
-//! | POST /v1/notice | -> [`Done`] | the next leader |
+//! | POST /v1/notice | nothing or [`NoticeRequest`] -> [`Done`] | the next leader |
 //! | POST /v1/transfer-leader | [`TransferRequest`] -> [`Done`] | the leader |
 //! | GET /v1/settings | -> [`metafs_namespace::Settings`] | every member |
 //! | PUT /v1/settings | [`metafs_namespace::Settings`] -> [`Done`] | the leader |
@@ -131,6 +131,14 @@ pub struct VotersRequest {
 pub struct TransferRequest {
     /// The new leader; `None`: the live voter with the longest log.
     pub to: Option<NodeId>,
+}
+
+/// Tells a voter why it is about to get the leadership. Version 0.2.0 ignores it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct NoticeRequest {
+    /// A [`TransferRequest`] has named the voter.
+    pub requested: bool,
 }
 
 /// Lets a server set its files aside, and start again with an empty volume and a new node id.

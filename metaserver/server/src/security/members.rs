@@ -1,13 +1,14 @@
 //! Asks the other members how they authenticate; see [`crate::state::member_authentication`].
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::future::join_all;
-use metafs_admin_api::SecurityReason;
+use metafs_admin_api::{Authentication, Client, SecurityReason};
 
 use crate::replica::Replica;
 use crate::state::ServerState;
+use crate::state::member_authentication::MemberAuthentication;
 use crate::state::security_problems::Check;
 
 const PAUSE: Duration = Duration::from_secs(2);
@@ -58,15 +59,44 @@ async fn ask(server: &ServerState, node: &Replica) {
     });
     members.remove(&node.id());
     join_all(members.into_iter().map(|(id, member)| async move {
-        let answer =
-            async { server.peers().client(&member.peer.admin).ok()?.credentials().await.ok() };
+        let answer = async {
+            let client = server.peers().client(&member.peer.admin).ok()?;
+            Some(match client.credentials().await.ok()?.authentication {
+                None => probe(shared, id, &client, &member.peer.web).await,
+                reported => reported,
+            })
+        };
         let answer = answer.await;
         shared.update(|known| {
             let entry = known.members.entry(id).or_default();
             entry.is_silent = answer.is_none();
             entry.is_known |= answer.is_some();
-            entry.authentication = answer.map_or(entry.authentication, |new| new.authentication);
+            entry.authentication = answer.unwrap_or(entry.authentication);
         });
     }))
     .await;
+}
+
+/// Tries the web port of a member of 0.2.0, which does not report how it authenticates. Its audit
+/// log records each refusal, so the result is kept until the member restarts.
+async fn probe(
+    shared: &MemberAuthentication,
+    id: u64,
+    client: &Client,
+    web: &str,
+) -> Option<Authentication> {
+    if let Some((time, found)) = shared.read(|known| known.members.get(&id)?.probed) {
+        let status = client.status().await.ok();
+        if status.is_none_or(|status| status.uptime_seconds > time.elapsed().as_secs()) {
+            return Some(found);
+        }
+    }
+    let (time, own) = (Instant::now(), shared.read(|known| known.own));
+    let mut found = client.probe_authentication(web).await?;
+    // The port does not show all methods, so only open members count as different.
+    if !found.is_open() && !own.is_open() {
+        (found.kerberos, found.service_accounts) = (own.kerberos, own.service_accounts);
+    }
+    shared.update(|known| known.members.entry(id).or_default().probed = Some((time, found)));
+    Some(found)
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Instant;
 
 use metafs_admin_api::Authentication;
 use metafs_config::SecurityConfig;
@@ -58,11 +59,13 @@ pub(crate) const NOT_AUTHENTICATING: &str = "This server answers no client, beca
 pub(crate) struct Member {
     pub(crate) name: String,
     pub(crate) is_voter: bool,
-    /// From its last answer; `None`: there was none, or its version does not report this.
+    /// From its last answer; `None`: there was none, or it did not show this.
     pub(crate) authentication: Option<Authentication>,
     pub(crate) is_silent: bool,
     /// It has answered since this server started.
     pub(crate) is_known: bool,
+    /// When the web port of a member of 0.2.0 was last tried, and what it showed.
+    pub(crate) probed: Option<(Instant, Authentication)>,
 }
 
 /// All members by node id, with this server.
@@ -163,6 +166,7 @@ mod tests {
                     authentication,
                     is_silent: false,
                     is_known: true,
+                    probed: None,
                 },
             )
         };
