@@ -1,7 +1,7 @@
 //! Keeps the leadership with servers that all clients know.
 //!
 //! A Hadoop client reads the list of servers once. If a server that was added later leads, the
-//! client finds only standbys.
+//! client finds only standbys. A leader that an administrator has chosen stays.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +30,9 @@ fn hand_back(leader: Leader<'_>) -> Option<Step> {
     let view = leader.view;
     let founders = u32::try_from(view.record.formed_of.as_ref()?.len()).ok()?;
     let is_known = |member: &MemberView| member.ordinal < founders.max(ALWAYS_KNOWN);
-    if is_known(leader.member) {
+    // A server of 0.2.0 does not report why it leads.
+    let may_be_wanted = leader.status.vitals.as_ref().is_none_or(|vitals| vitals.leads_on_request);
+    if is_known(leader.member) || may_be_wanted {
         return None;
     }
     // A server that has just started may not know where the blocks are.

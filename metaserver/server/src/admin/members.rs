@@ -6,8 +6,8 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use metafs_admin_api::{
-    CompactRequest, Done, ErrorCode, InitRequest, LearnerRequest, Member, NodeId, TransferRequest,
-    VotersRequest,
+    CompactRequest, Done, ErrorCode, InitRequest, LearnerRequest, Member, NodeId, NoticeRequest,
+    TransferRequest, VotersRequest,
 };
 use metafs_consensus::Peer;
 use metafs_format::{Form as _, Format};
@@ -119,18 +119,23 @@ pub async fn transfer_leader(
 ) -> Result<Json<Done>, AdminError> {
     let node = admin.node()?;
     let TransferRequest { to } = parse(&body)?;
+    let notice = NoticeRequest { requested: to.is_some() };
     let to = match to {
         Some(id) => Some(id.0),
         None => crate::roles::preferred_successor(&admin.server, node).await,
     };
-    crate::state::notice::transfer(node, admin.server.peers(), to).await?;
+    crate::state::notice::transfer_with(node, admin.server.peers(), to, &notice).await?;
     Ok(done(node.applied_index()))
 }
 
 /// `POST /v1/notice`.
-pub async fn notice(State(admin): State<AdminState>) -> Result<Json<Done>, AdminError> {
+pub async fn notice(
+    State(admin): State<AdminState>,
+    body: Bytes,
+) -> Result<Json<Done>, AdminError> {
     let node = admin.node()?;
-    admin.server.notice().receive(node);
+    let requested = !body.is_empty() && parse::<NoticeRequest>(&body)?.requested;
+    admin.server.notice().receive(node, requested);
     Ok(done(node.applied_index()))
 }
 

@@ -17,7 +17,7 @@ pub(super) fn vitals(server: &ServerState) -> Vitals {
         now_ms: now_ms(),
         clock_ahead_seconds: server.clock().ahead_seconds(),
         safe_mode: matches!(safe_mode, Some(Ok(Ok(true)))),
-        leads_on_request: false,
+        leads_on_request: server.node().is_some_and(|node| server.notice().leads_on_request(node)),
         has_suspect_files: matches!(suspect, Some(Ok(Some(true)))),
         volume_bytes: Space::of(&server.config().data_dir).unwrap_or_default().total,
         certificate_seconds_left: server.certificates().and_then(Certificates::seconds_left),

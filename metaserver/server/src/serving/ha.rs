@@ -97,6 +97,10 @@ impl HaService for RaftBackend {
         let transition = decide(self.ha_state(), to, is_voter, forced, managed)?;
         tracing::info!(?transition, %to, forced, "manual transition");
         match transition {
+            Transition::NoChange if to == Role::Active => {
+                self.server().notice().confirm_leader(node);
+                Ok(())
+            }
             Transition::NoChange => Ok(()),
             Transition::Resign => {
                 let successor = crate::roles::preferred_successor(self.server(), node).await;
@@ -115,7 +119,9 @@ impl HaService for RaftBackend {
                         done.map_err(failed)?;
                     }
                 }
-                self.wait_until_active().await
+                self.wait_until_active().await?;
+                self.server().notice().confirm_leader(node);
+                Ok(())
             }
             Transition::SetRole(role) => {
                 let name = node.own().name.clone();

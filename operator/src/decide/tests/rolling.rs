@@ -196,3 +196,17 @@ fn an_elected_server_hands_the_leadership_back_only_if_it_was_added() {
         assert!(simulator.view().leader().unwrap().member.ordinal < founders);
     }
 }
+
+#[test]
+fn an_added_server_keeps_a_leadership_that_a_person_may_have_asked_for() {
+    let mut simulator = formed(3);
+    simulator.voters_wanted = 5;
+    run_until_ready(&mut simulator);
+    simulator.leader = Some(simulator.volume(4).node);
+    // A server of 0.2.0 has no vitals.
+    for vitals in [r#"{"leadsOnRequest": true}"#, "null"] {
+        let mut view = simulator.view();
+        view.members[4].server.as_mut().unwrap().vitals = serde_json::from_str(vitals).unwrap();
+        assert_eq!(decide(&view).step, None, "{vitals}");
+    }
+}
