@@ -201,7 +201,7 @@ async fn reconcile_cluster(
     }
     fetched.datanodes = fetch::datanodes::fetch(client, &cluster).await?;
     retain_deleted(client, &cluster, &mut fetched.datanodes).await;
-    Box::pin(retain_unscheduled(client, &cluster, &fetched.datanodes)).await;
+    Box::pin(retain_unscheduled(client, &cluster, &fetched)).await;
     add_existing_state(&mut cluster, &fetched);
     let (generation, now) = (cluster.generation, Timestamp::now());
     let stalled = match Box::pin(reconcile_secrets(context, &mut cluster, &mut fetched)).await {

@@ -1,4 +1,4 @@
-//! Retains the volumes of a DataNode while its pod has no node, as during a drain.
+//! Retains the volumes of a DataNode while its pod has no node, as during a drain, or is missing.
 //!
 //! Kubernetes delays the deletion of a claim only for a scheduled pod. Any other claim disappears
 //! with its volume before the operator can react.
@@ -10,8 +10,7 @@ use serde_json::json;
 use tracing::warn;
 
 use crate::error::{Error, ErrorContext};
-use crate::fetch::datanodes::FetchedDataNodes;
-use crate::fetch::volume_of;
+use crate::fetch::{FetchedObjects, volume_of};
 use crate::names::{self, datanodes::RETAINED_FOR};
 use crate::validate::ValidatedCluster;
 
@@ -19,8 +18,16 @@ use crate::validate::ValidatedCluster;
 pub async fn retain_unscheduled(
     client: &Client,
     cluster: &ValidatedCluster,
-    fetched: &FetchedDataNodes,
+    fetched: &FetchedObjects,
 ) {
+    // The deletion of a Kubernetes namespace starts with all its pods, and must free the disks.
+    let cluster_stays = fetched.pods.iter().any(|pod| pod.metadata.deletion_timestamp.is_none())
+        && fetched
+            .datanodes
+            .set
+            .as_ref()
+            .is_some_and(|set| set.metadata.deletion_timestamp.is_none());
+    let fetched = &fetched.datanodes;
     let (set, pods) = (names::datanodes::stateful_set(&cluster.name), fetched.pod_count(cluster));
     for claim in fetched.claims.iter().filter(|claim| claim.metadata.deletion_timestamp.is_none()) {
         let Some(ordinal) = names::datanodes::claim_ordinal(&set, &claim.name_any()) else {
@@ -32,7 +39,7 @@ pub async fn retain_unscheduled(
             _ if ordinal >= pods => end(client, claim).await,
             Some(pod) if pod.node_name.is_some() => end(client, claim).await,
             Some(_) => begin(client, claim).await,
-            // The deletion of a Kubernetes namespace starts with its pods, and must free the disks.
+            None if cluster_stays => begin(client, claim).await,
             None => Ok(()),
         };
         if let Err(error) = result {

@@ -1,6 +1,8 @@
 //! Tests the disruption budgets with the real eviction API, and deleted claims of DataNodes.
 
-use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaim, Pod};
+use k8s_openapi::api::core::v1::{
+    Node, PersistentVolume, PersistentVolumeClaim, Pod, ResourceQuota,
+};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use metafs_admin_api::Redundancy;
@@ -154,7 +156,7 @@ async fn until_policy(harness: &Harness, volume: &str, expected: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs an API server"]
-async fn a_volume_is_retained_while_its_pod_has_no_node() {
+async fn a_volume_is_retained_while_its_pod_has_no_node_or_is_missing() {
     let harness = Harness::new().await;
     let operator = harness.operator("one").await;
     let spec = json!({ "replicas": 1, "dataNodes": { "replicas": 1 } });
@@ -162,12 +164,21 @@ async fn a_volume_is_retained_while_its_pod_has_no_node() {
     harness.ready("demo").await;
     let claim = format!("disk0-{}", pod(0));
     let volume = disposable_volume(&harness, &claim).await;
-    let too_much = (TOO_MUCH_MEMORY, "Retain");
-    for (memory, policy) in [too_much, ("1Gi", "Delete"), too_much] {
+    for (memory, policy) in [(TOO_MUCH_MEMORY, "Retain"), ("1Gi", "Delete")] {
         let resources = json!({ "requests": { "memory": memory }, "limits": { "memory": memory } });
         harness.change("demo", json!({ "dataNodes": { "resources": resources } })).await;
         until_policy(&harness, &volume, policy).await;
     }
+    harness.ready("demo").await;
+    let quotas = harness.api::<ResourceQuota>();
+    let quota = json!({ "metadata": { "name": "full" }, "spec": { "hard": { "pods": "1" } } });
+    quotas.create(&PostParams::default(), &serde_json::from_value(quota).unwrap()).await.unwrap();
+    until("the quota to be in force", || async {
+        quotas.get("full").await.unwrap().status.and_then(|status| status.used).ok_or(())
+    })
+    .await;
+    harness.api::<Pod>().delete(&pod(0), &DeleteParams::default()).await.unwrap();
+    until_policy(&harness, &volume, "Retain").await;
     operator.stop().await;
     harness.api::<PersistentVolumeClaim>().delete(&claim, &DeleteParams::default()).await.unwrap();
     assert_retained(&harness, &volume).await;
