@@ -86,6 +86,33 @@ async fn the_next_leader_sends_no_client_away_after_its_notice() {
     .await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_reports_whether_a_transfer_has_named_it() {
+    with_cluster(Options::stable_leader(), TIMEOUT * 4, async |cluster| {
+        let is_named = async |index| {
+            let vitals = cluster.server(index).status().await?.vitals;
+            anyhow::Ok(vitals.is_some_and(|vitals| vitals.leads_on_request))
+        };
+        let elected = cluster.leader().await?;
+        ensure!(!is_named(elected).await?);
+        let next = (elected + 1) % 3;
+        transfer(cluster, next).await?;
+        ensure!(is_named(next).await?);
+        let back = TransferRequest { to: Some(cluster.server(elected).status().await?.node_id) };
+        eventually("the automatic transfer", TIMEOUT, async || {
+            let leader = cluster.leader().await?;
+            if leader != elected {
+                cluster.server(leader).admin().transfer_leader_automatically(&back).await?;
+            }
+            Ok((leader == elected).then_some(()))
+        })
+        .await?;
+        ensure!(!is_named(elected).await? && !is_named(next).await?);
+        Ok(())
+    })
+    .await;
+}
+
 const LAST_BYTE: &[u8] = b"o";
 
 /// Appends "two" to `/log`, except for the [`LAST_BYTE`]. Returns when the file is open.

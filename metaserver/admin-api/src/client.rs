@@ -233,6 +233,15 @@ impl Client {
         self.call(Method::POST, "/v1/continue", Some(request)).await
     }
 
+    /// Like [`Self::transfer_leader`], for a leader that a program has chosen. The mark is in the
+    /// query, because version 0.2.0 refuses unknown fields of the body.
+    pub async fn transfer_leader_automatically(
+        &self,
+        request: &TransferRequest,
+    ) -> Result<Done, ClientError> {
+        self.call(Method::POST, "/v1/transfer-leader?automatic", Some(request)).await
+    }
+
     /// Tells a voter that it is about to get the leadership.
     pub async fn give_notice(&self) -> Result<Done, ClientError> {
         self.call(Method::POST, "/v1/notice", None::<&()>).await

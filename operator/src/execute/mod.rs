@@ -134,7 +134,9 @@ pub async fn execute(context: StepContext<'_>, step: &Step) -> Result<Vec<Cluste
             return Ok(Vec::new());
         }
         Step::TransferLeader { to, name: _ } => {
-            leader(context)?.transfer_leader(&TransferRequest { to: Some(*to) }).await?;
+            leader(context)?
+                .transfer_leader_automatically(&TransferRequest { to: Some(*to) })
+                .await?;
             return Ok(Vec::new());
         }
         Step::Restart { pod, uid } => {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use axum::body::Bytes;
-use axum::extract::{Path, State};
+use axum::extract::{Path, RawQuery, State};
 use metafs_admin_api::{
     CompactRequest, Done, ErrorCode, InitRequest, LearnerRequest, Member, NodeId, NoticeRequest,
     TransferRequest, VotersRequest,
@@ -115,11 +115,12 @@ pub async fn remove(
 /// `POST /v1/transfer-leader`.
 pub async fn transfer_leader(
     State(admin): State<AdminState>,
+    RawQuery(query): RawQuery,
     body: Bytes,
 ) -> Result<Json<Done>, AdminError> {
     let node = admin.node()?;
     let TransferRequest { to } = parse(&body)?;
-    let notice = NoticeRequest { requested: to.is_some() };
+    let notice = NoticeRequest { requested: to.is_some() && query.as_deref() != Some("automatic") };
     let to = match to {
         Some(id) => Some(id.0),
         None => crate::roles::preferred_successor(&admin.server, node).await,

@@ -78,7 +78,7 @@ async fn ask(server: &ServerState, node: &Replica) {
 }
 
 /// Tries the web port of a member of 0.2.0, which does not report how it authenticates. Its audit
-/// log records each refusal, so the result is kept until the member restarts.
+/// log records such requests, so the result is kept until the member restarts.
 async fn probe(
     shared: &MemberAuthentication,
     id: u64,
