@@ -365,6 +365,12 @@ impl Meta {
         replaced.chain(self.history.periods.iter().map(|period| (&period.base, &period.chain)))
     }
 
+    /// Whether no base backup that is kept was written after `base`.
+    pub fn is_newest(&self, base: &BaseBackup) -> bool {
+        let end = |base: &BaseBackup| base.spans.last().map(|span| (span.epoch, span.first));
+        self.bases().all(|other| end(other) <= end(base))
+    }
+
     /// All base backups that may still be read.
     fn bases(&self) -> impl Iterator<Item = &BaseBackup> {
         self.live_bases().chain(self.kept().map(|(base, _)| base))

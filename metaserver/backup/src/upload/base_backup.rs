@@ -80,6 +80,7 @@ async fn write_bases(
             tokio::select! {
                 biased;
                 due = wait_until_due(session, &meta) => due?,
+                damaged = add_first_parity(session) => damaged?,
                 () = session.wait_for_meta(|meta| needs_new_base(session, meta)) => {}
                 () = session.wait_for_meta(|meta| meta.has_expired(retention)) => {
                     session.update(|meta| meta.drop_expired(retention)).await?;
@@ -90,6 +91,23 @@ async fn write_bases(
         write_base(session, meta, &mut next, replaces).await?;
         session.status.send_modify(|status| status.backfill = None);
     }
+}
+
+/// Gives a base backup from before format 5 its parity. A new base backup would delete the old one.
+///
+/// It returns only if the base backup is damaged, so that a new one is due.
+async fn add_first_parity(session: &Session<'_>) -> Result<(), SessionEnd> {
+    session.wait_for_meta(|meta| meta.format.has(PARITY) && meta.first_parity.is_none()).await;
+    let meta = session.ownership.meta().await;
+    // After a reinstatement, later base backups would be expected to have a parity too.
+    if let Some(base) = meta.base.as_ref().filter(|base| meta.is_newest(base))
+        && let Some(key) = parity::key_of(base)
+    {
+        let Ok(Some(sum)) = start_parity(session, base).await else { return Ok(()) };
+        session.put_own_row(key, sum.into_row()).await;
+        session.update(|meta| meta.first_parity = Some(key)).await?;
+    }
+    std::future::pending().await
 }
 
 /// Stores the earliest time of a base backup that was completed below format 4, or reinstated.

@@ -97,3 +97,18 @@ async fn either_metadata_row_of_a_table_may_be_deleted_or_damaged() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_base_backup_of_format_4_stays_and_gets_a_parity_after_the_raise() {
+    let mut site = Site::new(1, None);
+    site.config.max_journal_changes = u64::MAX;
+    site.replica.history.lock().format = Format::V4;
+    site.lead();
+    site.write_for(2).await;
+    let names = site.names("p/base/");
+    assert!(!names.iter().any(|name| is_parity(name)));
+    site.replica.history.lock().format = Format::V5;
+    site.write_for(2).await;
+    site.bucket().objects.remove(&names[0]).unwrap();
+    site.assert_backed_up().await;
+}
