@@ -73,7 +73,8 @@ async fn a_restore_only_reads_until_it_uploads_and_then_has_all_files_and_settin
         let (status, drill) = (owner.server(0).status().await?, outdated.server(0).status().await?);
         ensure!(!status.integrity.halted && drill.cluster_id != status.cluster_id);
         ensure!(drill.members.keys().all(|id| !status.members.contains_key(id)));
-        set(owner, json!({ "maxDirectoryItems": 77 })).await?;
+        set(owner, json!({ "maxDirectoryItems": 77, "supergroup": "newer" })).await?;
+        set(&restored, json!({ "supergroup": "admins" })).await?;
         back_up(owner, "/meanwhile").await?;
 
         for path in ["/own", "/after-the-same-request"] {

@@ -295,6 +295,11 @@ impl Client {
         self.call(Method::GET, "/v1/settings", None::<&()>).await
     }
 
+    /// Like [`Self::settings`]. Their `inherit` names those that still follow a restored backup.
+    pub async fn settings_with_inherited(&self) -> Result<metafs_namespace::Settings, ClientError> {
+        self.call(Method::GET, "/v1/settings?inherited", None::<&()>).await
+    }
+
     /// Raises the format version of the cluster.
     pub async fn raise_format(&self, version: Format) -> Result<Done, ClientError> {
         self.call(Method::PUT, "/v1/format", Some(&FormatRequest { version })).await

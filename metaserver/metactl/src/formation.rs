@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use futures::future::try_join_all;
 use metafs_admin_api::{ErrorCode, Format, InitRequest, NodeId, Phase, Status, VotersRequest};
+use metafs_backup::copy::STILL_CHECKING;
 use metafs_namespace::Settings;
 use metafs_namespace::features::SETTINGS_IN_BACKUP;
 
@@ -171,13 +172,19 @@ pub(crate) async fn settings(
     output: Output,
 ) -> anyhow::Result<String> {
     let (before, client) = cluster.wait_for_leader().await?;
-    let current = client.settings().await?;
     let Some(path) = set else {
+        let current = client.settings().await?;
         return output.show(&current, serde_yaml::to_string(&current)?);
     };
+    let current = client.settings_with_inherited().await?;
     let mut changed = merge(&current, path)?;
     changed.generation = current.generation + 1;
-    client.put_settings(&changed).await?;
+    while let Err(error) = client.put_settings(&changed).await {
+        if !error.to_string().contains(STILL_CHECKING) {
+            return Err(error.into());
+        }
+        eprintln!("the leader is checking the later changes in the backup");
+    }
     await_resumed_restore(cluster, &before).await?;
     output.confirm(format!("applied settings of generation {}\n", changed.generation))
 }

@@ -19,7 +19,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let earlier: Option<Settings> = self.row(RESTORED_SETTINGS_KEY)?;
         if let (Some(earlier), Some(present)) = (earlier, self.settings.clone()) {
             // A resumed restore may bring newer settings, and trees with a longer retention.
-            let inherit = present.still_inherited(&earlier);
+            let inherit = earlier.inherit.clone();
             let mut settings = Settings { inherit, ..Settings::clone(&present) };
             if earlier.undelete == present.undelete {
                 self.raise_retention(&mut settings)?;
@@ -57,16 +57,18 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             backup::mode(&settings, admission, restore.as_ref()) == BackupMode::Recovery;
         let is_restored = restore.is_some_and(|restore| restore.phase == RestorePhase::Finished);
         let awaits_restore = admission == Admission::Closed || (is_recovery && !is_restored);
-        let restored = self.row(RESTORED_SETTINGS_KEY)?;
+        let restored: Option<Settings> = self.row(RESTORED_SETTINGS_KEY)?;
+        // The row remembers what the last settings have left unstated, for a restore that resumes.
+        if let Some(row) =
+            restored.as_ref().filter(|row| is_recovery && row.inherit != settings.inherit)
+        {
+            let row = Settings { inherit: settings.inherit.clone(), ..row.clone() };
+            self.overlay.set_raw(RESTORED_SETTINGS_KEY, Some(keys::encode(&row)?))?;
+        }
         if !settings.inherit.is_empty() && (restored.is_some() || !awaits_restore) {
             let mut complete = settings.completed_by(restored.as_ref());
             if settings.inherits("undelete") {
                 self.raise_retention(&mut complete)?;
-            }
-            // The row remembers what was inherited, for a restore that resumes.
-            if let Some(restored) = restored.filter(|_| is_recovery) {
-                let row = Settings { inherit: settings.inherit.clone(), ..restored };
-                self.overlay.set_raw(RESTORED_SETTINGS_KEY, Some(keys::encode(&row)?))?;
             }
             settings = Arc::new(complete);
             (self.settings, self.settings_changed) = (Some(settings.clone()), true);

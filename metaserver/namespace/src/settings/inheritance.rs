@@ -69,18 +69,6 @@ impl Settings {
         complete
     }
 
-    /// The settings that were inherited from `restored`, and have not been changed since.
-    pub(crate) fn still_inherited(&self, restored: &Self) -> Vec<String> {
-        let is_unchanged = |copy: &CopySetting| {
-            let mut again = self.clone();
-            copy(&mut again, restored);
-            again == *self
-        };
-        let kept =
-            BACKED_UP.iter().filter(|(name, copy)| restored.inherits(name) && is_unchanged(copy));
-        kept.map(|(name, _)| (*name).to_owned()).collect()
-    }
-
     /// Whether a restore replaces this setting by that of the backup.
     pub fn inherits(&self, name: &str) -> bool {
         self.inherit.iter().any(|inherited| inherited == name)

@@ -206,12 +206,9 @@ fn a_resumed_restore_updates_the_inherited_settings_but_no_stated_one() {
     };
     set(&mut source, newer);
     step(&mut fs, 3, RestoreAction::Begin { afresh: false }).unwrap();
-    let own = Settings {
-        tablestore: in_mode(AsyncUpload).tablestore,
-        max_directory_items: 9,
-        ..settings(&fs)
-    };
-    set(&mut fs, own.clone());
+    let own = Settings { tablestore: in_mode(AsyncUpload).tablestore, ..settings(&fs) };
+    // The limit is stated only now, with the value that it has inherited.
+    set(&mut fs, inheriting(own.clone(), &["trashIntervalMinutes", "maxDirectoryItems"]));
     let (rows, totals) = backup(&source);
     let changes = rows.into_iter().map(|(key, row)| (key, Some(row))).collect();
     step(&mut fs, 4, RestoreAction::Changed(changes)).unwrap();

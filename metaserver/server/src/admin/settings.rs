@@ -4,8 +4,10 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::body::Bytes;
-use axum::extract::State;
+use axum::extract::{RawQuery, State};
 use metafs_admin_api::{Done, ErrorCode};
+use metafs_namespace::backup::read_restored_settings;
+use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Op, Settings};
 use tokio::time::{Instant, timeout_at};
 
@@ -16,12 +18,26 @@ use crate::backup::{check_target_time, prepare_opening};
 const RESTORE_WAIT: Duration = Duration::from_secs(3);
 
 /// `GET /v1/settings`: the settings that this server has applied.
-pub async fn get(State(admin): State<AdminState>) -> Result<Json<Settings>, AdminError> {
+///
+/// With `?inherited`, a restored cluster that is read-only lists the unstated ones in `inherit`.
+pub async fn get(
+    State(admin): State<AdminState>,
+    RawQuery(query): RawQuery,
+) -> Result<Json<Settings>, AdminError> {
     let settings = admin
         .node()?
         .settings()
         .ok_or_else(|| AdminError::new(ErrorCode::Unavailable, "the cluster is not formed yet"))?;
-    Ok(Json(Settings::clone(&settings)))
+    let mut settings = Settings::clone(&settings);
+    if query.as_deref() == Some("inherited") {
+        let read = admin
+            .node()?
+            .view(|view| (view.tablestore_mode(), read_restored_settings(view.rows())));
+        if let Ok((Ok(BackupMode::Recovery), Ok(Some(restored)))) = read {
+            settings.inherit = restored.inherit;
+        }
+    }
+    Ok(Json(settings))
 }
 
 /// Validates settings before they are replicated.

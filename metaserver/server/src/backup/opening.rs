@@ -23,7 +23,7 @@ use crate::state::ServerState;
 /// How long a slow store may take to say what it has.
 const STORE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// How long the step looks for damage. The restore finds the rest, also before it fences.
+/// How long one request waits for the search for damage, which then continues without it.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Returns the operation that must precede the settings `next`, if any.
@@ -79,8 +79,11 @@ async fn prepare_store(
         if let Some(present) = node.settings().and_then(|present| present.backup()) {
             check_same_place(&present, wanted)?;
         }
-        let search = copy::damage_after(store.rows(), &retrier, *cursor);
-        if let Ok(Some(damage)) = timeout(CHECK_TIMEOUT, search).await {
+        let cursor = *cursor;
+        let search = async move { copy::damage_after(store.rows(), &retrier, cursor).await };
+        let found =
+            server.backup().later_damage.result(wanted.clone(), CHECK_TIMEOUT, search).await;
+        if let Some(damage) = found.ok_or(copy::STILL_CHECKING)? {
             return Err(format!("the later changes in the backup cannot be loaded: {damage}"));
         }
     } else if stored.is_some_and(|stored| plan.includes(&stored)) {

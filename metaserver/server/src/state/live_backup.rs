@@ -1,7 +1,11 @@
 //! The status that a running upload or restore publishes to the rest of its server.
 
+use metafs_backup::DamagedRow;
 use metafs_backup::status::{RestoreStatus, UploadStatus};
+use metafs_namespace::settings::BackupSettings;
 use tokio::sync::watch;
+
+use super::background_check::BackgroundCheck;
 
 /// The task that publishes its status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,6 +24,8 @@ pub struct LiveStatus {
     pub(crate) verify_requested: watch::Sender<bool>,
     /// Why the target time keeps a new cluster with mode AsyncUpload closed.
     pub(crate) unapplied_target: watch::Sender<Option<String>>,
+    /// The search for damage in the changes that a restored cluster still lacks.
+    pub(crate) later_damage: BackgroundCheck<BackupSettings, Option<DamagedRow>>,
 }
 
 impl Default for LiveStatus {
@@ -30,6 +36,7 @@ impl Default for LiveStatus {
             publisher: watch::Sender::new(Publisher::None),
             verify_requested: watch::Sender::new(false),
             unapplied_target: watch::Sender::new(None),
+            later_damage: BackgroundCheck::default(),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The state that all parts of a server share, and the way to propose commands.
 
+mod background_check;
 pub(crate) mod block_ids;
 pub(crate) mod certificates;
 pub(crate) mod live_backup;
