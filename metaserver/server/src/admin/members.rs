@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use axum::body::Bytes;
+use axum::extract::rejection::BytesRejection;
 use axum::extract::{Path, RawQuery, State};
 use metafs_admin_api::{
     CompactRequest, Done, ErrorCode, InitRequest, LearnerRequest, Member, NodeId, NoticeRequest,
@@ -132,10 +133,12 @@ pub async fn transfer_leader(
 /// `POST /v1/notice`.
 pub async fn notice(
     State(admin): State<AdminState>,
-    body: Bytes,
+    body: Result<Bytes, BytesRejection>,
 ) -> Result<Json<Done>, AdminError> {
     let node = admin.node()?;
-    let requested = !body.is_empty() && parse::<NoticeRequest>(&body)?.requested;
+    // A leader of 0.2.0 sends no body, so there is no signed one to read.
+    let notice = body.ok().and_then(|body| parse::<NoticeRequest>(&body).ok());
+    let requested = notice.is_some_and(|notice| notice.requested);
     admin.server.notice().receive(node, requested);
     Ok(done(node.applied_index()))
 }
