@@ -14,6 +14,7 @@ import java.security.PrivilegedExceptionAction;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.LongStream;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.ha.HAServiceProtocol;
@@ -166,6 +167,13 @@ final class Servers {
     Files.write(file, List.of(lines));
     metactl("settings", "--set", file.toString());
     Files.delete(file);
+    long index = appliedIndexes().max().orElseThrow();
+    Await.until("all servers to apply them", 20, () -> appliedIndexes().allMatch(i -> i >= index));
+  }
+
+  /** Of the servers that answer. */
+  private static LongStream appliedIndexes() throws Exception {
+    return status().path("members").findValues("appliedIndex").stream().mapToLong(JsonNode::asLong);
   }
 
   /** Runs a program, and returns its output. */
