@@ -109,7 +109,13 @@ async fn a_new_proxy_user_is_known_to_standbys_at_once_and_is_audited_with_both_
         let settings = Settings { proxy_users, audit_log: true, ..cluster.settings().clone() };
         leader.admin().put_settings(&settings).await?;
         let mut web = Client::of(standby.webhdfs_address(), "hue");
-        let result = web.attempt("GET", "/", "op=GETFILESTATUS&doas=ann", b"").await;
+        // A standby that cannot catch up in time gives no decision yet. It must never deny.
+        let result = eventually("a decision of the standby", TIMEOUT, async || {
+            let result = web.attempt("GET", "/", "op=GETFILESTATUS&doas=ann", b"").await;
+            let exception = result.as_ref().err().and_then(CallError::exception);
+            Ok((exception != Some("RetriableException")).then_some(result))
+        })
+        .await?;
         let exception = result.as_ref().err().and_then(CallError::exception);
         ensure!(exception == Some("StandbyException"), "{result:?}");
 

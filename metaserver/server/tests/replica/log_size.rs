@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::common::{Cluster, TIMEOUT, propose_to, wait_applied, wait_ready_for_transfer};
@@ -16,7 +17,7 @@ use tokio::net::{TcpListener, TcpStream};
 /// Starts a proxy for `to` and returns its address.
 ///
 /// It forwards at most `rate` bytes per second to `to` for each connection.
-async fn start_slow_proxy(to: String, rate: u64) -> String {
+async fn start_slow_proxy(to: String, rate: Arc<AtomicU64>) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     tokio::spawn(async move {
@@ -24,13 +25,14 @@ async fn start_slow_proxy(to: String, rate: u64) -> String {
             let Ok(outbound) = TcpStream::connect(&to).await else { continue };
             let (mut from, mut back) = inbound.into_split();
             let (mut answers, mut to) = outbound.into_split();
+            let rate = rate.clone();
             tokio::spawn(async move {
                 let mut part = vec![0; 16 << 10];
                 while let Ok(length @ 1..) = from.read(&mut part).await {
                     if to.write_all(&part[..length]).await.is_err() {
                         break;
                     }
-                    let pause = length as u64 * 1_000_000 / rate;
+                    let pause = length as u64 * 1_000_000 / rate.load(Ordering::Relaxed);
                     tokio::time::sleep(Duration::from_micros(pause)).await;
                 }
             });
@@ -58,6 +60,7 @@ fn start_writers(node: &Arc<Replica>) -> tokio::task::JoinSet<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn slow_follower_gets_a_snapshot_and_the_log_stays_small() {
     const KEPT: u64 = 2000;
+    const MAX_RATE: u64 = 4 << 20;
     let limits = LogLimits {
         unflushed_entries: 1000,
         kept_entries: KEPT,
@@ -66,7 +69,8 @@ async fn slow_follower_gets_a_snapshot_and_the_log_stays_small() {
     };
     let cluster = Cluster::pristine_with(3, limits).await;
     let slow = &cluster.members[2];
-    let address = start_slow_proxy(slow.listen.clone(), 4 << 20).await;
+    let rate = Arc::new(AtomicU64::new(MAX_RATE));
+    let address = start_slow_proxy(slow.listen.clone(), rate.clone()).await;
     let mut voters: BTreeMap<u64, Peer> =
         cluster.members.iter().map(|m| (m.node().id(), m.peer.clone())).collect();
     voters.get_mut(&slow.node().id()).unwrap().raft = address;
@@ -87,9 +91,13 @@ async fn slow_follower_gets_a_snapshot_and_the_log_stays_small() {
         assert!(started.elapsed() < TIMEOUT, "no snapshot; the log has up to {longest} entries");
         let status = leader.status();
         longest = longest.max(status.last_log - status.purged);
+        // The follower must be slower than the writers, also on a busy machine.
+        let written = status.last_log * 2000 / (started.elapsed().as_secs() + 1);
+        rate.store((written / 3).clamp(MAX_RATE / 16, MAX_RATE), Ordering::Relaxed);
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     drop(writers);
+    rate.store(MAX_RATE, Ordering::Relaxed);
     // The follower catches up after the writes have stopped.
     wait_applied(slow.node(), leader.applied_index()).await;
     assert!(metric(&leader, "metafs_raft_snapshots_sent_total") <= 5);
