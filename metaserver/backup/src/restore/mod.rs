@@ -233,7 +233,7 @@ async fn try_restore(
     }
     let only_reads = config.only_reads || config.target_time.is_some();
     let loaded = match (table_exists(store, retrier).await, only_reads) {
-        (false, _) => Err(AttemptEnd::Failed(no_backup("the table does not exist"))),
+        (false, _) => Err(AttemptEnd::Failed(no_backup("check the store and the prefix"))),
         (true, false) => load_latest(sink, store, config, status, retrier, before).await,
         (true, true) => load_copy(sink, store, config, status, retrier, before).await,
     };
