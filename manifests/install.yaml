@@ -389,7 +389,7 @@ spec:
                 minimum: 0
                 type: integer
               allowKeyInClear:
-                description: 'Whether the servers accept admin calls of programs from before 0.1.0, which send the cluster key unencrypted. Default: false. A change restarts the pods one by one.'
+                description: 'Whether the servers accept admin calls of old programs that send the cluster key unencrypted. Default: false. A change restarts the pods one by one.'
                 type: boolean
               auditLog:
                 default: true
@@ -1558,7 +1558,7 @@ spec:
                     minimum: 0
                     type: integer
                     x-kubernetes-validations:
-                    - message: spec.formatVersion.pin must be 0 (no pin) or at least 3, the format version of 0.1.0
+                    - message: spec.formatVersion.pin must be 0 (no pin) or at least 3
                       rule: self == 0 || self >= 3
                   raiseAfterSeconds:
                     description: 'Seconds for which all servers must have run a new image in good health before the raise. 0: as soon as all are ready. Default: 86400. A longer time stays in force if the field is removed.'
@@ -2861,7 +2861,7 @@ spec:
                         minLength: 1
                         type: string
                       groupHierarchyLevels:
-                        description: 'Levels of nested groups that count, like search.group.hierarchy.levels of Hadoop. With 1, a user is also in the groups that contain the user''s groups. Needs format version 5. Default: 0.'
+                        description: 'Levels of nested groups that count, like search.group.hierarchy.levels of Hadoop. With 1, a user is also in the groups that contain the user''s groups. Default: 0.'
                         format: int64
                         maximum: 32
                         minimum: 0
@@ -2887,7 +2887,7 @@ spec:
                         minimum: 1
                         type: integer
                       url:
-                        description: 'Address of the server, as in ldaps://ldap.example.com. Separate several servers with commas, without spaces: the next one is asked when one fails. That needs format version 5.'
+                        description: 'Address of the server, as in ldaps://ldap.example.com. Separate several servers with commas, without spaces: the next one is asked when one fails.'
                         maxLength: 512
                         pattern: ^ldaps?://\S+$
                         type: string
@@ -3360,11 +3360,11 @@ spec:
                 maxLength: 4096
                 type: string
               commit:
-                description: Commit that the servers of that version were built from. 0.1.0 does not report it.
+                description: Commit that the servers of that version were built from.
                 maxLength: 4096
                 type: string
               conditions:
-                description: Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted, FormatCurrent and FeaturesAvailable. From format version 4 also OldOperatorsLockedOut. With a backup also Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. With DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and BlocksFromFuture. With a trash also TrashEmptied, and with spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a change also Reconciling. Each has a reason, and a message that says what to do.
+                description: Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted, FormatCurrent, FeaturesAvailable and OldOperatorsLockedOut. With a backup also Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. With DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and BlocksFromFuture. With a trash also TrashEmptied, and with spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a change also Reconciling. Each has a reason, and a message that says what to do.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

@@ -22,7 +22,7 @@ pub struct FormatVersion {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1000))]
     #[x_kube(validation = Rule::new("self == 0 || self >= 3").message(
-        "spec.formatVersion.pin must be 0 (no pin) or at least 3, the format version of 0.1.0"
+        "spec.formatVersion.pin must be 0 (no pin) or at least 3"
     ))]
     pub pin: Option<u32>,
 }

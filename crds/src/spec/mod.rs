@@ -390,8 +390,8 @@ pub struct MetadataClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub relay_contents: Option<bool>,
 
-    /// Whether the servers accept admin calls of programs from before 0.1.0, which send the cluster
-    /// key unencrypted. Default: false. A change restarts the pods one by one.
+    /// Whether the servers accept admin calls of old programs that send the cluster key
+    /// unencrypted. Default: false. A change restarts the pods one by one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allow_key_in_clear: Option<bool>,
 

@@ -246,7 +246,7 @@ pub struct BlockTokens {
 #[serde(rename_all = "camelCase")]
 pub struct Ldap {
     /// Address of the server, as in ldaps://ldap.example.com. Separate several servers with
-    /// commas, without spaces: the next one is asked when one fails. That needs format version 5.
+    /// commas, without spaces: the next one is asked when one fails.
     #[schemars(length(max = 512), regex(pattern = r"^ldaps?://\S+$"))]
     pub url: String,
 
@@ -293,7 +293,7 @@ pub struct Ldap {
     pub group_name_attribute: Option<String>,
 
     /// Levels of nested groups that count, like search.group.hierarchy.levels of Hadoop. With 1, a
-    /// user is also in the groups that contain the user's groups. Needs format version 5.
+    /// user is also in the groups that contain the user's groups.
     /// Default: 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 32))]

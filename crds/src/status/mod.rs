@@ -100,7 +100,7 @@ pub struct MetadataClusterStatus {
     pub observed_generation: Option<i64>,
 
     /// Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted,
-    /// FormatCurrent and FeaturesAvailable. From format version 4 also OldOperatorsLockedOut. With
+    /// FormatCurrent, FeaturesAvailable and OldOperatorsLockedOut. With
     /// a backup also Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. With
     /// DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup,
     /// OrphanedBlocks and BlocksFromFuture. With a trash also TrashEmptied, and with
@@ -171,7 +171,7 @@ pub struct MetadataClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
 
-    /// Commit that the servers of that version were built from. 0.1.0 does not report it.
+    /// Commit that the servers of that version were built from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commit: Option<String>,
 
