@@ -9,6 +9,8 @@ use metafs_crds::{MetadataCluster, MetadataClusterSpec, Security};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::decide::datanodes::trial::Trial;
+
 const IMAGE: &str = "image";
 const SECURITY: &str = "security";
 const ACCEPTED: &str = "accepted";
@@ -22,6 +24,8 @@ pub struct AcceptedSpec {
     uid: String,
     pub generation: i64,
     pub spec: MetadataClusterSpec,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trial: Option<Trial>,
 }
 
 impl AcceptedSpec {
@@ -30,6 +34,7 @@ impl AcceptedSpec {
             uid: metadata.uid.clone()?,
             generation: metadata.generation?,
             spec: spec.clone(),
+            trial: None,
         })
     }
 }

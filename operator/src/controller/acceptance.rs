@@ -1,12 +1,14 @@
 //! Chooses the spec that a reconcile works with: the declared one if it is valid and Kubernetes
 //! admits its pods, or else the last one that was.
 
+use k8s_openapi::jiff::Timestamp;
 use kube::Client;
 use metafs_crds::MetadataCluster;
 
 use super::context::Context;
 use crate::build::{self, PodCounts};
 use crate::decide::Reason;
+use crate::decide::datanodes::trial::Trial;
 use crate::error::Error;
 use crate::fetch::{self, FetchedObjects, fetch};
 use crate::names::Group;
@@ -21,6 +23,52 @@ use crate::{admission, status};
 /// # Errors
 /// [`Error::Kubernetes`]
 pub async fn spec_in_force(
+    context: &Context,
+    resource: &MetadataCluster,
+    unreadable: Option<Invalid>,
+    record: &UpgradeRecord,
+) -> Result<Result<ValidatedCluster, Rejection>, Error> {
+    let mut chosen = admitted_spec(context, resource, unreadable, record).await?;
+    if let (Ok(cluster), Some(before)) = (&mut chosen, record.accepted_for(resource)) {
+        try_datanodes(&context.client, cluster, before).await?;
+    }
+    Ok(chosen)
+}
+
+/// Advances the [`Trial`] of the DataNodes. `before` is what the last reconcile has recorded.
+async fn try_datanodes(
+    client: &Client,
+    cluster: &mut ValidatedCluster,
+    before: &AcceptedSpec,
+) -> Result<(), Error> {
+    let (Some(accepted), Some(datanodes), Some(former)) =
+        (&cluster.upgrade_record.accepted, &cluster.datanodes, &before.spec.data_nodes)
+    else {
+        return Ok(());
+    };
+    let is_new = accepted.generation != before.generation;
+    // The former values may not work with other security.
+    if (!is_new && before.trial.is_none()) || accepted.spec.security != before.spec.security {
+        return Ok(());
+    }
+    let (spec, pods) = (&datanodes.spec, fetch::datanodes::fetch(client, cluster).await?.pods);
+    let hash = build::datanodes::restart_hash(cluster, spec);
+    let trial = match before.trial.clone() {
+        earlier if is_new => Trial::begin(earlier, former, spec, &pods),
+        trial => trial.and_then(|own| own.observe(&pods, (&spec.image, &hash), Timestamp::now())),
+    };
+    if let (Some(trial), Some(datanodes)) = (&trial, &mut cluster.datanodes)
+        && let Some(message) = trial.take_back(&mut datanodes.spec)
+    {
+        cluster.rejection.get_or_insert(Rejection { reason: Reason::PodStuck.as_str(), message });
+    }
+    if let Some(accepted) = &mut cluster.upgrade_record.accepted {
+        accepted.trial = trial;
+    }
+    Ok(())
+}
+
+async fn admitted_spec(
     Context { client, settings, .. }: &Context,
     resource: &MetadataCluster,
     unreadable: Option<Invalid>,

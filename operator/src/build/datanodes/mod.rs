@@ -5,6 +5,8 @@ mod pod;
 #[cfg(test)]
 mod tests;
 
+pub use config_map::restart_hash;
+
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Service};
 use k8s_openapi::api::networking::v1::NetworkPolicy;

@@ -19,6 +19,7 @@ pub mod needs;
 mod replacement;
 #[cfg(test)]
 pub(crate) mod tests;
+pub mod trial;
 
 use std::collections::BTreeSet;
 
