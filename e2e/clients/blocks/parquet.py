@@ -1,5 +1,9 @@
-"""Writes, overwrites and reads partitioned Parquet. Usage: parquet.py URI SECONDS"""
+"""Writes, overwrites and reads partitioned Parquet. Usage: parquet.py URI SECONDS [FILE]
 
+It continues beyond SECONDS as long as FILE exists.
+"""
+
+import os
 import sys
 import time
 
@@ -41,7 +45,7 @@ def check(expected):
 
 end = time.monotonic() + seconds
 rounds = 0
-while time.monotonic() < end:
+while time.monotonic() < end or any(map(os.path.exists, sys.argv[3:])):
     whole = rows(f"{rounds}-whole")
     overwrite(whole, "static")
     check(whole)
