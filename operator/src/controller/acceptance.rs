@@ -3,7 +3,7 @@
 
 use k8s_openapi::jiff::Timestamp;
 use kube::Client;
-use metafs_crds::MetadataCluster;
+use metafs_crds::{DataNodes, MetadataCluster, Security};
 
 use super::context::Context;
 use crate::build::{self, PodCounts};
@@ -47,12 +47,19 @@ async fn try_datanodes(
         return Ok(());
     };
     let is_new = accepted.generation != before.generation;
-    // The former values may not work with other security.
-    if (!is_new && before.trial.is_none()) || accepted.spec.security != before.spec.security {
+    if !is_new && before.trial.is_none() {
         return Ok(());
     }
-    let (spec, pods) = (&datanodes.spec, fetch::datanodes::fetch(client, cluster).await?.pods);
-    let hash = build::datanodes::restart_hash(cluster, spec);
+    let spec = &datanodes.spec;
+    let hash = |security: &Option<Security>| config_hash(cluster, spec, security.clone());
+    // The former values may not work if DataNodes authenticate or protect their data differently.
+    if accepted.spec.security.is_some()
+        && hash(&accepted.spec.security) != hash(&before.spec.security)
+    {
+        return Ok(());
+    }
+    let pods = fetch::datanodes::fetch(client, cluster).await?.pods;
+    let hash = hash(&cluster.upgrade_record.security);
     let trial = match before.trial.clone() {
         earlier if is_new => Trial::begin(earlier, former, spec, &pods),
         trial => trial.and_then(|own| own.observe(&pods, (&spec.image, &hash), Timestamp::now())),
@@ -66,6 +73,13 @@ async fn try_datanodes(
         accepted.trial = trial;
     }
     Ok(())
+}
+
+/// The hash of the DataNodes' configuration. `cluster` gets its security only in a later stage.
+fn config_hash(cluster: &ValidatedCluster, spec: &DataNodes, security: Option<Security>) -> String {
+    let mut cluster = cluster.clone();
+    cluster.security.spec = security.unwrap_or_default();
+    build::datanodes::restart_hash(&cluster, spec)
 }
 
 async fn admitted_spec(

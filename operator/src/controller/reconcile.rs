@@ -220,7 +220,8 @@ async fn reconcile_cluster(
     let mut has_failed = false;
     let applied = if cluster.paused {
         // A pin must outlast a rollback during the pause too.
-        if cluster.upgrade_record != record && cluster.rejection.is_none() {
+        let is_valid = cluster.rejection.iter().all(|why| why.reason == Reason::PodStuck.as_str());
+        if cluster.upgrade_record != record && is_valid {
             context.applier.ensure(&build::upgrade::record(&cluster, &cluster.image)).await?;
         }
         AppliedObjects::unchanged(&cluster, &fetched)

@@ -3,7 +3,7 @@
 //! No dry run finds such a mistake. If it stayed in the template, each DataNode that restarts for
 //! any reason would stay down too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::jiff::Timestamp;
@@ -23,6 +23,8 @@ pub struct Trial {
     /// The last value that has worked, as in the next field.
     image: String,
     hdfs_site: BTreeMap<String, String>,
+    /// The pods that were ready before. The others may crash for reasons of their own.
+    working: BTreeSet<String>,
     /// What has happened to a pod with the new values.
     failure: Option<String>,
 }
@@ -35,16 +37,20 @@ impl Trial {
         new: &DataNodes,
         pods: &[Pod],
     ) -> Option<Self> {
-        let (image, hdfs_site) = match earlier {
-            Some(earlier) => (earlier.image, earlier.hdfs_site),
-            None if pods.iter().any(is_ready) => (before.image.clone(), before.hdfs_site.clone()),
-            None => return None,
-        };
-        (image != new.image || hdfs_site != new.hdfs_site).then_some(Self {
-            image,
-            hdfs_site,
+        let is_same = before.image == new.image
+            && before.hdfs_site == new.hdfs_site
+            && before.resources == new.resources;
+        let mut trial = earlier.unwrap_or_else(|| Self {
+            image: before.image.clone(),
+            hdfs_site: before.hdfs_site.clone(),
+            working: BTreeSet::new(),
             failure: None,
-        })
+        });
+        trial.failure.take_if(|_| !is_same);
+        let ready = pods.iter().filter(|pod| is_ready(pod));
+        trial.working.extend(ready.filter_map(|pod| pod.metadata.name.clone()));
+        let differs = trial.image != new.image || trial.hdfs_site != new.hdfs_site;
+        (differs && !trial.working.is_empty()).then_some(trial)
     }
 
     /// Judges by the pods with the new image and hash of the configuration. `None`: they work.
@@ -57,7 +63,7 @@ impl Trial {
         if self.failure.is_some() {
             return Some(self);
         }
-        let mut new = pods.iter().filter(|pod| {
+        let new = pods.iter().filter(|pod| {
             let own_hash = pod.metadata.annotations.as_ref().and_then(|all| all.get(CONFIG_HASH));
             let mut containers = pod.spec.iter().flat_map(|spec| &spec.containers);
             own_hash.is_some_and(|own| own == hash)
@@ -67,7 +73,9 @@ impl Trial {
         if new.clone().any(is_ready) {
             return None;
         }
-        let failure = new.find_map(|pod| failure(pod, now));
+        let has_worked =
+            |pod: &&Pod| pod.metadata.name.iter().any(|name| self.working.contains(name));
+        let failure = new.filter(has_worked).find_map(|pod| failure(pod, now));
         Some(Self { failure, ..self })
     }
 
@@ -76,8 +84,8 @@ impl Trial {
         let failure = self.failure.as_ref()?;
         (spec.image, spec.hdfs_site) = (self.image.clone(), self.hdfs_site.clone());
         Some(format!(
-            "The DataNodes keep their former image and hdfsSite. Correct spec.dataNodes; each \
-             change of the spec tries again. With the new values, {failure}"
+            "The DataNodes keep their former image and hdfsSite. Correct spec.dataNodes: a change \
+             of image, hdfsSite or resources tries again. With the new values, {failure}"
         ))
     }
 }
@@ -136,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_typo_is_taken_back_until_the_spec_changes() {
+    fn a_typo_is_taken_back_until_it_is_changed() {
         let (good, typo, now) = (spec("good", "20"), spec("good", "2O"), Timestamp::UNIX_EPOCH);
         assert_eq!(Trial::begin(None, &typo, &good, &[crashed("old", 9)]), None);
         let trial = Trial::begin(None, &good, &typo, &[ready("old")]).unwrap();
@@ -146,12 +154,17 @@ mod tests {
             Some(trial.clone())
         );
         assert_eq!(after(&[crashed("new", 3), ready("new")]), None);
+        let mut was_broken = crashed("new", 9);
+        was_broken.metadata.name = Some("dn-0".into());
+        assert_eq!(after(&[was_broken]), Some(trial.clone()));
 
         let failed = after(&[ready("old"), crashed("new", 3)]).unwrap();
         let failed = failed.observe(&[ready("old")], ("good", "new"), now).unwrap();
         let mut in_force = typo.clone();
         assert!(failed.take_back(&mut in_force).unwrap().ends_with("For input string 2O"));
         assert_eq!(in_force, good);
+        let scaled = DataNodes { replicas: 9, ..typo.clone() };
+        assert_eq!(Trial::begin(Some(failed.clone()), &typo, &scaled, &[]), Some(failed.clone()));
         assert_eq!(
             Trial::begin(Some(failed.clone()), &typo, &spec("good", "3O"), &[]),
             Some(trial)
