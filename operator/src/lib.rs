@@ -27,6 +27,7 @@ pub mod cluster_secret;
 pub mod config;
 pub mod controller;
 pub mod convert;
+mod crashes;
 pub mod decide;
 pub mod election;
 pub mod error;

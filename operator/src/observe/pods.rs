@@ -8,6 +8,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 
 use crate::convert::time_since;
+use crate::crashes::crash_error;
 use crate::names;
 use crate::view::PodView;
 
@@ -25,8 +26,6 @@ const STUCK_REASONS: [&str; 6] = [
     "CreateContainerError",
     "RunContainerError",
 ];
-/// Restarts after which a failing container counts as stuck.
-const MAX_RESTARTS: i32 = 2;
 
 pub(crate) struct StatefulSetView<'a> {
     pub replicas: Option<u32>,
@@ -107,22 +106,10 @@ fn scheduling_error(status: &PodStatus, unready_for: Duration) -> Option<String>
 }
 
 fn container_error(container: &ContainerStatus) -> Option<String> {
-    let image = &container.image;
-    // A crashing container also runs for a moment between two crashes.
-    let last_exit = container.last_state.as_ref().and_then(|state| state.terminated.as_ref());
-    let crash =
-        last_exit.filter(|exit| exit.exit_code != 0 && container.restart_count >= MAX_RESTARTS);
-    if let Some(exit) = crash {
-        let log = || exit.message.as_deref().unwrap_or_default().trim().lines();
-        // A DataNode prints a banner after the reason.
-        let last_line = log().rfind(|line| line.contains("Exiting with status")).or(log().last());
-        let reason = last_line.or(exit.reason.as_deref()).unwrap_or("no reason given");
-        let reason: String = reason.chars().take(300).collect();
-        return Some(format!(
-            "image {image} keeps crashing with exit code {}: {reason}",
-            exit.exit_code
-        ));
+    if let Some(crash) = crash_error(container) {
+        return Some(crash);
     }
+    let image = &container.image;
     let waiting = container.state.as_ref().and_then(|state| state.waiting.as_ref())?;
     match waiting.reason.as_deref()? {
         // The kubelet alternates between two reasons. This text stays the same.

@@ -10,10 +10,9 @@ use k8s_openapi::jiff::Timestamp;
 use metafs_crds::DataNodes;
 use serde::{Deserialize, Serialize};
 
+use crate::crashes::crash_error;
 use crate::names::CONFIG_HASH;
 
-/// A container that has crashed so often does not start.
-const CRASHES: i32 = 3;
 /// A registry may be down for so many seconds.
 const PULL_SECONDS: i64 = 120;
 
@@ -99,15 +98,8 @@ fn failure(pod: &Pod, now: Timestamp) -> Option<String> {
     let (name, status) = (pod.metadata.name.as_ref()?, pod.status.as_ref()?);
     let age = status.start_time.as_ref().map_or(0, |start| now.as_second() - start.0.as_second());
     status.container_statuses.iter().flatten().find_map(|container| {
-        let exit = container.last_state.as_ref().and_then(|state| state.terminated.as_ref());
-        if let Some(exit) = exit.filter(|_| container.restart_count >= CRASHES) {
-            // The pod is about to be deleted with its log. Hadoop names the cause in this line.
-            let mut log = exit.message.iter().flat_map(|message| message.lines().rev());
-            let cause = log.find_map(|line| line.split_once("ExitUtil: ")).unwrap_or_default().1;
-            return Some(format!(
-                "{name} kept crashing with exit code {}. {cause:.300}",
-                exit.exit_code
-            ));
+        if let Some(crash) = crash_error(container) {
+            return Some(format!("{name} did not start: {crash}"));
         }
         let reason = container.state.as_ref()?.waiting.as_ref()?.reason.as_ref()?;
         (reason.contains("Image") && age >= PULL_SECONDS)
@@ -133,7 +125,8 @@ mod tests {
     }
 
     fn crashed(hash: &str, times: i32) -> Pod {
-        let exit = json!({"exitCode": 1, "message": "x ExitUtil: For input string 2O\nSHUTDOWN"});
+        let log = "Exiting with status 1: For input string 2O\nSHUTDOWN";
+        let exit = json!({"exitCode": 1, "message": log});
         let container = json!({"restartCount": times, "lastState": {"terminated": exit}});
         pod(hash, "good", json!({"containerStatuses": [container]}))
     }
@@ -150,7 +143,7 @@ mod tests {
         let trial = Trial::begin(None, &good, &typo, &[ready("old")]).unwrap();
         let after = |pods: &[Pod]| trial.clone().observe(pods, ("good", "new"), now);
         assert_eq!(
-            after(&[ready("old"), crashed("old", 9), crashed("new", 2)]),
+            after(&[ready("old"), crashed("old", 9), crashed("new", 1)]),
             Some(trial.clone())
         );
         assert_eq!(after(&[crashed("new", 3), ready("new")]), None);
