@@ -24,6 +24,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::block_jobs::{WorkReply, WorkRequest};
 use crate::body::{CODING, Chain, sign_stream, verify_stream};
 use crate::credentials::Credentials;
 use crate::relay::{RelayRequest, Relayed};
@@ -31,7 +32,7 @@ use crate::signature::{RequestLine, is_token, sign};
 use crate::{
     ApiError, Authentication, CHALLENGE_HEADER, CompactRequest, ContinueRequest, DatanodesStatus,
     Done, ErrorCode, Format, FormatRequest, GiveUpRequest, GivenUp, HaltRequest, InitRequest,
-    LearnerRequest, LogLevel, NodeId, NoticeRequest, Orphans, RoleRequest, SafeMode,
+    LearnerRequest, LogLevel, LostEnds, NodeId, NoticeRequest, Orphans, RoleRequest, SafeMode,
     SetAsideRequest, Status, StoredBackup, TransferRequest, VERSION, VERSION_HEADER, VotersRequest,
 };
 
@@ -348,6 +349,33 @@ impl Client {
         self.call(Method::POST, "/v1/blocks/give-up", Some(&GiveUpRequest { path })).await
     }
 
+    /// Lists the restored files whose unfinished last block is lost. With `cuts`, closes them.
+    ///
+    /// # Errors
+    /// If the cluster is not restored. With `cuts`, also if it is read-only.
+    pub async fn lost_ends(&self, cuts: bool) -> Result<LostEnds, ClientError> {
+        let method = if cuts { Method::DELETE } else { Method::GET };
+        self.call(method, "/v1/blocks/lost-ends", None::<&()>).await
+    }
+
+    /// Starts or cancels a drain. The status shows its progress.
+    ///
+    /// # Errors
+    /// If the server does not lead, or the backup could not become complete.
+    pub async fn set_draining(&self, drains: bool) -> Result<Done, ClientError> {
+        let method = if drains { Method::PUT } else { Method::DELETE };
+        self.call(method, "/v1/backup/drain", None::<&()>).await
+    }
+
+    /// Lets the server do jobs of the block backup, and waits for as long as they take.
+    ///
+    /// # Errors
+    /// If the server cannot work now.
+    pub async fn work(&self, request: &WorkRequest) -> Result<WorkReply, ClientError> {
+        let timeout = if request.jobs.is_empty() { self.timeout } else { STREAM_TIMEOUT };
+        Self { timeout, ..self.clone() }.call(Method::POST, "/v1/blocks/work", Some(request)).await
+    }
+
     /// Gets a page of the deletions that are kept.
     pub async fn search_deletions(&self, which: &DeletionSearch) -> Result<Deletions, ClientError> {
         self.call(Method::POST, "/v1/deletions/search", Some(which)).await
@@ -418,6 +446,7 @@ impl Client {
         let response = self.send(Call { method: &method, path }, body, deadline).await?;
         let limit = match path {
             "/v1/settings" | "/v1/datanodes" | "/v1/orphans" | "/v1/deletions/search" => MAX_LIST,
+            "/v1/blocks/lost-ends" | "/v1/blocks/work" => MAX_LIST,
             _ => MAX_RESPONSE,
         };
         self.read(response, limit).await

@@ -21,3 +21,14 @@ pub struct GivenUp {
     /// The length of the file without the block.
     pub kept_bytes: u64,
 }
+
+/// The answer of `/v1/blocks/lost-ends`: open files of a restored cluster whose last block was on
+/// DataNodes that are gone.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LostEnds {
+    /// The first files, each with its path. That of a deleted file is `None`.
+    pub files: Vec<(Option<String>, GivenUp)>,
+    /// The number of further files. Another `DELETE` continues with them.
+    pub remaining: u64,
+}

@@ -23,6 +23,7 @@
 //! | POST /v1/halt | [`HaltRequest`] -> [`Done`] | a former member |
 //! | GET /v1/backup | -> [`StoredBackup`] or `null` | every member |
 //! | POST /v1/backup/verify | -> [`Done`] | the leader |
+//! | PUT, DELETE /v1/backup/drain | -> [`Done`] | the leader |
 //! | POST /v1/notice | nothing or [`NoticeRequest`] -> [`Done`] | the next leader |
 //! | POST /v1/transfer-leader | [`TransferRequest`] -> [`Done`] | the leader |
 //! | GET /v1/settings | -> [`metafs_namespace::Settings`] | every member |
@@ -36,6 +37,8 @@
 //! | GET /v1/orphans | -> [`Orphans`] | the leader |
 //! | DELETE /v1/orphans | -> [`Done`] | the leader |
 //! | POST /v1/blocks/give-up | [`GiveUpRequest`] -> [`GivenUp`] | the leader |
+//! | GET, DELETE /v1/blocks/lost-ends | -> [`LostEnds`] | the leader |
+//! | POST /v1/blocks/work | `WorkRequest` -> `WorkReply`; see [`block_jobs`] | every member |
 //! | POST /v1/deletions/search | [`DeletionSearch`] -> [`Deletions`] | the leader |
 //! | POST /v1/deletions/undelete | [`UndeleteRequest`] -> [`DeletedTree`] | the leader |
 //! | POST /v1/deletions/release | [`ReleaseRequest`] -> [`Released`] | the leader |
@@ -58,7 +61,7 @@ mod signature;
 
 pub use client::{Client, ClientError, sign_request};
 pub use credentials::{Authentication, Credentials, TlsStatus};
-pub use give_up::{GiveUpRequest, GivenUp};
+pub use give_up::{GiveUpRequest, GivenUp, LostEnds};
 pub use metafs_cluster_key::ClusterKey;
 pub use metafs_types::*;
 pub use relay::{RelayRequest, Relayed};

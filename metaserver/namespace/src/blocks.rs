@@ -13,6 +13,7 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
+use crate::block_backup::Mark;
 use crate::error::{ErrorKind, FsError};
 use crate::layout::Layout;
 
@@ -73,17 +74,20 @@ pub struct FileBlock {
     pub pipeline: Option<Vec<Target>>,
     /// Set until the DataNodes have agreed on the block's length.
     pub recovery: Option<Recovery>,
+    /// Set once a version of the block was uploaded.
+    #[serde(skip)]
+    pub mark: Option<Mark>,
 }
 
 impl FileBlock {
     /// Returns a block whose length is final.
     pub fn committed(block: Block) -> Self {
-        Self { block, pipeline: None, recovery: None }
+        Self { block, pipeline: None, recovery: None, mark: None }
     }
 
     /// Returns a block that a client writes.
     pub fn written(block: Block, pipeline: Vec<Target>) -> Self {
-        Self { block, pipeline: Some(pipeline), recovery: None }
+        Self { block, pipeline: Some(pipeline), recovery: None, mark: None }
     }
 
     pub fn is_being_written(&self) -> bool {

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::acl::{self, AclChange};
 use crate::admission::Admission;
 use crate::backup::{BackupTotals, UploadProgress};
+use crate::block_backup::BlockBackupOp;
 use crate::block_ids::Counters;
 use crate::blocks::{Block, BlockPool, RECOVERY_HOLDER, Target};
 use crate::caller::{CallId, Caller};
@@ -139,7 +140,9 @@ pub enum BlockOp {
     SkipPast(Counters),
     /// Closes a file without this version of its unfinished last block. Replicas that appear later
     /// are orphans. Does nothing if no file has the block.
+    /// The beginning of the block stays if it has an object. Those replicas are then outdated.
     GiveUp(Block),
+    Backup(BlockBackupOp),
 }
 
 impl Op {
@@ -150,7 +153,7 @@ impl Op {
             Self::Client(_, mutation) | Self::AtMostOnce(_, _, mutation) => {
                 matches!(mutation, Mutation::AddBlock { .. } | Mutation::NewGenerationStamp { .. })
             }
-            other => matches!(other, Self::Blocks(BlockOp::StartRecovery(_))),
+            other => matches!(other, Self::Blocks(BlockOp::StartRecovery(_) | BlockOp::GiveUp(_))),
         }
     }
 }

@@ -98,3 +98,6 @@ pub const RESUMED_RESTORE: Feature = Feature { format: Format::V5, name: "A resu
 
 /// [`crate::Settings::undelete`], and the rows and commands of [`crate::undelete`].
 pub const UNDELETE: Feature = Feature { format: Format::V4, name: "undelete" };
+
+/// The settings, rows and operations of [`crate::block_backup`].
+pub const BLOCK_BACKUP: Feature = Feature { format: Format::V5, name: "backup.blocks" };

@@ -6,13 +6,14 @@ use metafs_format::{Feature, Form, FormError, form};
 
 use crate::acl::AclEntry;
 use crate::backup::{RestoreState, UploadProgress};
+use crate::block_backup::{Folder, Mark};
 use crate::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::differences::Differences;
 use crate::features::{
-    ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_FLOOR, DIFFERENCES,
-    EMPTY_TRASH, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE,
+    ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_BACKUP, BLOCK_FLOOR,
+    DIFFERENCES, EMPTY_TRASH, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE,
     ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP, STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS,
     TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
@@ -20,7 +21,8 @@ use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
 use crate::reply::{FileStatus, Reply};
 use crate::settings::{
-    BackupSettings, DatanodeSettings, ProxyUser, S3Location, Settings, UndeleteSettings,
+    BackupSettings, BlockBackupSettings, BlockPlace, DatanodeSettings, ProxyUser, S3Location,
+    Settings, UndeleteSettings,
 };
 use crate::state::{Lease, State};
 use crate::storage_type::StoredTypeQuotas;
@@ -43,6 +45,7 @@ form!(State {
     1 => format since Feature::FORMAT_VERSION,
     2 => keys_version since TOKENS,
     3 => tokens_from_ms since TOKENS,
+    4 => drain_started_ms since BLOCK_BACKUP,
 } from_format_1 heads::state);
 form!(Inode {
     1 => storage_policy since STORAGE_POLICY,
@@ -53,18 +56,22 @@ form!(Inode {
 form!(FileStatus { 1 => storage_policy since STORAGE_POLICY });
 form!(Command { 1 => op });
 form!(AclEntry);
-form!(BackupSettings { 1 => s3 });
+form!(BackupSettings { 1 => s3, 2 => blocks since BLOCK_BACKUP });
+form!(BlockBackupSettings { 1 => s3 });
+form!(BlockPlace { 1 => s3 });
 form!(BlockOwner);
 form!(BlockPool);
 form!(DatanodeSettings);
 form!(Deletion);
 form!(Dentry);
 form!(Differences);
-form!(FileBlock);
+form!(FileBlock { 1 => mark since BLOCK_BACKUP });
+form!(Folder { 1 => place });
 form!(Jump);
 form!(KeptTotals);
 form!(Keys);
 form!(Lease);
+form!(Mark);
 form!(ProxyUser);
 form!(RestoreState);
 form!(S3Location { 1 => kms_key_id since KMS_KEY });
@@ -110,6 +117,7 @@ macro_rules! with_content {
                 | BlockOp::Skip(_)
                 | BlockOp::DeleteOrphans
                 | BlockOp::GiveUp(_)
+                | BlockOp::Backup(_)
                 | BlockOp::Jump
                 | BlockOp::SkipPast(_),
             ) => $otherwise,
@@ -141,6 +149,7 @@ impl Form for Op {
             }
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
             Op::Blocks(BlockOp::GiveUp(_)) => Some(GIVE_UP_BLOCK),
+            Op::Blocks(BlockOp::Backup(_)) => Some(BLOCK_BACKUP),
             Op::Survey(_) => Some(DIFFERENCES),
             Op::RecordAccess { .. } => Some(ACCESS_TIMES),
             Op::RecordTime { .. } => Some(RUNNING_TIME),

@@ -10,6 +10,7 @@
 //! - [`keys`] defines the keys of rows, `forms` the encoding of values and commands, and
 //!   [`features`] what needs which format version.
 //! - [`Layout`] says where the bytes of a file are.
+//! - [`block_backup`] says which blocks have a copy in an object store.
 //! - [`tokens`] has the delegation tokens, and [`token_keys`] the keys that sign tokens.
 //! - [`undelete`] has the records of deleted trees that can be brought back.
 //! - [`format_1`] reads what the first release stored.
@@ -19,6 +20,7 @@ pub mod acl;
 pub mod admission;
 pub mod backup;
 mod batch;
+pub mod block_backup;
 pub mod block_ids;
 pub mod blocks;
 pub mod caller;

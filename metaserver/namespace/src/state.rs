@@ -55,6 +55,9 @@ pub struct State {
     /// No delegation token expires before this time. Scans start here, as at [`Self::reap_from`].
     #[serde(skip)]
     pub tokens_from_ms: i64,
+    /// Set while clients cannot change the namespace, so that the backup can become complete.
+    #[serde(skip)]
+    pub drain_started_ms: Option<i64>,
 }
 
 /// The current generation of the retry cache.
@@ -119,6 +122,7 @@ impl State {
             format: Format::default(),
             keys_version: 0,
             tokens_from_ms: 0,
+            drain_started_ms: None,
         }
     }
 

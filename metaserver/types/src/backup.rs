@@ -33,6 +33,9 @@ pub struct BackupStatus {
     /// The verifications, on a leader that uploads.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verification: Option<BackupVerification>,
+    /// The backup of the contents of files, on a leader of version 0.3.0 or later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocks: Option<crate::BlockBackupStatus>,
 }
 
 /// The times that a backup can be restored to, in ms since the epoch.

@@ -9,6 +9,8 @@
 #![warn(missing_docs)]
 
 mod backup;
+mod block_backup;
+pub mod block_jobs;
 mod continuation;
 mod datanodes;
 mod integrity;
@@ -30,6 +32,7 @@ pub use backup::{
     Progress, RecoveryState, RecoveryStatus, RestoreWindow, SettingDifference, StoredBackup,
     UploadPhase, UploadStatus,
 };
+pub use block_backup::{BlockBackupStatus, DrainState};
 pub use continuation::Continuation;
 pub use datanodes::{
     AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus, Orphan, Orphans, SafeMode,

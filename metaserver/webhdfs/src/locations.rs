@@ -40,7 +40,7 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     };
     if file.has_inline_content() {
         let block = Block { id: status.inode, generation_stamp: 0, length: file.length };
-        file.last = Some((0, FileBlock { block, pipeline: None, recovery: None }));
+        file.last = Some((0, FileBlock::committed(block)));
         file.blocks.extend(file.last.clone().filter(|_| offset < status.length && length > 0));
     }
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());

@@ -77,6 +77,7 @@ impl ValidatedBackup {
         let identity = if pod_identity.is_some() { Identity::Pod } else { Identity::Keys };
         let url = |endpoint: String| endpoint.trim_end_matches('/').to_owned();
         let settings = BackupSettings {
+            blocks: None,
             mode,
             prefix: prefix.unwrap_or_else(|| default_prefix(namespace, name, uid)),
             tablestore: tablestore.map(|TablestoreInstance { instance, endpoint, region }| {

@@ -66,6 +66,7 @@ fn uploading(upload: UploadStatus) -> BackupStatus {
         location: String::new(),
         window: None,
         verification: None,
+        blocks: None,
         upload: Some(upload),
         recovery: None,
     }
@@ -79,6 +80,7 @@ fn recovering(state: RecoveryState) -> BackupStatus {
         location: String::new(),
         window: None,
         verification: None,
+        blocks: None,
         upload: None,
         recovery: Some(RecoveryStatus {
             state,
@@ -244,6 +246,7 @@ async fn changed_credentials_are_copied_without_a_restart() {
             location: String::new(),
             window: None,
             verification: None,
+            blocks: None,
             upload: None,
             recovery: None,
         },

@@ -203,7 +203,9 @@ pub(crate) fn is_sound<'a>(
     mut replicas: impl Iterator<Item = (Option<&'a str>, Replica)>,
     has_racks: bool,
 ) -> bool {
-    let FileBlock { block, pipeline: None, recovery: None } = stored.block else { return false };
+    let FileBlock { block, pipeline: None, recovery: None, .. } = stored.block else {
+        return false;
+    };
     let Block { id, generation_stamp, length } = block;
     let good = Replica { block: id, generation_stamp, length, state: ReplicaState::Finalized };
     let (mut count, mut first_rack) = (0, None);

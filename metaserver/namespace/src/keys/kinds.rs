@@ -8,9 +8,12 @@ use metafs_format::Feature;
 use self::Scope::{Backup, Cluster, Export};
 use super::decode::{self, Decoder};
 use crate::acl::AclEntry;
+use crate::block_backup::Folder;
 use crate::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool};
-use crate::features::{BLOCK_FLOOR, CUT_BACK, ROLLING_UPGRADE, SETTINGS_IN_BACKUP, UNDELETE};
+use crate::features::{
+    BLOCK_BACKUP, BLOCK_FLOOR, CUT_BACK, ROLLING_UPGRADE, SETTINGS_IN_BACKUP, UNDELETE,
+};
 use crate::settings::Settings;
 use crate::state::Lease;
 
@@ -107,6 +110,8 @@ kinds! {
         /// It is apart from the block pool, which is read for every located block.
         JUMPS_KEY = b"\x00jumps",
             Backup(decode::singleton::<Vec<Jump>>), since BLOCK_FLOOR;
+        /// Key of the list of [`crate::block_backup::Folder`].
+        FOLDERS_KEY = b"\x00folders", Backup(decode::singleton::<Vec<Folder>>), since BLOCK_BACKUP;
         /// Prefix of the keys of `keys::cut_back`.
         CUT_BACK_PREFIX = b"\x00cut", Backup(decode::cut_back), since CUT_BACK;
         /// Key of [`crate::settings::DatanodeSettings`].

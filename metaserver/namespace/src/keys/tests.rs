@@ -116,6 +116,7 @@ fn values_keep_their_bytes() {
         leases_restarted_ms: 2,
         keys_version: 0,
         tokens_from_ms: 0,
+        drain_started_ms: None,
         subtree_checks: Arc::from([SubtreeCheck {
             id: 16399,
             directory: 16390,

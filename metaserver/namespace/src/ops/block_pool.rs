@@ -52,6 +52,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 batch.edit_jumps(|jumps| jumps.retain(|jump| !jump.is_gap))?;
                 Ok(Reply::Done)
             }),
+            BlockOp::Backup(op) => self.housekeeping(|batch| batch.change_block_backup(op)),
             BlockOp::Jump => self.housekeeping(Self::jump),
             BlockOp::SkipPast(reported) => self.housekeeping(|batch| {
                 batch.skip_past(*reported, 0)?;
@@ -90,7 +91,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(Reply::Done)
     }
 
-    fn find_block_pool(&mut self) -> Result<Option<BlockPool>, RowsError> {
+    pub(super) fn find_block_pool(&mut self) -> Result<Option<BlockPool>, RowsError> {
         let key = keys::BLOCK_POOL_KEY;
         self.overlay.raw(key)?.map(|value| keys::decode(key, &value)).transpose()
     }
@@ -168,8 +169,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(Reply::Done)
     }
 
-    /// Forgets the jumps of a block pool that another one replaces.
-    pub(super) fn forget_jumps(&mut self) -> Result<(), RowsError> {
+    /// Forgets the jumps and the folders of a block pool that another one replaces.
+    pub(super) fn forget_pool_history(&mut self) -> Result<(), RowsError> {
+        self.edit_folders(|all, _| all.clear())?;
         self.edit_jumps(Vec::clear)
     }
 

@@ -115,7 +115,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
     }
 
-    /// Replaces an existing block.
+    /// Replaces an existing block. It keeps its mark, unless `block` has one.
     pub(super) fn set_block(
         &mut self,
         id: u64,
@@ -123,7 +123,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         block: &FileBlock,
     ) -> Result<(), RowsError> {
         self.block_changes.blocks.push(block.block.id);
-        self.overlay.set_raw(&keys::block(id, index), Some(keys::encode(block)?))
+        let value = match self.next_mark(id, index, block)? {
+            mark if mark == block.mark => keys::encode(block)?,
+            mark => keys::encode(&FileBlock { mark, ..block.clone() })?,
+        };
+        self.overlay.set_raw(&keys::block(id, index), Some(value))
     }
 
     pub(super) fn last_block(&mut self, inode: &Inode) -> Result<Option<FileBlock>, RowsError> {

@@ -68,7 +68,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.overlay.start_bulk_load();
         for (row, (key, value)) in rows.into_iter().zip(&chunk.rows) {
             if **key == *keys::BLOCK_POOL_KEY {
-                self.forget_jumps()?;
+                self.forget_pool_history()?;
             }
             self.import_row(row, key, value)?;
         }
@@ -101,7 +101,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if self.state.format.has(INODE_FLOOR) {
             self.skip_inodes();
         }
-        self.skip_blocks(since_ms)
+        self.skip_blocks(since_ms)?;
+        self.close_folders()
     }
 
     /// Skips the inode ids of files that the loaded rows lack. Their readers may still run, and

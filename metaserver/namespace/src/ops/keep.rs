@@ -74,7 +74,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(Reply::Done)
     }
 
-    fn take_from_writer(&mut self, inode: &Inode) -> Result<(), RowsError> {
+    pub(super) fn take_from_writer(&mut self, inode: &Inode) -> Result<(), RowsError> {
         match inode.file().and_then(|file| file.lease.as_ref()) {
             Some(open) => self.release_file(&open.holder, inode.id).map(drop),
             None => Ok(()),

@@ -9,6 +9,7 @@ mod adopt;
 mod append;
 mod attributes;
 mod backed_up_settings;
+mod block_backup;
 mod block_pool;
 mod blocks;
 mod concat;

@@ -46,6 +46,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             block: Block { length: block.length.saturating_sub(bytes), ..block },
             pipeline: Some(Vec::new()),
             recovery: Some(Recovery { stamp: None, truncates: true }),
+            mark: None,
         };
         self.open_file(RECOVERY_HOLDER, id, true)?;
         self.set_block(id, index, &truncated)
@@ -90,12 +91,19 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return fail(ErrorKind::Io, format!("{block} has changed, and was not given up"));
         }
         let (file, is_kept) = self.recovered_file(id, block)?;
-        let mut pool = self.block_pool()?;
-        pool.gaps.push(block.id..=block.id);
-        self.set_block_pool(&pool)?;
         // During a truncation, the file counts more bytes than its blocks have.
         let length = self.length_of_blocks(&file.inode)?.saturating_sub(block.length);
-        self.keep_blocks(&ids(&file.ancestors), &file.inode, index, length)?;
+        let above = ids(&file.ancestors);
+        if let Some(mut part) = stored.backed_up_part() {
+            part.block.generation_stamp = self.next_generation_stamp()?;
+            self.set_block(id, index, &part)?;
+            self.keep_blocks(&above, &file.inode, index + 1, length + part.block.length)?;
+        } else {
+            let mut pool = self.block_pool()?;
+            pool.gaps.push(block.id..=block.id);
+            self.set_block_pool(&pool)?;
+            self.keep_blocks(&above, &file.inode, index, length)?;
+        }
         if let Some(open) = &file.body.lease {
             self.close_file(&open.holder, id)?;
         }

@@ -143,6 +143,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         match action {
             // As in a new cluster, the mode AsyncUpload now waits for the end of the restore.
             RestoreAction::Begin { .. } if resumes => {
+                self.reopen_folders()?;
                 (restore.phase, self.state.admission) =
                     (RestorePhase::Loading, Admission::Restoring);
             }
@@ -152,7 +153,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                     restore.rows = 0;
                 }
                 if restore.rows == 0 {
-                    self.forget_jumps()?;
+                    self.forget_pool_history()?;
                     self.forget_backed_up_settings()?;
                 }
             }
@@ -354,7 +355,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     fn delete_tree(&mut self, settings: &Settings) -> Result<(), RowsError> {
         self.overlay.delete_all();
         self.overlay.set_raw(keys::BLOCK_POOL_KEY, None)?;
-        self.forget_jumps()?;
+        self.forget_pool_history()?;
         for prefix in [keys::CUT_BACK_PREFIX, keys::ROLLING_UPGRADE_KEY] {
             for (key, value) in self.overlay.scan_raw(prefix, usize::MAX)? {
                 self.overlay.set_known_raw(&key, Some(value), None);
@@ -377,6 +378,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             format: _,
             keys_version: _,
             tokens_from_ms: _,
+            drain_started_ms: _,
         } = &mut self.state;
         (*checksum, *backup_checksum, *open_files) = (0, 0, 0);
         (*reap_roots, *reap_from) = (0, u64::MAX);

@@ -14,14 +14,22 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     pub(crate) fn check_safe_mode(&mut self, mutation: &Mutation) -> Result<(), Failure> {
-        if !self.is_in_safe_mode()? {
+        let is_manual = self.is_in_safe_mode()?;
+        if !is_manual && self.state.drain_started_ms.is_none() {
             return Ok(());
         }
         let Some((action, path)) = rejected_action(mutation) else { return Ok(()) };
-        let message = format!(
-            "Cannot {action}{path}. Name node is in safe mode.\nIt was turned on manually. Use \
-             \"hdfs dfsadmin -safemode leave\" to turn safe mode off."
-        );
+        let cause = match is_manual {
+            true => {
+                "It was turned on manually. Use \"hdfs dfsadmin -safemode leave\" to turn safe \
+                 mode off."
+            }
+            false => {
+                "A drain of the backup has turned it on. Use \"metactl backup drain --cancel\" \
+                 to turn it off."
+            }
+        };
+        let message = format!("Cannot {action}{path}. Name node is in safe mode.\n{cause}");
         fail(ErrorKind::SafeMode, message)
     }
 }

@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use metafs_format::tail::in_text_only;
 use serde::{Deserialize, Serialize};
 
+use super::block_backup::BlockBackupSettings;
 use super::hours::Hours;
 use super::location::{
     AzureLocation, DirectoryLocation, GcsLocation, Location, S3Location, TablestoreLocation,
@@ -43,6 +45,9 @@ pub struct BackupSettings {
     pub verify_interval_hours: Option<Hours>,
     /// The time that mode Recovery restores, as the user wrote it; `None`: the latest.
     pub target_time: Option<String>,
+    /// The backup of the contents of files; `None`: there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
+    pub blocks: Option<BlockBackupSettings>,
 }
 
 impl BackupSettings {
@@ -65,6 +70,7 @@ impl BackupSettings {
             retention_hours: None,
             verify_interval_hours: None,
             target_time: None,
+            blocks: None,
         };
         match location {
             Location::Tablestore(tablestore) => backup.tablestore = Some(tablestore),
@@ -112,6 +118,7 @@ impl BackupSettings {
         let location = self.location()?;
         location.check().map_err(|error| format!("backup.{error}"))?;
         location.check_prefix("backup.prefix", &self.prefix)?;
+        self.check_blocks()?;
         if self.restores_to_a_time() && self.on_recovered == OnRecovered::AsyncUpload {
             return Err("backup.onRecovered must be StayReadOnly with a targetTime: check the \
                         restored files, and then set the mode to AsyncUpload"

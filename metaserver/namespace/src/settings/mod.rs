@@ -4,6 +4,7 @@
 //! clients before it has applied the first one.
 
 mod backup;
+mod block_backup;
 mod datanodes;
 mod hours;
 mod inheritance;
@@ -22,10 +23,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::caller::Caller;
 use crate::error::{ErrorKind, FsError};
-use crate::features::{BACKUP_SETTINGS, SETTINGS_IN_BACKUP};
+use crate::features::{BACKUP_SETTINGS, BLOCK_BACKUP, SETTINGS_IN_BACKUP};
 use crate::principal::check_name;
 
 pub use backup::{BackupMode, BackupSettings};
+pub use block_backup::{BlockBackupSettings, BlockPlace, MIN_BANDWIDTH};
 pub use datanodes::{DatanodeSettings, HostSettings, Service};
 pub use hours::Hours;
 pub use location::{
@@ -262,6 +264,9 @@ impl Settings {
         if !format.has(SETTINGS_IN_BACKUP) {
             // Nothing is held back, as no backup of this format has settings.
             self.inherit.clear();
+        }
+        if let Some(backup) = self.backup.as_mut().filter(|_| !format.has(BLOCK_BACKUP)) {
+            backup.blocks.take_if(|blocks| !blocks.enabled);
         }
         if !format.has(BACKUP_SETTINGS)
             && let Some(mut backup) = self.backup.clone()

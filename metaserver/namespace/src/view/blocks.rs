@@ -5,6 +5,7 @@ use std::ops::{Bound, ControlFlow};
 use bytes::Bytes;
 
 use super::View;
+use crate::block_backup::Folders;
 use crate::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock, FileBlocks, RECOVERY_HOLDER, StoredBlock};
 use crate::caller::Caller;
@@ -38,6 +39,20 @@ impl<R: Rows + ?Sized> View<'_, R> {
             })?;
         }
         Ok(rows)
+    }
+
+    /// The folders of the block backup.
+    ///
+    /// # Errors
+    /// If the row cannot be read.
+    pub fn folders(&self) -> Result<Folders, RowsError> {
+        let all = read_row(self.rows, keys::FOLDERS_KEY)?.unwrap_or_default();
+        Ok(Folders::new(all, self.settings().as_ref().and_then(|own| own.backup.as_ref())))
+    }
+
+    /// See [`crate::state::State::drain_started_ms`].
+    pub fn drain_started_ms(&self) -> Option<i64> {
+        self.state.drain_started_ms
     }
 
     /// When the rolling upgrade of the DataNodes started, ms since the epoch; `None`: none runs.

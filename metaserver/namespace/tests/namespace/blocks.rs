@@ -133,7 +133,10 @@ fn open_files_show_the_pipeline_and_the_recorded_length() {
         let pipeline = Some(pipeline("d"));
         assert_eq!(
             file.last,
-            Some((100, FileBlock { block: block(2, 1002, 40), pipeline, recovery: None }))
+            Some((
+                100,
+                FileBlock { block: block(2, 1002, 40), pipeline, recovery: None, mark: None }
+            ))
         );
         assert_eq!(fs.status("/f").unwrap().length, 140);
     }

@@ -185,6 +185,7 @@ pub fn backup_status(server: &ServerState, node: &Replica) -> Option<BackupStatu
     let restored = has_restore.then(read_restored).flatten();
     let differences = restored.map(|restored| settings_differences::between(&restored, &settings));
     Some(BackupStatus {
+        blocks: None,
         mode,
         read_only: mode == BackupMode::Recovery,
         closed: admission == Admission::Closed,

@@ -55,6 +55,7 @@ fn uploading(phase: UploadPhase) -> BackupStatus {
         location: String::new(),
         window: None,
         verification: None,
+        blocks: None,
         upload: Some(UploadStatus {
             phase,
             synced: false,
@@ -79,6 +80,7 @@ fn recovering(state: RecoveryState) -> BackupStatus {
         location: String::new(),
         window: None,
         verification: None,
+        blocks: None,
         upload: None,
         recovery: Some(RecoveryStatus {
             state,

@@ -1,0 +1,146 @@
+//! What the namespace records about the objects of blocks in an object store.
+//!
+//! An object contains one version of a block, and is in a [`Folder`]. The block's row then gets a
+//! [`Mark`]. docs/internals/block-backup.md explains the rules.
+
+use serde::{Deserialize, Serialize};
+
+use crate::blocks::{Block, FileBlock};
+use crate::settings::{BackupSettings, BlockPlace};
+
+/// The objects that one cluster has uploaded to one place.
+///
+/// Two clusters from one backup can give the same id and stamp to different bytes. So no cluster
+/// uploads into the folder of another.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Folder {
+    /// Random.
+    pub name: u64,
+    pub place: BlockPlace,
+    /// The store and the prefix of the backup that it belongs to.
+    pub backup: String,
+    /// The id of the cluster that has uploaded into it.
+    pub cluster: String,
+    /// Set when uploads of this namespace end. Objects with later stamps are of another history.
+    pub last_stamp: Option<u64>,
+}
+
+/// Says which object has the bytes of a block.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Mark {
+    /// The position of its [`Folder`] in the list.
+    pub folder: u32,
+    /// The version of the block that was uploaded, with the next field.
+    pub stamp: u64,
+    pub length: u64,
+    /// So many bytes at the start of the object are still those of the block.
+    pub valid: u64,
+    /// The object is missing or changed. The mark stays, because the object may be put back.
+    pub is_damaged: bool,
+}
+
+impl Mark {
+    /// The mark of an object with exactly this version of a block.
+    pub fn of(block: &Block, folder: u32) -> Self {
+        let Block { generation_stamp: stamp, length, .. } = *block;
+        Self { folder, stamp, length, valid: length, is_damaged: false }
+    }
+}
+
+impl FileBlock {
+    /// The mark, if its object has all recorded bytes of the block and no known damage.
+    pub fn backed_up(&self) -> Option<Mark> {
+        let is_whole = |mark: &Mark| mark.valid == self.block.length && !self.has_targets();
+        self.mark.filter(|mark| is_whole(mark) && !mark.is_damaged)
+    }
+
+    /// Whether the block has bytes, and nobody is changing them.
+    pub fn is_finished(&self) -> bool {
+        !self.is_being_written() && self.recovery.is_none() && self.block.length > 0
+    }
+
+    /// The beginning of the block that its object has, as a finished block.
+    pub fn backed_up_part(&self) -> Option<Self> {
+        let mark = self.mark.filter(|mark| !mark.is_damaged && mark.valid > 0)?;
+        let block = Block { length: mark.valid, ..self.block };
+        Some(Self { mark: Some(mark), ..Self::committed(block) })
+    }
+}
+
+/// An operation of the leader for the block backup.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BlockBackupOp {
+    /// Adds a folder at the place in the settings, unless the cluster has an open one there.
+    OpenFolder { name: u64, cluster: String },
+    /// Gives each block its mark, if the block still has this version.
+    SetMarks(Vec<(Block, Mark)>),
+    /// Starts or cancels a drain, in which clients cannot change the namespace.
+    SetDraining(bool),
+    /// Takes the files with these inode ids from their writers. It does nothing outside a drain.
+    ReleaseFiles(Vec<u64>),
+}
+
+/// The folders of a namespace, and what its settings say about them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Folders {
+    /// The oldest first.
+    pub all: Vec<Folder>,
+    /// See [`BackupSettings::block_place`].
+    pub configured: Option<BlockPlace>,
+    /// See [`Folder::backup`].
+    pub(crate) backup: String,
+    /// For each folder, see [`Self::is_own`].
+    own: Vec<bool>,
+}
+
+impl Folders {
+    pub fn new(all: Vec<Folder>, settings: Option<&BackupSettings>) -> Self {
+        let configured = settings.and_then(BackupSettings::block_place);
+        let name = |own: &BackupSettings| Some(format!("{}/{}", own.location().ok()?, own.prefix));
+        let backup = settings.and_then(name).unwrap_or_default();
+        let is_own = |folder: &Folder| {
+            folder.backup == backup && configured.iter().any(|at| at.is_same(&folder.place))
+        };
+        Self { own: all.iter().map(is_own).collect(), all, configured, backup }
+    }
+
+    pub fn get(&self, folder: u32) -> Option<&Folder> {
+        self.all.get(folder as usize)
+    }
+
+    /// Whether a folder belongs to the backup in the settings. Somebody else may delete the others.
+    pub fn is_own(&self, folder: u32) -> bool {
+        self.own.get(folder as usize) == Some(&true)
+    }
+
+    /// The folder into which the cluster with this id uploads.
+    pub fn open_for(&self, cluster: &str) -> Option<u32> {
+        let (number, last) = (0..).zip(&self.all).last()?;
+        let is_open = last.last_stamp.is_none() && last.cluster == cluster;
+        (is_open && self.is_own(number)).then_some(number)
+    }
+
+    /// Where the objects of a folder may be. The settings come first: they may name a copy of the
+    /// bucket, or another address of it.
+    pub fn places(&self, folder: u32) -> impl Iterator<Item = &BlockPlace> {
+        let recorded = self.get(folder).map(|folder| &folder.place);
+        let differs = |place: &&BlockPlace| !self.configured.iter().any(|at| at.is_same(place));
+        self.configured.iter().chain(recorded.filter(differs))
+    }
+
+    /// A block up to this stamp may have an object whose mark a restore has missed. 0: none may.
+    pub fn inherited_stamp(&self) -> u64 {
+        self.all.iter().filter_map(|folder| folder.last_stamp).max().unwrap_or(0)
+    }
+
+    /// All objects that have the bytes of `block` if they exist, the most likely one first.
+    pub fn candidates(&self, block: &Block, mark: Option<Mark>) -> Vec<Mark> {
+        let marked = mark.filter(|mark| mark.valid == block.length);
+        let marked = marked.map(|mark| Mark { is_damaged: false, ..mark });
+        let may_have = |(_, folder): &(u32, &Folder)| {
+            folder.last_stamp.is_none_or(|last| block.generation_stamp <= last)
+        };
+        let exact = (0..).zip(&self.all).filter(may_have).map(|(at, _)| Mark::of(block, at));
+        marked.into_iter().chain(exact.filter(|exact| Some(*exact) != marked)).collect()
+    }
+}

@@ -1,0 +1,107 @@
+//! Records folders and marks of the block backup, and closes files for a drain.
+
+use super::fail;
+use crate::block_backup::{BlockBackupOp, Folder, Folders, Mark};
+use crate::blocks::{Block, BlockOwner, FileBlock};
+use crate::features::BLOCK_BACKUP;
+use crate::keys::{self, FOLDERS_KEY};
+use crate::resolve::Tree;
+use crate::{Batch, ErrorKind, Failure, Reply, Rows, RowsError};
+
+impl<R: Rows + ?Sized> Batch<'_, R> {
+    pub(super) fn change_block_backup(&mut self, op: &BlockBackupOp) -> Result<Reply, Failure> {
+        match op {
+            BlockBackupOp::OpenFolder { name, cluster } => self.open_folder(*name, cluster)?,
+            BlockBackupOp::SetMarks(marks) => {
+                marks.iter().try_for_each(|(block, mark)| self.set_mark(block, *mark))?;
+            }
+            BlockBackupOp::SetDraining(false) => self.state.drain_started_ms = None,
+            BlockBackupOp::SetDraining(true) => {
+                self.state.drain_started_ms.get_or_insert(self.state.time_ms);
+            }
+            BlockBackupOp::ReleaseFiles(_) if self.state.drain_started_ms.is_none() => {}
+            BlockBackupOp::ReleaseFiles(files) => {
+                for id in files {
+                    if let Some(inode) = self.overlay.inode(*id)? {
+                        self.take_from_writer(&inode)?;
+                    }
+                }
+            }
+        }
+        Ok(Reply::Done)
+    }
+
+    fn open_folder(&mut self, name: u64, cluster: &str) -> Result<(), Failure> {
+        self.block_pool()?;
+        let settings = self.settings.clone().unwrap_or_default();
+        let backup = settings.backup.as_ref().filter(|backup| backup.includes_blocks());
+        let folders = Folders::new(self.row(FOLDERS_KEY)?.unwrap_or_default(), backup);
+        if folders.open_for(cluster).is_some() {
+            return Ok(());
+        }
+        let Folders { configured: Some(place), backup, .. } = folders else {
+            return fail(ErrorKind::Io, "The block backup is off".into());
+        };
+        self.close_folders()?;
+        let folder = Folder { name, place, backup, cluster: cluster.into(), last_stamp: None };
+        Ok(self.edit_folders(|all, _| all.push(folder))?)
+    }
+
+    /// Ends the uploads of this namespace into all folders, as after an import or a restore.
+    pub(super) fn close_folders(&mut self) -> Result<(), RowsError> {
+        self.edit_folders(|all, stamp| {
+            all.iter_mut().for_each(|folder| _ = folder.last_stamp.get_or_insert(stamp));
+        })
+    }
+
+    /// Undoes [`Self::close_folders`] for a restore that resumes, and so gets later blocks.
+    pub(super) fn reopen_folders(&mut self) -> Result<(), RowsError> {
+        self.edit_folders(|all, stamp| {
+            all.iter_mut().for_each(|folder| _ = folder.last_stamp.take_if(|last| *last == stamp));
+        })
+    }
+
+    /// `edit` also gets the last generation stamp.
+    pub(super) fn edit_folders(
+        &mut self,
+        edit: impl FnOnce(&mut Vec<Folder>, u64),
+    ) -> Result<(), RowsError> {
+        if !self.state.format.has(BLOCK_BACKUP) {
+            return Ok(());
+        }
+        let before: Vec<Folder> = self.row(FOLDERS_KEY)?.unwrap_or_default();
+        let mut all = before.clone();
+        edit(&mut all, self.find_block_pool()?.map_or(0, |pool| pool.last_generation_stamp));
+        if all == before {
+            return Ok(());
+        }
+        let value = (!all.is_empty()).then(|| keys::encode(&all)).transpose()?;
+        self.overlay.set_raw(FOLDERS_KEY, value)
+    }
+
+    fn set_mark(&mut self, block: &Block, mark: Mark) -> Result<(), RowsError> {
+        let Some(BlockOwner { file, index }) = self.row(&keys::block_owner(block.id))? else {
+            return Ok(());
+        };
+        let stored = self.block(file, index)?;
+        if stored.block != *block || stored.mark == Some(mark) {
+            return Ok(());
+        }
+        self.set_block(file, index, &FileBlock { mark: Some(mark), ..stored })
+    }
+
+    /// Returns the mark for the next state of a block. An append or a truncation leaves the bytes
+    /// before it as they are, so the object still has those.
+    pub(super) fn next_mark(
+        &mut self,
+        file: u64,
+        index: u32,
+        next: &FileBlock,
+    ) -> Result<Option<Mark>, RowsError> {
+        let mark = match next.mark {
+            None => self.block(file, index)?.mark,
+            given => given,
+        };
+        Ok(mark.map(|mark| Mark { valid: mark.valid.min(next.block.length), ..mark }))
+    }
+}

@@ -1,0 +1,113 @@
+//! The replicated settings of the block backup, which copies the contents of files to a store.
+
+use serde::{Deserialize, Serialize};
+
+use super::{AzureLocation, BackupSettings, DirectoryLocation, GcsLocation, Location, S3Location};
+
+/// The lowest limit of the bandwidth, in bytes a second. DataNodes drop slower readers.
+pub const MIN_BANDWIDTH: u64 = 256 << 10;
+
+/// The JSON form is part of the admin API. Without a store, the blocks go to that of the backup.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct BlockBackupSettings {
+    /// Whether finished blocks are uploaded. Existing objects are read in any case.
+    pub enabled: bool,
+    pub s3: Option<S3Location>,
+    pub gcs: Option<GcsLocation>,
+    pub azure: Option<AzureLocation>,
+    pub directory: Option<DirectoryLocation>,
+    /// The limit for all uploads of the cluster together; `None`: there is none.
+    pub max_bytes_per_second: Option<u64>,
+}
+
+/// An object store, and the prefix under which it has folders of blocks.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BlockPlace {
+    pub prefix: String,
+    pub s3: Option<S3Location>,
+    pub gcs: Option<GcsLocation>,
+    pub azure: Option<AzureLocation>,
+    pub directory: Option<DirectoryLocation>,
+}
+
+impl BlockPlace {
+    fn stores(&self) -> impl Iterator<Item = Location> {
+        let stores = [
+            self.s3.clone().map(Location::S3),
+            self.gcs.clone().map(Location::Gcs),
+            self.azure.clone().map(Location::Azure),
+            self.directory.clone().map(Location::Directory),
+        ];
+        stores.into_iter().flatten()
+    }
+
+    /// The store.
+    ///
+    /// # Errors
+    /// If there is not exactly one, or it is invalid. The message names the setting.
+    pub fn location(&self) -> Result<Location, String> {
+        let mut stores = self.stores();
+        let location = stores.next().filter(|_| stores.next().is_none());
+        let location =
+            location.ok_or("backup.blocks may have only one of s3, gcs, azure and directory")?;
+        location.check().map_err(|error| format!("backup.blocks.{error}"))?;
+        location.check_prefix("backup.prefix", &self.prefix)?;
+        Ok(location)
+    }
+
+    /// Whether both have the same objects. How a server authenticates does not matter.
+    pub fn is_same(&self, other: &Self) -> bool {
+        self.to_string() == other.to_string() && self.endpoint() == other.endpoint()
+    }
+
+    fn endpoint(&self) -> Option<&str> {
+        let endpoint = match self {
+            Self { s3: Some(at), .. } => &at.endpoint,
+            Self { gcs: Some(at), .. } => &at.endpoint,
+            Self { azure: Some(at), .. } => &at.endpoint,
+            _ => &None,
+        };
+        Some(endpoint.as_ref()?.trim_end_matches('/'))
+    }
+}
+
+impl std::fmt::Display for BlockPlace {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.stores().try_for_each(|store| write!(f, "{store}/{}/blocks", self.prefix))
+    }
+}
+
+impl BackupSettings {
+    /// Whether the block backup is switched on. Only the mode AsyncUpload uploads.
+    pub fn includes_blocks(&self) -> bool {
+        self.blocks.as_ref().is_some_and(|blocks| blocks.enabled)
+    }
+
+    /// Where the objects of blocks belong; `None`: the settings name no object store.
+    pub fn block_place(&self) -> Option<BlockPlace> {
+        let BlockBackupSettings { s3, gcs, azure, directory, .. } =
+            self.blocks.clone().unwrap_or_default();
+        let separate = BlockPlace { prefix: self.prefix.clone(), s3, gcs, azure, directory };
+        let Self { prefix, s3, gcs, azure, directory, .. } = self.clone();
+        let shared = BlockPlace { prefix, s3, gcs, azure, directory };
+        [separate, shared].into_iter().find(|place| place.stores().next().is_some())
+    }
+
+    pub(super) fn check_blocks(&self) -> Result<(), String> {
+        let Some(blocks) = &self.blocks else { return Ok(()) };
+        if let Some(limit) = blocks.max_bytes_per_second.filter(|limit| *limit < MIN_BANDWIDTH) {
+            return Err(format!(
+                "backup.blocks.maxBytesPerSecond is {limit}: it must be at least {MIN_BANDWIDTH}. \
+                 Remove it for no limit"
+            ));
+        }
+        match self.block_place() {
+            Some(place) => place.location().map(drop),
+            None if blocks.enabled => Err("backup.blocks needs one of s3, gcs, azure and \
+                                           directory, because Tablestore cannot hold blocks"
+                .into()),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! What the leader reports about the backup of blocks; part of `GET /v1/status`.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{BackupStatus, ProblemReport};
+
+/// What the loss of all DataNodes would cost now.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct BlockBackupStatus {
+    /// Whether blocks are uploaded: `backup.blocks.enabled` is set, and the mode is AsyncUpload.
+    pub enabled: bool,
+    /// Where the objects are, such as `s3://bucket/demo/blocks`. Empty if there is no such place.
+    pub location: String,
+    /// Whether the backup has an object of every block that was finished five seconds ago.
+    pub synced: bool,
+    /// The leader has not checked all blocks and their store yet, so the counts may be too low.
+    pub counting: bool,
+    /// Finished blocks that wait for their upload.
+    pub waiting_blocks: u64,
+    /// Their size.
+    pub waiting_bytes: u64,
+    /// How long the oldest of them has waited, in ms. A new leader counts from its election.
+    pub lag_ms: u64,
+    /// Files that are open for writing. The block that a client is writing has no object yet.
+    pub open_files: u64,
+    /// Waiting blocks that have an object only in another backup or a former store.
+    pub borrowed_blocks: u64,
+    /// Blocks whose object is missing or changed, and not replaced yet.
+    pub damaged_blocks: u64,
+    /// Blocks without a good replica on a live DataNode, which clients read from the store.
+    pub only_in_store: u64,
+    /// Blocks that were uploaded in this leader's term.
+    pub uploaded_blocks: u64,
+    /// Their size.
+    pub uploaded_bytes: u64,
+    /// When the last verification of the objects ended, in ms since the epoch.
+    pub verified_ms: Option<i64>,
+    /// A verification runs, or was requested.
+    pub verifying: bool,
+    /// An error of the store.
+    pub problem: Option<ProblemReport>,
+    /// Why blocks cannot be read from DataNodes, or written to them.
+    pub transfer_problem: Option<ProblemReport>,
+    /// Set from the start of a drain until it is cancelled. Clients cannot write meanwhile.
+    pub drain: Option<DrainState>,
+}
+
+/// How far a drain is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DrainState {
+    /// Files are still open, or blocks or changes wait for their upload.
+    Draining,
+    /// The backup contains the whole namespace, and every byte of its files.
+    Drained,
+}
+
+impl BackupStatus {
+    /// Whether the backup is less than five seconds behind, with the blocks if it includes them.
+    pub fn is_synced(&self) -> bool {
+        self.upload.as_ref().is_some_and(|upload| upload.synced)
+            && self.blocks.as_ref().is_none_or(|blocks| blocks.synced || !blocks.enabled)
+    }
+}

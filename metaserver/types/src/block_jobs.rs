@@ -1,0 +1,77 @@
+//! The work on objects of blocks that the leader gives to workers (`POST /v1/blocks/work`).
+
+use metafs_namespace::block_backup::Mark;
+use metafs_namespace::blocks::{Block, Target};
+use serde::{Deserialize, Serialize};
+
+use crate::Problem;
+
+/// Work on one version of a block. It may be done late, and more than once.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Job {
+    /// The version.
+    pub block: Block,
+    /// The mark of the block when the job was made.
+    pub mark: Option<Mark>,
+    /// What to do.
+    pub task: Task,
+}
+
+/// What a worker does with a block.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Task {
+    /// Writes an object.
+    Upload {
+        /// The number of its folder.
+        folder: u32,
+        /// The replica to read; `None`: the present object.
+        source: Option<Target>,
+    },
+    /// Writes a replica from the object.
+    Load(Target),
+    /// Looks for an object, and reads all of it.
+    Check,
+}
+
+/// How a [`Job`] has ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum JobResult {
+    /// This object has the bytes of the block.
+    Stored(Mark),
+    /// The DataNode has the replica.
+    Loaded,
+    /// The store says that it has no object, or the object is damaged.
+    Absent,
+    /// The bytes of the source replica do not match their checksums.
+    CorruptReplica,
+    /// The block or the settings have changed since the job was made.
+    Outdated,
+    /// The store has failed, with this message.
+    StoreFailed(Problem, String),
+    /// A DataNode or a server has failed, with this message.
+    TransferFailed(String),
+}
+
+/// Jobs for a worker. Without any, the leader only asks whether the worker is there.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct WorkRequest {
+    /// The worker applies the log up to this index first.
+    pub index: u64,
+    /// The worker's share of the bandwidth for uploads; `None`: there is no limit.
+    pub bytes_per_second: Option<u64>,
+    /// The worker answers when all have ended.
+    pub jobs: Vec<Job>,
+}
+
+/// The answer to a [`WorkRequest`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct WorkReply {
+    /// The port on which the worker serves blocks to clients.
+    pub port: u16,
+    /// One for each job.
+    pub results: Vec<JobResult>,
+    /// Ids of blocks whose objects the worker has found missing or damaged for a client.
+    pub doubted: Vec<u64>,
+}
