@@ -63,9 +63,8 @@ pub fn detail(servers: &[ServerReport]) -> String {
             Role::Learner => "LEARNER",
             Role::None => "NONE",
         };
-        let upload = status.backup.as_ref().and_then(|backup| backup.upload.as_ref());
-        let synced = match upload {
-            Some(upload) => u8::from(upload.synced).to_string(),
+        let synced = match status.backup.as_ref().filter(|backup| backup.upload.is_some()) {
+            Some(backup) => u8::from(backup.is_synced()).to_string(),
             None => "-".to_owned(),
         };
         let _ = writeln!(

@@ -127,6 +127,16 @@ impl ClusterClient {
         &self.servers
     }
 
+    /// Adds the addresses of all members, so that a long wait outlasts the given servers.
+    pub(crate) async fn with_all_members(mut self) -> anyhow::Result<Self> {
+        for ServerReport { address, .. } in self.all_servers().await? {
+            if !self.servers.contains(&address) {
+                self.servers.push(address);
+            }
+        }
+        Ok(self)
+    }
+
     /// Creates a client for one server.
     pub fn server(&self, address: &str) -> anyhow::Result<Client> {
         Ok(Client::with_tls(address, self.key.clone(), self.timeout, self.tls.as_ref())?)
@@ -183,7 +193,8 @@ impl ClusterClient {
             .await?
             .into_iter()
             .filter_map(|report| Some((report.address, report.status.ok()?)))
-            .find(|(_, status)| status.role == Role::Active);
+            .filter(|(_, status)| status.role == Role::Active)
+            .max_by_key(|(_, status)| status.term);
         match leader {
             Some((address, status)) => Ok((status, self.server(&address)?)),
             None => {

@@ -185,6 +185,10 @@ pub(crate) async fn settings(
         }
         eprintln!("the leader is checking the later changes in the backup");
     }
+    let is_left_out = changed.backup().is_some_and(|backup| backup.blocks.is_none());
+    if is_left_out && current.backup().is_some_and(|backup| backup.includes_blocks()) {
+        eprintln!("warning: the block backup is off now, because the file has no backup.blocks");
+    }
     await_resumed_restore(cluster, &before).await?;
     output.confirm(format!("applied settings of generation {}\n", changed.generation))
 }

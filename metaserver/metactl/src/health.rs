@@ -60,7 +60,8 @@ pub fn backup(backup: Option<&BackupStatus>) -> String {
         (_, None) => "not reported".to_owned(),
         (_, Some(upload)) => match (&upload.problem, upload.phase) {
             (Some(problem), _) => format!("failing for {} s ({:?})", problem.seconds, problem.kind),
-            _ if upload.synced => "up to date".to_owned(),
+            _ if backup.is_synced() => "up to date".to_owned(),
+            _ if upload.synced => "has the namespace, but not all contents yet".to_owned(),
             (_, UploadPhase::Tailing) => format!("{} s behind", upload.lag_ms / 1000),
             (_, phase) => format!("in phase {phase:?}"),
         },

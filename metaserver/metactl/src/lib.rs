@@ -2,9 +2,11 @@
 
 mod backup;
 mod backup_status;
+mod block_backup_status;
 mod certificates;
 pub mod cluster_client;
 mod credentials;
+mod cut_lost;
 mod datanodes;
 mod export;
 mod format;
@@ -137,8 +139,11 @@ enum Command {
         /// Wait until the restore has ended, and show its progress. Fails if the restore fails.
         #[arg(long)]
         watch: bool,
+        #[command(subcommand)]
+        repair: Option<Repair>,
     },
-    /// Lists, verifies, exports, deletes and reinstates backups. It needs no cluster.
+    /// Lists, verifies, exports, deletes and reinstates backups, which needs no cluster, or drains a
+    /// cluster into its backup.
     Backup(backup::Command),
     /// Lists what was deleted or overwritten, brings it back, or releases its space.
     Undelete(undelete::Command),
@@ -159,6 +164,20 @@ enum Command {
     Completions {
         /// The shell.
         shell: Shell,
+    },
+}
+
+#[derive(Subcommand, Debug)]
+enum Repair {
+    /// Lists the restored files that were being written, and whose last block is lost.
+    ///
+    /// The backup has no object of an unfinished block. Such a file stays open until a DataNode
+    /// with that block returns, or until you cut the block off.
+    CutLost {
+        /// Close the files without their last block. This cannot be undone, and needs a writable
+        /// cluster.
+        #[arg(long)]
+        yes: bool,
     },
 }
 
@@ -204,8 +223,12 @@ async fn run_command(cli: Cli, commit: &str) -> anyhow::Result<String> {
             let verdict = metafs_types::verdict::assess(&facts);
             let problems = health::problems(&verdict);
             Ok(match output {
-                Output::Table if detail => backup_status::detail(&servers) + &problems,
-                Output::Table => render::status(&servers, facts.storage(), &problems),
+                Output::Table if detail => {
+                    backup_status::detail(&servers)
+                        + &block_backup_status::detail(&facts)
+                        + &problems
+                }
+                Output::Table => render::status(&servers, &facts, &problems),
                 Output::Json => {
                     let mut all = render::status_json(&servers);
                     all["health"] = serde_json::to_value(verdict)?;
@@ -303,7 +326,13 @@ async fn run_command(cli: Cli, commit: &str) -> anyhow::Result<String> {
             };
             output.show(&level, format!("{}\n", level.filter))
         }
-        Command::Recovery { watch } => backup_status::recovery(&cluster, watch, output).await,
+        Command::Recovery { watch, repair: Some(Repair::CutLost { yes }) } => {
+            anyhow::ensure!(!watch, "--watch cannot be used with cut-lost");
+            cut_lost::run(&cluster.wait_for_leader().await?.1, yes, output).await
+        }
+        Command::Recovery { watch, repair: None } => {
+            backup_status::recovery(&cluster, watch, output).await
+        }
         Command::Export { file } => output.confirm(export::export(&cluster, &file).await?),
         Command::Import { file } => output.confirm(export::import(&cluster, &file).await?),
         Command::Undelete(command) => undelete::run(&cluster, command, output).await,

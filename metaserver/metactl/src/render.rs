@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
-use metafs_admin_api::{Format, Phase, Role, Status, StorageTotals};
+use metafs_admin_api::{Format, Phase, Role, Status};
 use metafs_types::verdict::Facts;
 use serde_json::{Value, json};
 
 use crate::cluster_client::ServerReport;
-use crate::health;
+use crate::{block_backup_status, health};
 
 /// Formats a table with left-aligned columns.
 pub fn table(header: &[&str], rows: &[Vec<String>]) -> String {
@@ -28,6 +28,15 @@ pub fn table(header: &[&str], rows: &[Vec<String>]) -> String {
         out.push('\n');
     }
     out
+}
+
+/// Escapes the characters with which a name could control the terminal, or pass for another.
+pub fn visible(name: &str) -> String {
+    name.escape_debug().to_string().replace("\\'", "'").replace("\\\"", "\"")
+}
+
+pub fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// Returns the role of a server as the table shows it.
@@ -81,7 +90,7 @@ pub fn note(Status { health, integrity, .. }: &Status) -> String {
 }
 
 /// Formats the output of `metactl status`.
-pub fn status(servers: &[ServerReport], storage: Option<StorageTotals>, problems: &str) -> String {
+pub fn status(servers: &[ServerReport], facts: &Facts<'_>, problems: &str) -> String {
     let mut out = String::new();
     if let Some(latest) = latest_status(servers) {
         let leader = match (&latest.leader, latest.role) {
@@ -108,8 +117,11 @@ pub fn status(servers: &[ServerReport], storage: Option<StorageTotals>, problems
             namespace.open_files,
             if namespace.cleaning_up { ", deleted trees are being removed" } else { "" },
         );
-        let _ = writeln!(out, "Blocks       {}", health::blocks(storage));
+        let _ = writeln!(out, "Blocks       {}", health::blocks(facts.storage()));
         let _ = writeln!(out, "Backup       {}", health::backup(latest.backup.as_ref()));
+        if let Some(contents) = block_backup_status::summary(facts) {
+            let _ = writeln!(out, "Contents     {contents}");
+        }
         if let Some(trash) = latest.trash.filter(|trash| !trash.emptied) {
             let _ = writeln!(
                 out,
@@ -217,7 +229,7 @@ mod tests {
             name: "n-0".into(),
             status: Err("connection refused".into()),
         }];
-        let text = status(&servers, None, "");
+        let text = status(&servers, &Facts::default(), "");
         assert!(text.contains("unreachable") && text.contains("connection refused"), "{text}");
         assert_eq!(status_json(&servers)["members"][0]["error"], "connection refused");
     }

@@ -50,6 +50,22 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_block_backup_is_read_checked_and_kept_by_other_changes() {
+        let file = tempfile::NamedTempFile::new().expect("temporary file");
+        let set = |base: &Settings, text: &str| {
+            std::fs::write(file.path(), text).expect("writes");
+            merge(base, file.path())
+        };
+        let on = "backup:\n  mode: AsyncUpload\n  prefix: a\n  directory: {path: /b}\n  \
+                  blocks:\n    enabled: true\n";
+        let settings = set(&Settings::default(), on).expect("merges");
+        let later = set(&settings, "superuser: root\n").expect("merges");
+        assert!(later.backup().is_some_and(|backup| backup.includes_blocks()));
+        let error = set(&later, &format!("{on}    maxBytesPerSecond: 1\n")).expect_err("too low");
+        assert!(format!("{error:#}").contains("line 7: backup.blocks.maxBytes"), "{error:#}");
+    }
+
+    #[test]
     fn a_settings_file_changes_only_the_fields_that_it_has() {
         let file = tempfile::NamedTempFile::new().expect("temporary file");
         std::fs::write(file.path(), "superuser: root\n").expect("writes");

@@ -1,8 +1,9 @@
 //! Runs `metactl backup`.
 //!
-//! These commands call the store directly, because they are often needed when the cluster is gone.
+//! Most commands call the store directly, because they are often needed when the cluster is gone.
 
 mod contents;
+mod drain;
 mod list;
 mod locate;
 mod manage;
@@ -32,7 +33,8 @@ enum Action {
     },
     /// Reads a whole backup with its history, and compares it with its checksums.
     ///
-    /// It needs only read access, and does not disturb the cluster that writes the backup.
+    /// It needs only read access, and does not disturb the cluster that writes the backup. Only
+    /// --on-leader also verifies the objects of the block backup.
     Verify {
         /// Let the leader verify its backup, and wait. It records the result, and repairs damage.
         #[arg(long)]
@@ -51,7 +53,16 @@ enum Action {
         #[command(flatten)]
         scratch: Scratch,
     },
-    /// Deletes a backup permanently.
+    /// Stops all writes, closes open files, and waits until the backup contains every byte.
+    ///
+    /// Writes stay refused until --cancel, also if this command is interrupted. It succeeds only
+    /// when the drain is complete. A cluster with DataNodes needs the block backup.
+    Drain {
+        /// End the drain, so that clients can write again.
+        #[arg(long)]
+        cancel: bool,
+    },
+    /// Deletes the backup of a namespace permanently. The objects of the block backup stay.
     Delete(BackupSelector),
     /// Puts a replaced backup back, so that it can be restored. The current backup is kept in its
     /// place.
@@ -90,8 +101,22 @@ pub async fn run(
             let store = store.open(&connection).await?;
             read::export(&store, scratch.directory(&connection)?, at, &file, output).await
         }
+        Action::Drain { cancel } => {
+            anyhow::ensure!(
+                store == StoreOptions::default(),
+                "drain takes no options of a store: the cluster drains into its own backup"
+            );
+            let cluster = connection.connect()?;
+            output.confirm(if cancel {
+                drain::cancel(cluster).await?
+            } else {
+                drain::run(cluster).await?
+            })
+        }
         Action::Delete(selector) => {
-            output.confirm(manage::delete(&store.open(&connection).await?, &selector).await?)
+            let deleted = manage::delete(&store.open(&connection).await?, &selector).await?;
+            eprintln!("note: objects of a block backup, under PREFIX/blocks, are not deleted");
+            output.confirm(deleted)
         }
         Action::Reinstate(selector) => {
             output.confirm(manage::put_back(&store.open(&connection).await?, &selector).await?)

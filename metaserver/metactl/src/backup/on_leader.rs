@@ -3,12 +3,14 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
-use metafs_types::{BackupVerification, ProblemReport, UploadPhase};
+use metafs_admin_api::Client;
+use metafs_types::{BackupVerification, BlockBackupStatus, ProblemReport, Role, UploadPhase};
 use serde_json::json;
 
 use crate::cluster_client::ClusterClient;
 use crate::output::Output;
 use crate::progress::Progress;
+use crate::render::counted;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -20,6 +22,8 @@ const CHANGED: &str = "the leader or its settings have changed; try again";
 /// Asks the leader for a verification, and waits for its result.
 pub async fn verify(cluster: &ClusterClient, output: Output) -> anyhow::Result<String> {
     let (status, leader) = cluster.leader().await?;
+    let blocks_before =
+        status.backup.as_ref().and_then(|backup| backup.blocks.as_ref()?.verified_ms);
     let before = status.backup.and_then(|backup| backup.verification).unwrap_or_default();
     leader.verify_backup().await?;
     let (progress, started) = (Progress::new("waiting for the leader"), Instant::now());
@@ -49,8 +53,60 @@ pub async fn verify(cluster: &ClusterClient, output: Output) -> anyhow::Result<S
         now if now.last_success_ms == before.last_success_ms => {
             bail!("the verification was interrupted; see `metactl status --detail`")
         }
-        _ => output.show(&json!({ "intact": true }), "The backup is intact.\n".into()),
+        _ => {
+            progress.set("the leader verifies the objects of blocks".into());
+            let blocks = progress.during(await_objects(&leader, status.term)).await?;
+            report(&blocks, blocks_before, output)
+        }
     }
+}
+
+async fn await_objects(leader: &Client, term: u64) -> anyhow::Result<BlockBackupStatus> {
+    let started = Instant::now();
+    loop {
+        let status = leader.status().await?;
+        let still_leads = status.term == term && status.role == Role::Active;
+        let backup = status.backup.filter(|_| still_leads).context(CHANGED)?;
+        let blocks = backup.blocks.unwrap_or_default();
+        if has_ended(&blocks, started.elapsed().as_secs())? {
+            return Ok(blocks);
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Whether the verification of the objects has ended, and their store works.
+fn has_ended(blocks: &BlockBackupStatus, waited_s: u64) -> anyhow::Result<bool> {
+    match blocks.problem.as_ref().filter(|_| blocks.enabled || blocks.verifying) {
+        Some(problem) if problem.seconds.min(waited_s) >= TIMEOUT_S => {
+            bail!("the objects of blocks were not verified: {}", problem.message)
+        }
+        problem => Ok(!blocks.verifying && problem.is_none()),
+    }
+}
+
+/// The result for a backup whose namespace is intact.
+fn report(
+    blocks: &BlockBackupStatus,
+    before_ms: Option<i64>,
+    output: Output,
+) -> anyhow::Result<String> {
+    if blocks.damaged_blocks > 0 {
+        let damage =
+            format!("{} with a missing or changed object", counted(blocks.damaged_blocks, "block"));
+        print!("{}", output.show(&json!({ "intact": false, "damage": [damage] }), String::new())?);
+        bail!(
+            "the backup is damaged: {damage}. The leader uploads those again that have a replica"
+        );
+    }
+    let has_verified = blocks.verified_ms.is_some() && blocks.verified_ms != before_ms;
+    let objects = match (has_verified, blocks.enabled) {
+        (true, _) => "The objects of blocks were listed, and a sample was read.\n",
+        (false, true) => "No objects of blocks were checked.\n",
+        (false, false) => "",
+    };
+    let value = json!({ "intact": true, "blocksVerified": has_verified });
+    output.show(&value, format!("The backup is intact.\n{objects}"))
 }
 
 /// The verification if it has ended; `None`: keep waiting.
@@ -80,6 +136,20 @@ mod tests {
     use metafs_types::Problem;
 
     use super::*;
+
+    #[test]
+    fn objects_are_intact_only_after_their_verification_without_errors_or_damage() {
+        let ended = BlockBackupStatus { enabled: true, verified_ms: Some(2), ..Default::default() };
+        assert!(has_ended(&ended, 0).unwrap());
+        assert!(!has_ended(&BlockBackupStatus { verifying: true, ..ended.clone() }, 99).unwrap());
+        let problem = ProblemReport { kind: Problem::Other, message: "gone".into(), seconds: 99 };
+        let failing = BlockBackupStatus { problem: Some(problem), ..ended.clone() };
+        assert!(!has_ended(&failing, 1).unwrap());
+        has_ended(&failing, TIMEOUT_S).unwrap_err();
+        assert!(report(&ended, Some(1), Output::Table).unwrap().contains("a sample was read"));
+        let damaged = BlockBackupStatus { damaged_blocks: 1, ..ended };
+        report(&damaged, Some(1), Output::Table).unwrap_err();
+    }
 
     #[test]
     fn the_wait_outlasts_a_restart_of_the_upload_but_not_its_outage() {

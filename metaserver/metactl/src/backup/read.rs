@@ -64,7 +64,11 @@ pub async fn verify(store: &AnyStore, scratch: PathBuf, output: Output) -> anyho
     if *known_damage > 0 {
         let _ = writeln!(text, "Older base backups with known damage, not read: {known_damage}");
     }
+    text.push_str(
+        "Not checked: the contents of blocks. --on-leader verifies a block backup too.\n",
+    );
     let mut value = to_json(store, &verified);
+    value["blocksVerified"] = json!(false);
     value["gaps"] = json!(restorable.gaps);
     output.show(&value, text)
 }

@@ -8,15 +8,7 @@ use metafs_admin_api::{DeletedTree, UndeleteStatus};
 use metafs_types::moment;
 
 use crate::render::table;
-
-/// Escapes the characters with which a name could control the terminal, or pass for another.
-pub(super) fn visible(name: &str) -> String {
-    name.escape_debug().to_string().replace("\\'", "'").replace("\\\"", "\"")
-}
-
-pub(super) fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
+pub(super) use crate::render::{counted, visible};
 
 pub(super) fn list(trees: &[DeletedTree]) -> String {
     let row = |tree: &DeletedTree| {

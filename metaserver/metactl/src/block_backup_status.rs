@@ -1,0 +1,142 @@
+//! Describes the block backup: what the loss of all DataNodes would cost now.
+
+use indicatif::HumanBytes;
+use metafs_types::verdict::Facts;
+use metafs_types::{BlockBackupStatus, ProblemReport};
+
+use crate::backup_status::format_time;
+use crate::render::counted;
+
+/// One line about the contents of files; `None` if the namespace itself holds them all.
+pub fn summary(facts: &Facts<'_>) -> Option<String> {
+    let backup = facts.best()?.backup.as_ref();
+    let has_datanodes = facts.storage().is_some_and(|storage| storage.expects_blocks());
+    if backup.is_some() && facts.leader().is_none() {
+        return has_datanodes.then(|| "not reported without a leader".to_owned());
+    }
+    let blocks = backup.and_then(|backup| backup.blocks.clone()).unwrap_or_default();
+    let is_read_only = backup.is_some_and(|backup| backup.read_only);
+    (has_datanodes || blocks.enabled).then(|| state(&blocks, is_read_only))
+}
+
+fn state(blocks: &BlockBackupStatus, is_read_only: bool) -> String {
+    let state = match &blocks.problem {
+        _ if is_read_only => "not backed up by this cluster while it is read-only".to_owned(),
+        _ if !blocks.enabled => "not backed up, because the block backup is off".to_owned(),
+        _ if blocks.damaged_blocks > 0 => "the block backup is damaged".to_owned(),
+        Some(problem) => format!("failing for {} s ({:?})", problem.seconds, problem.kind),
+        None if blocks.counting => "not checked yet".to_owned(),
+        None if blocks.synced => "backed up".to_owned(),
+        None => "behind".to_owned(),
+    };
+    let only_in_store = (blocks.only_in_store > 0)
+        .then(|| format!("{} only in the store", counted(blocks.only_in_store, "block")));
+    let parts = [Some(state), waiting(blocks).filter(|_| blocks.enabled), only_in_store];
+    Vec::from_iter(parts.into_iter().flatten()).join("; ")
+}
+
+/// The number, size and age of the blocks that wait for their upload, if there are any.
+pub fn waiting(blocks: &BlockBackupStatus) -> Option<String> {
+    (blocks.waiting_blocks > 0).then(|| {
+        let amount = amount(blocks.waiting_blocks, blocks.waiting_bytes);
+        let bound = if blocks.counting { "at least " } else { "" };
+        format!("{bound}{amount} waiting for up to {} s", blocks.lag_ms / 1000)
+    })
+}
+
+fn amount(blocks: u64, bytes: u64) -> String {
+    format!("{} ({})", counted(blocks, "block"), HumanBytes(bytes))
+}
+
+/// The message can repeat what a store has sent, so it is kept to one line.
+pub fn describe(problem: &ProblemReport) -> String {
+    format!("{:?}: {}", problem.kind, problem.message.replace(char::is_control, " "))
+}
+
+/// The lines of `metactl status --detail`.
+pub fn detail(facts: &Facts<'_>) -> String {
+    let blocks = facts.best().and_then(|best| best.backup.as_ref()?.blocks.as_ref());
+    let summary = summary(facts).map(|summary| format!("Contents: {summary}\n"));
+    summary.into_iter().chain(blocks.map(figures)).collect()
+}
+
+fn figures(blocks: &BlockBackupStatus) -> String {
+    let if_on = |text: String| blocks.enabled.then_some(text);
+    let if_any = |count: u64| (count > 0).then(|| count.to_string());
+    let uses_store = (blocks.enabled || blocks.only_in_store > 0) && !blocks.location.is_empty();
+    let verified = blocks.verified_ms.map_or("not yet".into(), format_time)
+        + if blocks.verifying { "; a verification runs" } else { "" };
+    let drain = blocks.drain.map(|drain| {
+        format!("{drain:?}; writes are refused until `metactl backup drain --cancel`")
+    });
+    let lines = [
+        ("Open files, whose last block is not backed up", if_on(blocks.open_files.to_string())),
+        ("Uploaded in this term", if_on(amount(blocks.uploaded_blocks, blocks.uploaded_bytes))),
+        ("Blocks whose object is in another backup or store", if_any(blocks.borrowed_blocks)),
+        ("Blocks whose object is missing or changed", if_any(blocks.damaged_blocks)),
+        ("Objects", uses_store.then(|| blocks.location.clone())),
+        ("Objects verified", if_on(verified)),
+        ("Problem of the objects' store", blocks.problem.as_ref().map(describe)),
+        ("Problem of transfers", blocks.transfer_problem.as_ref().map(describe)),
+        ("Drain", drain),
+    ];
+    lines.into_iter().filter_map(|(name, value)| Some(format!("{name}: {}\n", value?))).collect()
+}
+
+#[cfg(test)]
+pub mod tests {
+    use metafs_types::{NamespaceStats, Role, Status, StorageTotals};
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::cluster_client::ServerReport;
+
+    /// A leader whose namespace is backed up, with this status of the block backup.
+    pub fn leader(blocks: Value) -> Status {
+        let upload = json!({
+            "phase": "Tailing", "synced": true, "checkpointIndex": 1, "checkpointTimeMs": 1,
+            "lagEntries": 0, "lagMs": 0,
+        });
+        let status = json!({
+            "version": "0.3.0", "raftProtocol": 1, "nodeId": "000000000000000a",
+            "own": {"name": "a", "raft": "", "admin": "", "web": ""},
+            "phase": "Member", "role": Role::Active, "health": {"ready": true}, "term": 2,
+            "lastLogIndex": 1, "committedIndex": 1, "appliedIndex": 1, "membershipIndex": 1,
+            "membershipJoint": false, "members": {}, "namespace": NamespaceStats::default(),
+            "diskUsedBytes": 1, "diskFreeBytes": 1, "uptimeSeconds": 1,
+            "remote": {"mode": "AsyncUpload", "readOnly": false, "upload": upload, "blocks": blocks},
+        });
+        serde_json::from_value(status).unwrap()
+    }
+
+    #[test]
+    fn contents_are_called_not_backed_up_only_in_a_cluster_with_datanodes() {
+        let with_datanodes = |status: &Status| {
+            let older_storage = Some(StorageTotals { live: 1, ..Default::default() });
+            detail(&Facts { older_storage, ..Facts::new([status]) })
+        };
+        let older = leader(Value::Null);
+        let off = leader(json!({"location": "s3://a/b/blocks", "openFiles": 1}));
+        for status in [&off, &older, &Status { backup: None, ..older.clone() }] {
+            assert_eq!(detail(&Facts::new([status])), "");
+            let text = with_datanodes(status);
+            assert_eq!(text, "Contents: not backed up, because the block backup is off\n");
+        }
+        let follower = Status { role: Role::Standby, ..older };
+        assert_eq!(with_datanodes(&follower), "Contents: not reported without a leader\n");
+    }
+
+    #[test]
+    fn waiting_blocks_show_their_size_and_age_and_are_not_synced() {
+        let status = leader(json!({
+            "enabled": true, "waitingBlocks": 2, "waitingBytes": 3 << 20, "lagMs": 7500,
+            "openFiles": 4,
+        }));
+        let text = detail(&Facts::new([&status]));
+        let expected = "Contents: behind; 2 blocks (3.00 MiB) waiting for up to 7 s\n\
+                        Open files, whose last block is not backed up: 4\n";
+        assert!(text.starts_with(expected), "{text}");
+        let server = ServerReport { address: "a:1".into(), name: "a".into(), status: Ok(status) };
+        assert!(crate::backup_status::detail(&[server]).contains("_synced=0"));
+    }
+}
