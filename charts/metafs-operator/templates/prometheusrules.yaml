@@ -151,6 +151,16 @@ spec:
             summary: The backup is not up to date
             description: {{ printf "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: the backup has been behind for %s. A restore would lose the newest changes." .Values.prometheusRules.notSyncedFor | quote }}
             runbook_url: {{ printf "%s/not-synced.md" $runbooks | quote }}
+        # Large blocks take seconds to upload, so a busy cluster is rarely synced. Their age counts.
+        - alert: MetafsBlocksNotSynced
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_block_backup_lag_seconds * metafs_block_backup_enabled` "2m") }}) > 600
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: The block backup is behind
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: a block has waited {{ $value | humanizeDuration }} for its upload. It would be lost with its DataNodes." | quote }}
+            runbook_url: {{ printf "%s/block-backup.md" $runbooks | quote }}
         # Only the leader has these metrics. The range bridges a failover, which would restart the hour.
         - alert: MetafsBackupNotVerified
           expr: >-
@@ -166,13 +176,13 @@ spec:
             description: {{ "{{ $labels.metafs_cluster }} in {{ $labels.namespace }}: no verification has succeeded within two intervals, or none at all. Nothing proves that the backup can be restored." | quote }}
             runbook_url: {{ printf "%s/not-verified.md" $runbooks | quote }}
         - alert: MetafsBackupDamaged
-          expr: metafs_backup_damaged == 1
+          expr: metafs_backup_damaged == 1 or metafs_block_backup_damaged_blocks > 0
           for: 1m
           labels:
             severity: critical
           annotations:
             summary: The backup is damaged
-            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: a part of the backup is missing or changed. A restore may fail until a new base backup is complete." | quote }}
+            description: {{ "{{ $labels.pod }} in {{ $labels.namespace }}: a part of the backup is missing or changed. A restore may fail until the leader has replaced that part." | quote }}
             runbook_url: {{ printf "%s/backup-damaged.md" $runbooks | quote }}
         - alert: MetafsRecoveryFailed
           expr: metafs_recovery_state{state="Failed"} == 1
@@ -308,6 +318,10 @@ spec:
           (list "BackupUnreadable" "warning" "30m" "not-verified" "The verification cannot read the backup")
           (list "SecurityProblem" "warning" "5m" "security-problem" "A server reports a problem with security")
           (list "SafeMode" "warning" "30m" "safe-mode" "Safe mode rejects all changes")
+          (list "StoredBlocksUnreadable" "critical" "1m" "block-backup" "Blocks are only in a store that fails")
+          (list "BlockTransferFailing" "warning" "10m" "block-backup" "The block backup cannot read or write replicas")
+          (list "BlocksBorrowed" "warning" "60m" "block-backup" "Blocks depend on another backup or a former store")
+          (list "Draining" "warning" "30m" "draining" "A drain rejects all changes")
           (list "DataNodeStale" "warning" "15m" "datanode-dead" "A DataNode sends no heartbeats") }}
         - alert: Metafs{{ index . 0 }}
           expr: ({{ include "metafs-operator.ofLeader" (list $ (printf `metafs_health_problems{reason=%q}` (index . 0)) "2m") }}) > 0

@@ -25,6 +25,9 @@ HEALTHY = {
     "clock_ahead_seconds": 300,
     "clock_timestamp_seconds": "300+60",
     "upload_synced": 1,
+    "block_backup_enabled": 1,
+    "block_backup_lag_seconds": 600,
+    'health_problems{reason="BlocksNotSynced"}': 1,
     # The clock of promtool starts at 0.
     "backup_verified_timestamp_seconds": "-172800+60",
     "backup_verify_interval_seconds": 86400,
@@ -42,6 +45,7 @@ COUNTS = {
     "upload_fenced": ("RemoteFenced", 1),
     "upload_backup_exists": ("BackupExists", 1),
     "backup_damaged": ("BackupDamaged", 1),
+    "block_backup_damaged_blocks": ("BackupDamaged", 1),
     "blocks_missing": ("BlocksMissing", 5),
     "blocks_corrupt": ("BlocksCorrupt", 30),
     "blocks_under_replicated": ("BlocksUnderReplicated", 60),
@@ -63,6 +67,10 @@ REASONS = {
     "SecurityProblem": 5,
     "SafeMode": 30,
     "DataNodeStale": 15,
+    "StoredBlocksUnreadable": 1,
+    "BlockTransferFailing": 10,
+    "BlocksBorrowed": 60,
+    "Draining": 30,
 }
 COUNTS |= {f'health_problems{{reason="{name}"}}': (name, wait) for name, wait in REASONS.items()}
 HEALTHY |= dict.fromkeys(COUNTS, 0)
@@ -94,6 +102,8 @@ CASES = [
     ({"volume_size_bytes": 1e9, "volume_free_bytes": 15e7}, {"DiskFillingUp": 10, "DiskFull": 1}),
     ({"tls_expiry_timestamp_seconds": 6 * 86400}, {"CertificateExpiring": 10}),
     ({"upload_synced": 0}, {"NotSynced": 10}),
+    ({"block_backup_lag_seconds": 601}, {"BlocksNotSynced": 5}),
+    ({"block_backup_lag_seconds": 601, "block_backup_enabled": 0}, {}),
     ({"datanodes_remaining_bytes": 14}, {"DataNodesFull": 10}),
     ({"backup_verified_timestamp_seconds": "-172801+60"}, {"BackupNotVerified": 60}),
     (NEVER_VERIFIED, {"BackupNotVerified": 60}),

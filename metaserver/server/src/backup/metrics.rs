@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use metafs_admin_api::{BackupStatus, RecoveryState, UploadPhase};
+use metafs_admin_api::{BackupStatus, BlockBackupStatus, DrainState, RecoveryState, UploadPhase};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
@@ -90,10 +90,103 @@ fn encode_history(
     Ok(())
 }
 
+fn encode_blocks(
+    encoder: &mut DescriptorEncoder<'_>,
+    blocks: &BlockBackupStatus,
+) -> Result<(), std::fmt::Error> {
+    for (name, help, value) in [
+        (
+            "metafs_block_backup_enabled",
+            "1 if finished blocks are uploaded",
+            f64::from(blocks.enabled),
+        ),
+        (
+            "metafs_block_backup_synced",
+            "1 if blocks are uploaded, and each one that was finished 5 s ago has an object",
+            f64::from(blocks.enabled && blocks.synced),
+        ),
+        (
+            "metafs_block_backup_counting",
+            "1 until the leader has checked all blocks; the counts may be too low meanwhile",
+            f64::from(blocks.counting),
+        ),
+        (
+            "metafs_block_backup_waiting_blocks",
+            "Finished blocks that wait for their upload",
+            blocks.waiting_blocks as f64,
+        ),
+        (
+            "metafs_block_backup_waiting_bytes",
+            "Size of the blocks that wait for their upload",
+            blocks.waiting_bytes as f64,
+        ),
+        (
+            "metafs_block_backup_lag_seconds",
+            "How long the oldest block has waited for its upload under this leader",
+            blocks.lag_ms as f64 / 1000.0,
+        ),
+        (
+            "metafs_block_backup_open_files",
+            "Files open for writing, whose last block has no object yet",
+            blocks.open_files as f64,
+        ),
+        (
+            "metafs_block_backup_borrowed_blocks",
+            "Blocks that have an object only in another backup or a former store",
+            blocks.borrowed_blocks as f64,
+        ),
+        (
+            "metafs_block_backup_damaged_blocks",
+            "Blocks whose object is missing or changed, and not replaced yet",
+            blocks.damaged_blocks as f64,
+        ),
+        (
+            "metafs_block_backup_only_in_store_blocks",
+            "Blocks without a good replica, which clients read from the store",
+            blocks.only_in_store as f64,
+        ),
+        (
+            "metafs_block_backup_verified_timestamp_seconds",
+            "When the last verification of the objects ended; 0: not yet",
+            blocks.verified_ms.unwrap_or(0) as f64 / 1000.0,
+        ),
+        (
+            "metafs_block_backup_draining",
+            "1 from the start of a drain until it is cancelled",
+            f64::from(blocks.drain.is_some()),
+        ),
+        (
+            "metafs_block_backup_drained",
+            "1 if a drain is complete",
+            f64::from(blocks.drain == Some(DrainState::Drained)),
+        ),
+    ] {
+        encode_metric(encoder, name, help, &ConstGauge::new(value))?;
+    }
+    for (name, help, value) in [
+        (
+            "metafs_block_backup_uploaded_blocks",
+            "Blocks uploaded in this leader's term",
+            blocks.uploaded_blocks,
+        ),
+        (
+            "metafs_block_backup_uploaded_bytes",
+            "Size of the blocks uploaded in this leader's term",
+            blocks.uploaded_bytes,
+        ),
+    ] {
+        encode_metric(encoder, name, help, &ConstCounter::new(value))?;
+    }
+    Ok(())
+}
+
 impl Collector for BackupMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         let Some(status) = backup_status(&self.server, &self.node) else { return Ok(()) };
         encode_history(&mut encoder, &status)?;
+        if let Some(blocks) = &status.blocks {
+            encode_blocks(&mut encoder, blocks)?;
+        }
         if let Some(upload) = &status.upload {
             let gauge = |value: u64| ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));
             let fenced = upload.phase == UploadPhase::Fenced;

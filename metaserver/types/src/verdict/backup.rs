@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// Stores drop or throttle single requests all the time. That counts after so many seconds.
-const MIN_OUTAGE_SECONDS: u64 = 5;
+pub(super) const MIN_OUTAGE_SECONDS: u64 = 5;
 
 pub(super) fn check(status: &Status, found: &mut Found) {
     check_suspect_files(status, found);
@@ -19,6 +19,9 @@ pub(super) fn check(status: &Status, found: &mut Found) {
         Some(upload) => check_upload(upload, found),
         None if must_upload => found.add(Reason::NotSynced, "The backup has not started yet."),
         None => {}
+    }
+    if let Some(blocks) = &backup.blocks {
+        super::block_backup::check(blocks, backup.read_only, found);
     }
     if backup.closed && !found.has_any(&[Reason::BackupExists]) {
         found.add(Reason::LookingForBackup, "The new cluster looks for an existing backup.");
@@ -31,7 +34,7 @@ pub(super) fn check(status: &Status, found: &mut Found) {
     }
 }
 
-fn lasting(problem: Option<&ProblemReport>) -> Option<&ProblemReport> {
+pub(super) fn lasting(problem: Option<&ProblemReport>) -> Option<&ProblemReport> {
     problem.filter(|problem| {
         problem.seconds >= MIN_OUTAGE_SECONDS
             || !matches!(problem.kind, Problem::Unreachable | Problem::Throttled)

@@ -4,6 +4,7 @@
 //! It decides nothing else: readiness, Services and rollouts do not depend on it.
 
 mod backup;
+mod block_backup;
 mod reason;
 mod servers;
 mod storage;
@@ -133,10 +134,13 @@ fn headline(facts: &Facts<'_>, found: &Found) -> String {
         _ if found.has_any(&[Recovering, RecoveryHeldUp, RecoveryFailed]) => {
             "The cluster is not restored, so it serves no client."
         }
-        _ if found.has_any(&[BlocksMissing, RestoredFilesLost]) => "Some files cannot be read.",
+        _ if found.has_any(&[BlocksMissing, RestoredFilesLost, Reason::StoredBlocksUnreadable]) => {
+            "Some files cannot be read."
+        }
         _ if found.0.iter().any(|problem| problem.level == Level::Critical) => {
             "The cluster runs, but has a critical problem."
         }
+        _ if found.has_any(&[Reason::Draining]) => "The cluster refuses writes because of a drain.",
         _ => "The cluster runs, but needs attention.",
     };
     text.to_owned()

@@ -173,6 +173,44 @@ fn a_backup_is_healthy_only_while_its_scheduled_verifications_succeed() {
     assert_eq!(verified(error("Other", 0)), [BackupUnreadable]);
 }
 
+fn with_blocks(changes: Value) -> Vec<Reason> {
+    let mut blocks = json!({"enabled": true, "synced": true, "waitingBlocks": 1, "openFiles": 1});
+    merge(&mut blocks, &changes);
+    with_leader(json!({"remote": {"blocks": blocks}}))
+}
+
+#[test]
+fn a_block_backup_is_healthy_if_it_is_off_or_has_its_own_objects() {
+    assert_eq!(with_blocks(json!({})), []);
+    assert_eq!(with_blocks(json!({"enabled": false, "synced": false, "counting": true})), []);
+    for (changes, reason) in [
+        (json!({"synced": false}), BlocksNotSynced),
+        (json!({"synced": false, "waitingBlocks": 0}), BlocksNotSynced),
+        (json!({"synced": false, "waitingBlocks": 0, "counting": true}), BlocksUnchecked),
+        (json!({"damagedBlocks": 1}), BackupDamaged),
+        (json!({"enabled": false, "borrowedBlocks": 1}), BlocksBorrowed),
+        (json!({"drain": "Draining"}), Draining),
+        (json!({"enabled": false, "drain": "Drained"}), Draining),
+    ] {
+        assert_eq!(with_blocks(changes.clone()), [reason], "{changes}");
+    }
+}
+
+#[test]
+fn a_lasting_error_of_the_store_is_critical_for_blocks_without_replicas() {
+    assert_eq!(with_blocks(error("Unreachable", 5)), [BackupFailing]);
+    assert_eq!(with_blocks(error("BucketMissing", 0)), [BackupUnusable]);
+    let only_stored = |seconds| {
+        let problem = &error("Unreachable", seconds)["problem"];
+        with_blocks(json!({"enabled": false, "onlyInStore": 1, "problem": problem}))
+    };
+    assert_eq!(only_stored(4), []);
+    assert_eq!(only_stored(5), [StoredBlocksUnreadable, BackupFailing]);
+    let transfer = |age| with_blocks(json!({"transferProblem": error("Other", age)["problem"]}));
+    assert_eq!(transfer(4), []);
+    assert_eq!(transfer(5), [BlockTransferFailing]);
+}
+
 #[test]
 fn a_restore_shows_its_state_and_its_lost_files() {
     let restore = |state: &str, mut restore: Value| {

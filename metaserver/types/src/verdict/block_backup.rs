@@ -1,0 +1,57 @@
+//! The problems of the block backup. A block backup that is switched off is not one of them.
+
+use super::backup::{MIN_OUTAGE_SECONDS, lasting};
+use super::{Found, Reason};
+use crate::{BlockBackupStatus, DrainState, Problem, ProblemReport};
+
+pub(super) fn check(blocks: &BlockBackupStatus, is_read_only: bool, found: &mut Found) {
+    check_errors(blocks, found);
+    if blocks.damaged_blocks > 0 {
+        let text = format!("{} a missing or changed object.", have(blocks.damaged_blocks));
+        found.add(Reason::BackupDamaged, text);
+    }
+    // A restored cluster uploads nothing until it is writable.
+    if blocks.borrowed_blocks > 0 && !is_read_only {
+        let subject = have(blocks.borrowed_blocks);
+        let text = format!("{subject} an object only in another backup or a former store.");
+        found.add(Reason::BlocksBorrowed, text);
+    }
+    // The text has no numbers, because each change of it rewrites the status of the resource.
+    if blocks.enabled && !blocks.synced && (blocks.waiting_blocks > 0 || !blocks.counting) {
+        found.add(Reason::BlocksNotSynced, "The contents of some files are not backed up yet.");
+    }
+    let needs_store = blocks.enabled || blocks.only_in_store > 0;
+    if blocks.counting && needs_store && !found.has_any(&[Reason::BlocksUnchecked]) {
+        let text = "The leader has not checked yet which blocks are backed up.";
+        found.add(Reason::BlocksUnchecked, text);
+    }
+    if let Some(drain) = blocks.drain {
+        let state = if drain == DrainState::Drained { "is complete" } else { "runs" };
+        let text = format!("A drain {state}. Clients cannot write until it is cancelled.");
+        found.add(Reason::Draining, text);
+    }
+}
+
+fn check_errors(blocks: &BlockBackupStatus, found: &mut Found) {
+    if let Some(ProblemReport { kind, message, .. }) = lasting(blocks.problem.as_ref()) {
+        if blocks.only_in_store > 0 {
+            let subject = have(blocks.only_in_store);
+            let text = format!("{subject} no replica, and the store has an error: {message}");
+            found.add(Reason::StoredBlocksUnreadable, text);
+        }
+        let is_gone = *kind == Problem::BucketMissing;
+        let reason = if is_gone { Reason::BackupUnusable } else { Reason::BackupFailing };
+        found.add(reason, format!("The block backup has an error: {message}"));
+    }
+    // Single transfers fail in many ways whenever a DataNode restarts.
+    if let Some(ProblemReport { message, seconds: MIN_OUTAGE_SECONDS.., .. }) =
+        &blocks.transfer_problem
+    {
+        let text = format!("The block backup cannot transfer blocks: {message}");
+        found.add(Reason::BlockTransferFailing, text);
+    }
+}
+
+fn have(blocks: u64) -> String {
+    format!("{blocks} {}", if blocks == 1 { "block has" } else { "blocks have" })
+}
