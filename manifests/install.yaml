@@ -420,6 +420,88 @@ spec:
                     - account
                     - container
                     type: object
+                  blocks:
+                    description: 'Backup of the contents of files on DataNodes. The blocks go to the store of the backup, unless this field names another one, as it must with Tablestore. They use the prefix of the backup, and its Secret or pod identity. Needs format version 5. Default: no block backup.'
+                    properties:
+                      azure:
+                        description: A container for the blocks in Azure Blob Storage.
+                        properties:
+                          account:
+                            description: Name of the storage account.
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                            type: string
+                          container:
+                            description: Name of the container. It must exist.
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                            type: string
+                          endpoint:
+                            description: 'URL of the account. Default: the one in Azure''s public cloud.'
+                            maxLength: 512
+                            pattern: ^https?://[\[A-Za-z0-9][-._:/\[\]A-Za-z0-9]*$
+                            type: string
+                        required:
+                        - account
+                        - container
+                        type: object
+                      enabled:
+                        description: 'Whether the servers upload every finished block while the mode is AsyncUpload. Existing objects stay and are read in any case. To stop the uploads, set it to false: the operator keeps an enabled block backup that disappears from the resource.'
+                        type: boolean
+                      gcs:
+                        description: A bucket for the blocks in Google Cloud Storage.
+                        properties:
+                          bucket:
+                            description: Name of the bucket. It must exist.
+                            maxLength: 255
+                            pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                            type: string
+                          endpoint:
+                            description: 'URL of the store. Default: Google''s public one.'
+                            maxLength: 512
+                            pattern: ^https?://[\[A-Za-z0-9][-._:/\[\]A-Za-z0-9]*$
+                            type: string
+                        required:
+                        - bucket
+                        type: object
+                      maxBytesPerSecond:
+                        description: 'Limit for the block uploads of all servers together, in bytes per second. Default: no limit.'
+                        format: int64
+                        minimum: 262144
+                        type: integer
+                      s3:
+                        description: A bucket for the blocks in Amazon S3, or in a compatible store such as MinIO.
+                        properties:
+                          bucket:
+                            description: Name of the bucket. It must exist.
+                            maxLength: 255
+                            pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                            type: string
+                          endpoint:
+                            description: 'URL of the store, such as https://minio.example.com:9000. Default: AWS.'
+                            maxLength: 512
+                            pattern: ^https?://[\[A-Za-z0-9][-._:/\[\]A-Za-z0-9]*$
+                            type: string
+                          kmsKeyId:
+                            description: 'Id, ARN or alias of the KMS key with which S3 encrypts the backup (SSE-KMS). Set it if the policy of the bucket demands the key in each write. Default: the encryption of the bucket.'
+                            maxLength: 2048
+                            pattern: ^[-._:/A-Za-z0-9]+$
+                            type: string
+                          region:
+                            description: 'Region of the bucket. Default: us-east-1.'
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                            type: string
+                          virtualHostedStyle:
+                            default: false
+                            description: Whether requests have the bucket in the host name instead of the path.
+                            type: boolean
+                        required:
+                        - bucket
+                        type: object
+                    required:
+                    - enabled
+                    type: object
                   caSecret:
                     description: 'Secret with the certificates of a private authority that has signed the store''s certificate, as PEM. Default key: ca.crt.'
                     properties:
@@ -549,7 +631,7 @@ spec:
                     minimum: 0
                     type: integer
                   retentionHours:
-                    description: 'Hours that a restore can go back in time. The contents of deleted files stay on DataNodes only for spec.undelete.retentionHours. 0 keeps no history. Default: the last value that was set for this backup, or else 0.'
+                    description: 'Hours that a restore can go back in time. Without the block backup, the contents of deleted files are kept only for spec.undelete.retentionHours. 0 keeps no history. Default: the last value that was set for this backup, or else 0.'
                     format: double
                     maximum: 876000
                     minimum: 0
@@ -641,6 +723,15 @@ spec:
                 - fieldPath: .onRecovered
                   message: 'spec.backup.onRecovered must be StayReadOnly with a targetTime: check the restored files, and then set the mode to AsyncUpload'
                   rule: '!has(self.targetTime) || self.mode != ''Recovery'' || self.onRecovered == ''StayReadOnly'''
+                - fieldPath: .blocks
+                  message: spec.backup.blocks may have only one of s3, gcs and azure
+                  rule: '!has(self.blocks) || (has(self.blocks.s3) ? 1 : 0) + (has(self.blocks.gcs) ? 1 : 0) + (has(self.blocks.azure) ? 1 : 0) <= 1'
+                - fieldPath: .blocks
+                  message: spec.backup.blocks needs one of s3, gcs and azure, because Tablestore cannot hold blocks
+                  rule: '!(has(self.tablestore) && has(self.blocks) && self.blocks.enabled) || has(self.blocks.s3) || has(self.blocks.gcs) || has(self.blocks.azure)'
+                - fieldPath: .blocks
+                  message: spec.backup.blocks must have the same kind of store as the backup, because both use its podIdentity
+                  rule: '!has(self.podIdentity) || !has(self.blocks) || ((!has(self.blocks.s3) || has(self.s3)) && (!has(self.blocks.gcs) || has(self.gcs)) && (!has(self.blocks.azure) || has(self.azure)))'
               continueFrom:
                 description: Node id of a server in status.survivors, in quotes. A cluster that has lost its majority continues from the volume of this server, and loses the writes that it lacks. The request works once. It is refused while a quorum answers, and stays refused until the field is removed or changed.
                 maxLength: 16
@@ -1494,7 +1585,7 @@ spec:
                     default:
                       disks: 1
                       size: 20Gi
-                    description: The volumes of each DataNode. They stay when the MetadataCluster is deleted, whatever spec.volumeRetention says, because no backup has their data.
+                    description: The volumes of each DataNode. They stay when the MetadataCluster is deleted, whatever spec.volumeRetention says, because they may have the only copy of a block.
                     properties:
                       disks:
                         default: 1
@@ -2997,6 +3088,88 @@ spec:
               tablestore:
                 description: 'Backup of the namespace to Alibaba Cloud Tablestore, or restore from it. This is another way to write spec.backup with tablestore. Default: none. A change restarts nothing.'
                 properties:
+                  blocks:
+                    description: 'Backup of the contents of files on DataNodes. The blocks go to the store of the backup, unless this field names another one, as it must with Tablestore. They use the prefix of the backup, and its Secret or pod identity. Needs format version 5. Default: no block backup.'
+                    properties:
+                      azure:
+                        description: A container for the blocks in Azure Blob Storage.
+                        properties:
+                          account:
+                            description: Name of the storage account.
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                            type: string
+                          container:
+                            description: Name of the container. It must exist.
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                            type: string
+                          endpoint:
+                            description: 'URL of the account. Default: the one in Azure''s public cloud.'
+                            maxLength: 512
+                            pattern: ^https?://[\[A-Za-z0-9][-._:/\[\]A-Za-z0-9]*$
+                            type: string
+                        required:
+                        - account
+                        - container
+                        type: object
+                      enabled:
+                        description: 'Whether the servers upload every finished block while the mode is AsyncUpload. Existing objects stay and are read in any case. To stop the uploads, set it to false: the operator keeps an enabled block backup that disappears from the resource.'
+                        type: boolean
+                      gcs:
+                        description: A bucket for the blocks in Google Cloud Storage.
+                        properties:
+                          bucket:
+                            description: Name of the bucket. It must exist.
+                            maxLength: 255
+                            pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                            type: string
+                          endpoint:
+                            description: 'URL of the store. Default: Google''s public one.'
+                            maxLength: 512
+                            pattern: ^https?://[\[A-Za-z0-9][-._:/\[\]A-Za-z0-9]*$
+                            type: string
+                        required:
+                        - bucket
+                        type: object
+                      maxBytesPerSecond:
+                        description: 'Limit for the block uploads of all servers together, in bytes per second. Default: no limit.'
+                        format: int64
+                        minimum: 262144
+                        type: integer
+                      s3:
+                        description: A bucket for the blocks in Amazon S3, or in a compatible store such as MinIO.
+                        properties:
+                          bucket:
+                            description: Name of the bucket. It must exist.
+                            maxLength: 255
+                            pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                            type: string
+                          endpoint:
+                            description: 'URL of the store, such as https://minio.example.com:9000. Default: AWS.'
+                            maxLength: 512
+                            pattern: ^https?://[\[A-Za-z0-9][-._:/\[\]A-Za-z0-9]*$
+                            type: string
+                          kmsKeyId:
+                            description: 'Id, ARN or alias of the KMS key with which S3 encrypts the backup (SSE-KMS). Set it if the policy of the bucket demands the key in each write. Default: the encryption of the bucket.'
+                            maxLength: 2048
+                            pattern: ^[-._:/A-Za-z0-9]+$
+                            type: string
+                          region:
+                            description: 'Region of the bucket. Default: us-east-1.'
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*$
+                            type: string
+                          virtualHostedStyle:
+                            default: false
+                            description: Whether requests have the bucket in the host name instead of the path.
+                            type: boolean
+                        required:
+                        - bucket
+                        type: object
+                    required:
+                    - enabled
+                    type: object
                   credentialsSecret:
                     description: Secret with the credentials for Tablestore, in the namespace of the resource. The servers use changed credentials without a restart.
                     properties:
@@ -3084,7 +3257,7 @@ spec:
                     minimum: 0
                     type: integer
                   retentionHours:
-                    description: 'Hours that a restore can go back in time. The contents of deleted files stay on DataNodes only for spec.undelete.retentionHours. 0 keeps no history. Default: the last value that was set for this backup, or else 0.'
+                    description: 'Hours that a restore can go back in time. Without the block backup, the contents of deleted files are kept only for spec.undelete.retentionHours. 0 keeps no history. Default: the last value that was set for this backup, or else 0.'
                     format: double
                     maximum: 876000
                     minimum: 0
@@ -3133,6 +3306,12 @@ spec:
                 - fieldPath: .onRecovered
                   message: 'spec.tablestore.onRecovered must be StayReadOnly with a targetTime: check the restored files, and then set the mode to AsyncUpload'
                   rule: '!has(self.targetTime) || self.mode != ''Recovery'' || self.onRecovered == ''StayReadOnly'''
+                - fieldPath: .blocks
+                  message: spec.tablestore.blocks may have only one of s3, gcs and azure
+                  rule: '!has(self.blocks) || (has(self.blocks.s3) ? 1 : 0) + (has(self.blocks.gcs) ? 1 : 0) + (has(self.blocks.azure) ? 1 : 0) <= 1'
+                - fieldPath: .blocks
+                  message: spec.tablestore.blocks needs one of s3, gcs and azure, because Tablestore cannot hold blocks
+                  rule: '!(true && has(self.blocks) && self.blocks.enabled) || has(self.blocks.s3) || has(self.blocks.gcs) || has(self.blocks.azure)'
               trashCheckpointIntervalMinutes:
                 description: 'Minutes between two checkpoints of the trash (fs.trash.checkpoint.interval). Default, and upper limit: trashIntervalMinutes. A change restarts nothing.'
                 format: int64
@@ -3202,6 +3381,59 @@ spec:
                     - rows
                     - rowsPerSecond
                     - rowsTotal
+                    type: object
+                  blocks:
+                    description: State of the block backup. The counts of blocks are absent while the leader checks all blocks, and keep their last values while no leader answers.
+                    properties:
+                      borrowedBlocks:
+                        description: Number of waiting blocks that have an object only in another backup or in a former store.
+                        format: int64
+                        type: integer
+                      damagedBlocks:
+                        description: Number of blocks whose object is missing or changed, and is not replaced yet.
+                        format: int64
+                        type: integer
+                      drain:
+                        description: 'State of a drain, during which clients cannot write. Draining: files are open, or uploads are pending. Drained: the backup contains the whole namespace and every byte of its files.'
+                        maxLength: 4096
+                        type: string
+                      enabled:
+                        description: Whether the servers upload blocks. If not, new contents on DataNodes are not backed up.
+                        type: boolean
+                      lagSeconds:
+                        description: Seconds for which the oldest block has waited. A new leader counts from its election.
+                        format: int64
+                        type: integer
+                      lastVerifiedTime:
+                        description: Time at which the last verification of the objects ended.
+                        format: date-time
+                        type: string
+                      location:
+                        description: Where the objects of the blocks are, such as s3://bucket/warehouse/blocks.
+                        maxLength: 4096
+                        type: string
+                      onlyInStore:
+                        description: Number of blocks without a good replica on a live DataNode. Clients read them from the store.
+                        format: int64
+                        type: integer
+                      openFiles:
+                        description: Number of files that are open for writing. A block that is being written is not backed up.
+                        format: int64
+                        type: integer
+                      problem:
+                        description: The current error of the store, or else of a transfer from or to a DataNode.
+                        maxLength: 4096
+                        type: string
+                      waitingBlocks:
+                        description: Number of finished blocks that wait for their upload.
+                        format: int64
+                        type: integer
+                      waitingBytes:
+                        description: Size in bytes of the blocks that wait for their upload.
+                        format: int64
+                        type: integer
+                    required:
+                    - enabled
                     type: object
                   checkpointIndex:
                     description: Index of the last log entry that is backed up.
@@ -3319,7 +3551,7 @@ spec:
                         format: int64
                         type: integer
                       filesWithLostBlocks:
-                        description: Number of files with a block that was deleted or truncated later.
+                        description: Number of files with a block that neither a DataNode nor the block backup contains.
                         format: int64
                         type: integer
                       openFiles:
@@ -3364,7 +3596,7 @@ spec:
                 maxLength: 4096
                 type: string
               conditions:
-                description: Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted, FormatCurrent, FeaturesAvailable and OldOperatorsLockedOut. With a backup also Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. With DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks and BlocksFromFuture. With a trash also TrashEmptied, and with spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a change also Reconciling. Each has a reason, and a message that says what to do.
+                description: Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted, FormatCurrent, FeaturesAvailable and OldOperatorsLockedOut. With a backup also Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. With DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks, BlocksFromFuture and BlocksBackedUp. With a trash also TrashEmptied, and with spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a change also Reconciling. Each has a reason, and a message that says what to do.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::backup_rules;
+use super::block_backup::BlockBackup;
 use super::security::SecretValue;
 use super::stores::{AzureContainer, GcsBucket, PodIdentity, S3Bucket, TablestoreInstance};
 use super::tablestore::{CredentialsSecret, Tablestore, default_retention};
@@ -52,6 +53,9 @@ use super::tablestore::{CredentialsSecret, Tablestore, default_retention};
         .field_path(".prefix"),
     validation = backup_rules::place_changes_while_disabled(),
     validation = backup_rules::target_time_stays_read_only("backup"),
+    validation = backup_rules::blocks_have_no_second_store("backup"),
+    validation = backup_rules::blocks_have_a_store("backup", "has(self.tablestore)"),
+    validation = backup_rules::blocks_suit_the_pod_identity(),
 )]
 pub struct Backup {
     /// What the store is used for. AsyncUpload: the leader keeps a backup of the namespace up to
@@ -134,18 +138,18 @@ pub struct Backup {
     #[schemars(range(min = 0, max = 8760))]
     pub replaced_backup_retention_hours: i32,
 
-    /// Retention, verification and the target time.
+    /// Retention, verification, the target time and the block backup.
     #[serde(flatten)]
     pub times: BackupTimes,
 }
 
-/// The fields about time that both `spec.backup` and `spec.tablestore` have.
+/// The fields about time and blocks that both `spec.backup` and `spec.tablestore` have.
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct BackupTimes {
-    /// Hours that a restore can go back in time. The contents of deleted files stay on DataNodes
-    /// only for spec.undelete.retentionHours. 0 keeps no history. Default: the last value that was
-    /// set for this backup, or else 0.
+    /// Hours that a restore can go back in time. Without the block backup, the contents of deleted
+    /// files are kept only for spec.undelete.retentionHours. 0 keeps no history. Default: the last
+    /// value that was set for this backup, or else 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 876000))]
     pub retention_hours: Option<f64>,
@@ -161,6 +165,12 @@ pub struct BackupTimes {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100))]
     pub target_time: Option<String>,
+
+    /// Backup of the contents of files on DataNodes. The blocks go to the store of the backup,
+    /// unless this field names another one, as it must with Tablestore. They use the prefix of the
+    /// backup, and its Secret or pod identity. Needs format version 5. Default: no block backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocks: Option<BlockBackup>,
 }
 
 /// How deleted and overwritten files are kept.

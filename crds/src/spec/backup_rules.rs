@@ -73,6 +73,40 @@ pub fn target_time_stays_read_only(section: &str) -> Rule {
     .field_path(".onRecovered")
 }
 
+/// A rule of the section.
+pub fn blocks_have_no_second_store(section: &str) -> Rule {
+    let message = format!("spec.{section}.blocks may have only one of s3, gcs and azure");
+    let counts = ["s3", "gcs", "azure"].map(|store| format!("(has(self.blocks.{store}) ? 1 : 0)"));
+    Rule::new(format!("!has(self.blocks) || {} <= 1", counts.join(" + ")))
+        .message(message.as_str())
+        .field_path(".blocks")
+}
+
+/// A rule of the section. The expression `is_tablestore` says whether its store is Tablestore.
+pub fn blocks_have_a_store(section: &str, is_tablestore: &str) -> Rule {
+    let message = format!(
+        "spec.{section}.blocks needs one of s3, gcs and azure, because Tablestore cannot hold blocks"
+    );
+    Rule::new(format!(
+        "!({is_tablestore} && has(self.blocks) && self.blocks.enabled) || has(self.blocks.s3) || \
+         has(self.blocks.gcs) || has(self.blocks.azure)"
+    ))
+    .message(message.as_str())
+    .field_path(".blocks")
+}
+
+/// A rule of `spec.backup`.
+pub fn blocks_suit_the_pod_identity() -> Rule {
+    let same = ["s3", "gcs", "azure"]
+        .map(|store| format!("(!has(self.blocks.{store}) || has(self.{store}))"));
+    Rule::new(format!("!has(self.podIdentity) || !has(self.blocks) || ({})", same.join(" && ")))
+        .message(
+            "spec.backup.blocks must have the same kind of store as the backup, because both use \
+             its podIdentity",
+        )
+        .field_path(".blocks")
+}
+
 pub fn recovery_starts_at_creation(section: &str) -> Rule {
     let field = format!("spec.{section}.mode");
     let message = format!(

@@ -30,7 +30,7 @@ pub struct DataNodes {
     pub image: String,
 
     /// The volumes of each DataNode. They stay when the MetadataCluster is deleted, whatever
-    /// spec.volumeRetention says, because no backup has their data.
+    /// spec.volumeRetention says, because they may have the only copy of a block.
     #[serde(default)]
     pub storage: DataNodeStorage,
 

@@ -8,6 +8,7 @@
 
 mod backup;
 mod backup_rules;
+mod block_backup;
 mod datanodes;
 mod format;
 mod hdfs;
@@ -25,6 +26,7 @@ use serde::{Deserialize, Serialize};
 use crate::status::MetadataClusterStatus;
 
 pub use backup::{Backup, BackupTimes, Undelete};
+pub use block_backup::BlockBackup;
 pub use datanodes::{DataNodeStorage, DataNodes};
 pub use format::FormatVersion;
 pub use hdfs::{Defaults, Leases, Limits, ObserverReads, Permissions, ProxyUser, User};

@@ -9,6 +9,7 @@ use metafs_types::UploadPhase;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::BlockBackupStatus;
 use crate::spec::TablestoreMode;
 
 /// State of the backup in any store.
@@ -77,6 +78,11 @@ pub struct BackupStatus {
     /// appear when DataNodes have reported, and stay until the cluster is opened.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored: Option<RestoredStatus>,
+
+    /// State of the block backup. The counts of blocks are absent while the leader checks all
+    /// blocks, and keep their last values while no leader answers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocks: Option<BlockBackupStatus>,
 }
 
 /// The target of a restore, and how the DataNodes differ from the restored namespace.
@@ -87,7 +93,7 @@ pub struct RestoredStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_time: Option<Time>,
 
-    /// Number of files with a block that was deleted or truncated later.
+    /// Number of files with a block that neither a DataNode nor the block backup contains.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files_with_lost_blocks: Option<i64>,
 

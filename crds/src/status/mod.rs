@@ -4,6 +4,7 @@
 //! Numbers that change all the time are updated rarely. Exact ones are metrics of the servers.
 
 mod backup;
+mod block_backup;
 mod datanodes;
 mod format;
 mod health;
@@ -19,6 +20,7 @@ pub use backup::{
     BackfillStatus, BackupOwner, BackupStatus, BackupSummary, RecoveryState, RecoveryStatus,
     RestoredStatus, TablestoreStatus,
 };
+pub use block_backup::BlockBackupStatus;
 pub use datanodes::{DataNodeStatus, DataNodesStatus, MAX_LISTED_DATANODES};
 pub use format::FormatVersionStatus;
 pub use health::{HealthStatus, MAX_LISTED_PROBLEMS, ProblemStatus};
@@ -63,8 +65,10 @@ pub mod condition {
     pub const FEATURES_AVAILABLE: &str = "FeaturesAvailable";
     /// Operators that do not know the format version leave the cluster alone.
     pub const OLD_OPERATORS_LOCKED_OUT: &str = "OldOperatorsLockedOut";
-    /// Everything that was acknowledged until 5 seconds ago is in the backup.
+    /// The backup is at most 5 seconds behind. This covers blocks only with the block backup.
     pub const SYNCED: &str = "Synced";
+    /// The backup contains every block that was finished 5 seconds ago.
+    pub const BLOCKS_BACKED_UP: &str = "BlocksBackedUp";
     /// The leader writes the backup.
     pub const UPLOADING: &str = "Uploading";
     /// The namespace was restored from a backup and is identical to it.
@@ -103,9 +107,9 @@ pub struct MetadataClusterStatus {
     /// FormatCurrent, FeaturesAvailable and OldOperatorsLockedOut. With
     /// a backup also Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. With
     /// DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup,
-    /// OrphanedBlocks and BlocksFromFuture. With a trash also TrashEmptied, and with
-    /// spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a
-    /// change also Reconciling. Each has a reason, and a message that says what to do.
+    /// OrphanedBlocks, BlocksFromFuture and BlocksBackedUp. With a trash also TrashEmptied, and
+    /// with spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During
+    /// a change also Reconciling. Each has a reason, and a message that says what to do.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 128))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]

@@ -122,3 +122,33 @@ async fn a_running_backup_changes_its_form_but_not_its_place_or_time() {
     }
     api.delete("moving", &Default::default()).await.unwrap();
 }
+
+#[tokio::test]
+#[ignore = "needs an API server"]
+async fn blocks_need_one_object_store_that_the_identity_reaches() {
+    let client = client().await;
+    install(&client).await;
+    let (at, on) = (json!({ "bucket": "c" }), json!({ "enabled": true }));
+    let [in_s3, in_gcs] = ["s3", "gcs"].map(|store| json!({ "enabled": true, store: at }));
+    let with_identity = |blocks: &Value| {
+        s3(json!({ "credentialsSecret": null, "podIdentity": {}, "blocks": blocks }))
+    };
+    let limited = |limit| s3(json!({ "blocks": { "enabled": true, "maxBytesPerSecond": limit } }));
+    let table = json!({ "instance": "i", "endpoint": "https://i.example.com" });
+    for (spec, expected) in [
+        (limited(262_144), ""),
+        (limited(262_143), "spec.backup.blocks.maxBytesPerSecond"),
+        (s3(json!({ "blocks": in_gcs })), ""),
+        (s3(json!({ "blocks": { "s3": at } })), "spec.backup.blocks.enabled"),
+        (s3(json!({ "s3": null, "tablestore": table, "blocks": on })), "spec.backup.blocks needs"),
+        (with_identity(&in_s3), ""),
+        (with_identity(&in_gcs), "the same kind of store"),
+        (tablestore(json!({ "blocks": in_s3 })), ""),
+        (tablestore(json!({ "blocks": { "enabled": false } })), ""),
+        (tablestore(json!({ "blocks": on })), "spec.tablestore.blocks needs"),
+        (tablestore(json!({ "blocks": { "enabled": true, "s3": at, "gcs": at } })), "only one of"),
+    ] {
+        let body = json!({ "spec": spec });
+        assert_error(create(&client, "demo", &body).await.err(), expected, &body);
+    }
+}

@@ -12,6 +12,7 @@ use metafs_crds::{CredentialsSecret, SecretValue};
 use metafs_namespace::settings::Location;
 use metafs_settings_file::text;
 
+use crate::backup_form::BackupForm;
 use crate::fetch::FetchedObjects;
 use crate::validate::backup::ValidatedBackup;
 
@@ -38,7 +39,7 @@ type Files = BTreeMap<String, ByteString>;
 /// The credentials that the pods mount.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PodCredentials {
-    /// The files. There are none if the credentials are incomplete.
+    /// The files. There are none for a store whose credentials are incomplete.
     pub data: Files,
     /// What is wrong with the user's Secret, and what to do.
     pub error: Option<String>,
@@ -53,18 +54,31 @@ pub fn pod_credentials(
     fetched: &FetchedObjects,
 ) -> Option<PodCredentials> {
     let backup = backup?;
-    Some(match files(backup, fetched) {
-        Ok(data) => PodCredentials { data, error: None },
-        Err(error) => PodCredentials {
-            data: Files::new(),
-            error: backup.needs_credentials().then_some(error),
-        },
-    })
+    let mut data = Files::new();
+    // The namespace is uploaded even if the key for the blocks is missing.
+    let result = files(backup, fetched).and_then(|files| {
+        data = files;
+        data.extend(block_keys(backup, fetched)?);
+        Ok(())
+    });
+    Some(PodCredentials { data, error: result.err().filter(|_| backup.needs_credentials()) })
+}
+
+/// The keys for the store of the blocks. The servers read that store also while they do not upload.
+fn block_keys(backup: &ValidatedBackup, fetched: &FetchedObjects) -> Result<Files, String> {
+    let (Some(place), Some(credentials)) = (backup.settings.block_place(), &backup.credentials)
+    else {
+        return Ok(Files::new());
+    };
+    match keys(backup.form, &place.location()?, credentials, fetched) {
+        Err(_) if !backup.settings.includes_blocks() => Ok(Files::new()),
+        result => result,
+    }
 }
 
 fn files(backup: &ValidatedBackup, fetched: &FetchedObjects) -> Result<Files, String> {
     let mut files = match &backup.credentials {
-        Some(credentials) => keys(backup, credentials, fetched.user_credentials.as_ref())?,
+        Some(credentials) => keys(backup.form, &backup.location, credentials, fetched)?,
         None => Files::new(),
     };
     if let Some(ca) = &backup.ca_secret {
@@ -74,17 +88,18 @@ fn files(backup: &ValidatedBackup, fetched: &FetchedObjects) -> Result<Files, St
 }
 
 fn keys(
-    backup: &ValidatedBackup,
+    form: BackupForm,
+    store: &Location,
     credentials: &CredentialsSecret,
-    secret: Option<&Secret>,
+    fetched: &FetchedObjects,
 ) -> Result<Files, String> {
     let CredentialsSecret { name, access_key_id_key, access_key_secret_key, security_token_key } =
         credentials;
-    let secret = secret.filter(|secret| secret.name_any() == *name);
+    let secret = fetched.user_credentials.as_ref().filter(|secret| secret.name_any() == *name);
     let mut files = Files::new();
     let mut copy = |file: &str, key: &str| {
         // A key that the user has named has no substitute.
-        let has_aliases = matches!(backup.location, Location::S3(_)) && file == key;
+        let has_aliases = matches!(store, Location::S3(_)) && file == key;
         let mut aliases = AWS_KEYS.iter().filter(|(of, _)| has_aliases && *of == file);
         let found = value(secret, key).or_else(|| aliases.find_map(|(_, key)| value(secret, key)));
         files.extend(found.map(|found| (file.to_owned(), found)));
@@ -93,7 +108,7 @@ fn keys(
     let mut one_of = |keys: &[&str]| {
         if keys.iter().any(|key| copy(key, key)) { String::new() } else { keys.join(" or ") }
     };
-    let missing = match backup.location {
+    let missing = match store {
         Location::Gcs(_) => one_of(&["serviceAccountKey"]),
         Location::Azure(_) => one_of(&["accountKey", "sasToken"]),
         Location::S3(_) | Location::Tablestore(_) => {
@@ -105,7 +120,7 @@ fn keys(
         }
         Location::Directory(_) => String::new(),
     };
-    let field = format!("{}.credentialsSecret", backup.form);
+    let field = format!("{form}.credentialsSecret");
     match secret {
         None => Err(format!(
             "Secret {name} ({field}) does not exist in this namespace: create it with {missing}"
@@ -140,6 +155,7 @@ fn value(secret: Option<&Secret>, key: &str) -> Option<ByteString> {
 mod tests {
     use super::*;
     use crate::status::backup::tests::upload_spec;
+    use crate::validate::block_backup::tests::beside_tablestore;
     use crate::validate::tests::valid;
     use metafs_crds::{MetadataClusterSpec, Tablestore, TablestoreMode};
     use serde_json::json;
@@ -240,5 +256,22 @@ mod tests {
         };
         assert_eq!(credentials("\u{feff}b").data[ACCESS_KEY_SECRET].0, b"b");
         assert!(credentials("\u{feff}\r\n").error.unwrap().contains("under key SECRET:"));
+    }
+
+    #[test]
+    fn blocks_in_another_cloud_get_their_key_and_its_absence_removes_no_other() {
+        for (enabled, key, files, fails) in [
+            (true, "serviceAccountKey", 3, false),
+            (false, "serviceAccountKey", 3, false),
+            (true, "other", 2, true),
+            (false, "other", 2, false),
+        ] {
+            let spec = beside_tablestore(&json!({ "enabled": enabled, "gcs": { "bucket": "b" } }));
+            let user =
+                secret(json!({ "accessKeyId": "YQ==", "accessKeySecret": "Yg==", key: "Yw==" }));
+            let got = pod_credentials(valid(spec).backup.as_ref(), Some(&user)).unwrap();
+            assert_eq!((got.data.len(), got.error.is_some()), (files, fails));
+            assert!(got.error.is_none_or(|error| error.contains("key serviceAccountKey")));
+        }
     }
 }

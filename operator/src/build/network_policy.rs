@@ -245,6 +245,8 @@ mod tests {
         let target = names::datanodes::labels("demo");
         for (from, expected) in [
             (datanode, true),
+            (pod("data", names::labels("demo", Group::Voters)), true),
+            (pod("data", names::labels("demo", Group::ReadReplicas)), true),
             (pod("data", labels([("app", "spark")])), true),
             (pod("data", names::datanodes::labels("other")), false),
         ] {

@@ -82,6 +82,9 @@ impl StatusWriter<'_> {
                 if let Some(restored) = known.backup.as_mut().and_then(|b| b.restored.as_mut()) {
                     (restored.suspect_files, restored.open_files) = (None, None);
                 }
+                if let Some(backup) = &mut known.backup {
+                    backup.blocks = None;
+                }
                 known
             }
             other => return other,

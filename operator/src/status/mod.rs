@@ -24,6 +24,7 @@ use metafs_admin_api::Status;
 use metafs_crds::{
     ForcedRole, MemberRole, MemberStatus, MetadataClusterStatus, condition as condition_type,
 };
+use metafs_namespace::features::BLOCK_BACKUP;
 
 use self::backup::conditions::{self as backup_conditions, ConditionInputs, RestoreLimit};
 use self::backup::fields as backup_status;
@@ -54,10 +55,13 @@ pub fn status(
     let leader = view.leader();
     let reported = ReportedBackup::new(view);
     let observers = Observers::new(cluster, view, previous);
+    let has_datanodes = cluster.datanodes.is_some() || view.datanodes.is_some();
     let backup = cluster.backup.as_ref().map(|backup| {
         let inputs = ConditionInputs {
             backup,
             is_held_back: cluster.settings_at(view.format()).0.backup_mode().is_none(),
+            are_blocks_held_back: !view.format().has(BLOCK_BACKUP),
+            has_datanodes,
             datanodes: cluster.datanodes.as_ref().map_or(0, |datanodes| datanodes.replicas),
             credentials_error: blockers.credentials_error.as_deref(),
             settings_error: blockers.settings_error.as_deref(),
@@ -84,6 +88,7 @@ pub fn status(
     values.extend(upgrade::conditions(cluster, view));
     values.extend(summary.reconciling(&reported).map(|value| (condition_type::RECONCILING, value)));
     values.extend(backup.iter().flat_map(|(_, conditions)| conditions.clone()));
+    values.extend(backup::blocks::backed_up(cluster.backup.as_ref(), has_datanodes, &values));
     values.extend(view.datanodes.iter().flat_map(datanodes::conditions));
     values.extend(view.datanodes.as_ref().and_then(datanodes::evictable));
 
@@ -258,6 +263,7 @@ pub fn stalled(
         (condition_type::READ_ONLY, None, false),
         (condition_type::REMOTE_FENCED, None, true),
         (condition_type::BACKUP_VERIFIED, None, true),
+        (condition_type::BLOCKS_BACKED_UP, None, true),
         (condition_type::DATANODES_READY, None, true),
         (condition_type::DATANODES_EVICTABLE, None, true),
         (condition_type::DISKS_HEALTHY, None, true),

@@ -2,17 +2,15 @@
 
 use metafs_admin_api::Format;
 use metafs_crds::{
-    AzureContainer, Backup, BackupTimes, CredentialsSecret, ExistingBackup, GcsBucket, PodIdentity,
-    S3Bucket, SecretValue, Tablestore, TablestoreInstance, TablestoreMode,
+    Backup, BackupTimes, CredentialsSecret, ExistingBackup, PodIdentity, SecretValue, Tablestore,
+    TablestoreMode,
 };
-use metafs_namespace::settings::{
-    AzureLocation, BackupSettings, GcsLocation, Hours, Identity, Location, S3Location,
-    TablestoreLocation,
-};
+use metafs_namespace::settings::{BackupSettings, Hours, Identity, Location};
 
 use crate::backup_form::BackupForm;
 use crate::names;
 use crate::validate::invalid::Invalid;
+use crate::validate::{block_backup, stores};
 
 /// The declared backup without violations, with all defaults filled in.
 #[derive(Clone, Debug, PartialEq)]
@@ -57,6 +55,7 @@ impl ValidatedBackup {
         uid: &str,
     ) -> Result<Self, Invalid> {
         check(form, &backup, name)?;
+        block_backup::check(form, &backup)?;
         let Backup {
             mode,
             s3,
@@ -72,41 +71,17 @@ impl ValidatedBackup {
             existing_backup,
             replace_backup_of,
             replaced_backup_retention_hours,
-            times: BackupTimes { retention_hours, verify_interval_hours, target_time },
+            times: BackupTimes { retention_hours, verify_interval_hours, target_time, blocks },
         } = backup;
         let identity = if pod_identity.is_some() { Identity::Pod } else { Identity::Keys };
-        let url = |endpoint: String| endpoint.trim_end_matches('/').to_owned();
         let settings = BackupSettings {
-            blocks: None,
+            blocks: blocks.map(|blocks| block_backup::settings(blocks, identity)),
             mode,
             prefix: prefix.unwrap_or_else(|| default_prefix(namespace, name, uid)),
-            tablestore: tablestore.map(|TablestoreInstance { instance, endpoint, region }| {
-                TablestoreLocation { endpoint: url(endpoint), instance, region }
-            }),
-            s3: s3.map(
-                |S3Bucket { bucket, region, endpoint, virtual_hosted_style, kms_key_id }| {
-                    let endpoint = endpoint.map(url);
-                    S3Location {
-                        bucket,
-                        region,
-                        endpoint,
-                        virtual_hosted_style,
-                        identity,
-                        kms_key_id,
-                    }
-                },
-            ),
-            gcs: gcs.map(|GcsBucket { bucket, endpoint }| GcsLocation {
-                bucket,
-                endpoint: endpoint.map(url),
-                identity,
-            }),
-            azure: azure.map(|AzureContainer { account, container, endpoint }| AzureLocation {
-                account,
-                container,
-                endpoint: endpoint.map(url),
-                identity,
-            }),
+            tablestore: tablestore.map(stores::tablestore),
+            s3: s3.map(|store| stores::s3(store, identity)),
+            gcs: gcs.map(|store| stores::gcs(store, identity)),
+            azure: azure.map(|store| stores::azure(store, identity)),
             directory: None,
             on_recovered,
             takeover,
@@ -228,6 +203,7 @@ mod tests {
     use crate::status::backup::tests::upload_spec;
     use crate::validate::tests::valid;
     use metafs_crds::MetadataClusterSpec;
+    use metafs_namespace::settings::S3Location;
     use proptest::prelude::*;
     use serde_json::json;
 

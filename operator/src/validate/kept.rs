@@ -26,7 +26,11 @@ const KEPT: &[(&str, Protects)] = &[
     ("spec.undelete.retentionHours", |hours| hours.as_f64() > Some(0.0)),
     (BACKUP, |backup| backup["mode"] != "Disabled"),
     (TABLESTORE_RETENTION, |hours| hours.as_f64() > Some(0.0)),
+    (BACKUP_BLOCKS, |blocks| blocks["enabled"] == true),
+    (TABLESTORE_BLOCKS, |blocks| blocks["enabled"] == true),
 ];
+const BACKUP_BLOCKS: &str = "spec.backup.blocks";
+const TABLESTORE_BLOCKS: &str = "spec.tablestore.blocks";
 const BACKUP: &str = "spec.backup";
 const TABLESTORE_RETENTION: &str = "spec.tablestore.retentionHours";
 
@@ -42,6 +46,13 @@ pub fn complete(
     let mut spec = spec.clone();
     // No rollback adds or removes spec.tablestore.
     recorded.remove(if spec.tablestore.is_some() { BACKUP } else { TABLESTORE_RETENTION });
+    // A block backup ends with the section that contains it.
+    if spec.tablestore.is_none() {
+        recorded.remove(TABLESTORE_BLOCKS);
+    }
+    if spec.backup.is_none() && !recorded.contains_key(BACKUP) {
+        recorded.remove(BACKUP_BLOCKS);
+    }
     for &(path, protects) in KEPT {
         let unreadable = |error| {
             Invalid::field(path, format!("its kept value is unreadable ({error}): set the field"))
@@ -64,6 +75,7 @@ pub fn complete(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::validate::block_backup::tests::{beside_s3, beside_tablestore, in_bucket};
 
     fn spec(pin: u32, seconds: u32, bytes: u64) -> MetadataClusterSpec {
         serde_json::from_value(json!({
@@ -123,6 +135,20 @@ mod tests {
         for (path, _) in KEPT {
             let field = path.split('.').fold(root, |parent, name| &parent["properties"][name]);
             assert!(field.is_object() && field["default"].is_null(), "{path}: {field}");
+        }
+    }
+
+    #[test]
+    fn a_block_backup_outlasts_a_rollback_until_it_is_disabled_or_its_section_goes() {
+        let mut recorded = BTreeMap::new();
+        let mut completed = |spec: &MetadataClusterSpec| complete(spec, &mut recorded).unwrap();
+        for form in [beside_s3, beside_tablestore, beside_s3] {
+            let [on, off, pruned] =
+                [in_bucket(), json!({ "enabled": false }), Value::Null].each_ref().map(form);
+            for declared in [&pruned, &on, &off, &pruned, &on] {
+                assert_eq!(completed(declared), *declared);
+            }
+            assert_eq!(completed(&pruned), on);
         }
     }
 }

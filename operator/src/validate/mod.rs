@@ -4,6 +4,7 @@
 //! rule.
 
 pub mod backup;
+pub(crate) mod block_backup;
 pub mod datanodes;
 pub mod fallback;
 pub mod invalid;
@@ -11,6 +12,7 @@ mod kept;
 mod resources;
 pub mod security;
 mod settings;
+mod stores;
 #[cfg(test)]
 pub(crate) mod tests;
 

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use metafs_admin_api::verdict::{Facts, Level, Reason, assess};
 use metafs_admin_api::{
-    BackupOwner, BackupStatus, BackupVerification, Problem, ProblemReport, RecoveryState,
-    RecoveryStatus, RestoredBlocks, Role, Status, UploadPhase, UploadStatus,
+    BackupOwner, BackupStatus, BackupVerification, BlockBackupStatus, DrainState, Problem,
+    ProblemReport, RecoveryState, RecoveryStatus, RestoredBlocks, Role, Status, UploadPhase,
+    UploadStatus,
 };
 use metafs_namespace::settings::TablestoreMode;
 
@@ -45,6 +46,11 @@ impl<'a> ReportedBackup<'a> {
     /// The upload. Only the leader uploads, so only its status counts.
     pub fn upload(&self) -> Option<&'a UploadStatus> {
         self.leader_backup()?.upload.as_ref()
+    }
+
+    /// The block backup, which only the leader knows.
+    pub fn blocks(&self) -> Option<&'a BlockBackupStatus> {
+        self.leader_backup()?.blocks.as_ref()
     }
 
     /// The verifications, once the leader owns the backup and knows their results.
@@ -93,6 +99,34 @@ pub fn is_far_behind(upload: &UploadStatus) -> bool {
     u128::from(upload.lag_ms) >= FAR_BEHIND.as_millis()
 }
 
+/// Why the block backup is not up to date.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BlockDelay {
+    StoreFails,
+    TransferFails,
+    Counting,
+    FarBehind,
+    Uploading,
+}
+
+impl BlockDelay {
+    /// `None`: it is up to date.
+    pub fn of(blocks: &BlockBackupStatus) -> Option<Self> {
+        let delay = if persistent(blocks.problem.as_ref()).is_some() {
+            Self::StoreFails
+        } else if persistent(blocks.transfer_problem.as_ref()).is_some() {
+            Self::TransferFails
+        } else if blocks.counting {
+            Self::Counting
+        } else if Duration::from_millis(blocks.lag_ms) >= FAR_BEHIND {
+            Self::FarBehind
+        } else {
+            Self::Uploading
+        };
+        (!blocks.synced).then_some(delay)
+    }
+}
+
 /// Rounds a percentage, so that only larger progress is written to the status at once.
 pub fn coarse_percent(percent: u8) -> u8 {
     percent / 5
@@ -115,6 +149,17 @@ pub struct TriggerState {
     is_damaged: bool,
     upload: Option<UploadTriggerState>,
     recovery: Option<RecoveryTriggerState>,
+    blocks: Option<BlocksTriggerState>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct BlocksTriggerState {
+    enabled: bool,
+    delay: Option<BlockDelay>,
+    is_damaged: bool,
+    reads_store: bool,
+    verified_ms: Option<i64>,
+    drain: Option<DrainState>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -143,6 +188,7 @@ impl TriggerState {
         let upload = backup.and_then(|backup| backup.upload.as_ref());
         let recovery = backup.and_then(|backup| backup.recovery.as_ref());
         let verification = backup.and_then(|backup| backup.verification.as_ref());
+        let blocks = backup.and_then(|backup| backup.blocks.as_ref());
         let kind = |problem: &Option<ProblemReport>| {
             persistent(problem.as_ref()).map(|report| report.kind)
         };
@@ -177,6 +223,14 @@ impl TriggerState {
                 problem: kind(&recovery.problem),
                 source: recovery.source.clone(),
                 blocks: recovery.blocks,
+            }),
+            blocks: blocks.map(|blocks| BlocksTriggerState {
+                enabled: blocks.enabled,
+                delay: BlockDelay::of(blocks),
+                is_damaged: blocks.damaged_blocks > 0,
+                reads_store: blocks.only_in_store > 0,
+                verified_ms: blocks.verified_ms,
+                drain: blocks.drain,
             }),
         }
     }

@@ -14,7 +14,7 @@ use metafs_admin_api::{
 use metafs_crds::{MetadataClusterStatus, condition};
 use metafs_namespace::settings::TablestoreMode;
 
-use super::verification;
+use super::{blocks, verification};
 use crate::backup_form::BackupForm;
 use crate::convert::sentence;
 use crate::status::condition::ConditionValue;
@@ -44,6 +44,10 @@ pub struct ConditionInputs<'a> {
     pub backup: &'a ValidatedBackup,
     /// Whether the servers get the backup only after a raise of the format version.
     pub is_held_back: bool,
+    /// Whether the format version is too low for a block backup.
+    pub are_blocks_held_back: bool,
+    /// Whether DataNodes are declared, or have registered.
+    pub has_datanodes: bool,
     /// Number of declared DataNodes.
     pub datanodes: u32,
     /// What is wrong with the user's Secret.
@@ -121,7 +125,7 @@ fn problem(report: &ProblemReport, backup: &ValidatedBackup) -> ConditionValue {
     ConditionValue::new(false, reason, &report.message)
 }
 
-fn credentials_missing(message: &str) -> ConditionValue {
+pub(super) fn credentials_missing(message: &str) -> ConditionValue {
     ConditionValue::new(false, problem_reason(Problem::CredentialsMissing), message)
 }
 
@@ -137,15 +141,16 @@ fn no_report(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Opti
     }
     let is_outdated = !reported.settings_applied && inputs.settings_error.is_none();
     if is_outdated && !keeps_uploading(reported, inputs) {
-        return Some(ConditionValue::unknown(
-            "SettingsPending",
-            "The leader has not applied the current spec yet.",
-        ));
+        return Some(settings_pending());
     }
     reported
         .leader_backup()
         .is_none()
         .then(|| ConditionValue::unknown("NotReported", "The leader reports no backup."))
+}
+
+pub(super) fn settings_pending() -> ConditionValue {
+    ConditionValue::unknown("SettingsPending", "The leader has not applied the current spec yet.")
 }
 
 fn no_leader() -> ConditionValue {
@@ -222,8 +227,7 @@ fn synced(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Conditi
         Err(value) => return value,
     };
     if upload.synced {
-        let message = "Everything that was acknowledged until 5 seconds ago is in the backup.";
-        return ConditionValue::new(true, "Synced", message);
+        return blocks::synced(reported, inputs);
     }
     if let Some(blocker) = upload_blocker(upload, inputs) {
         return blocker;
@@ -246,7 +250,7 @@ fn synced(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Conditi
     ConditionValue::new(false, reason, message)
 }
 
-fn was_synced(previous: Option<&MetadataClusterStatus>) -> bool {
+pub(super) fn was_synced(previous: Option<&MetadataClusterStatus>) -> bool {
     previous.is_some_and(|previous| {
         let mut conditions = previous.conditions.iter();
         conditions

@@ -4,6 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use metafs_admin_api::UploadPhase;
 use metafs_crds::{MetadataClusterStatus, RecoveryState, RecoveryStatus, condition};
 
+use super::blocks::{STORE_FAILED, TRANSFER_FAILED};
 use super::verification::{DAMAGED, VERIFIED};
 use crate::events::ClusterEvent;
 use crate::status::backup::conditions::{
@@ -20,6 +21,7 @@ pub fn changes(
     let mut events = Vec::new();
     upload_events(change, &mut events);
     problem_events(change, &mut events);
+    events.extend(block_problem(change));
     restore_events(change, &mut events);
     verification_events(change, &mut events);
     events
@@ -134,6 +136,13 @@ fn problem_events(change: Change<'_>, events: &mut Vec<ClusterEvent>) {
     if let Some(refused) = change.new_reason(condition::READY, &[SETTINGS_REFUSED]) {
         events.push(ClusterEvent::warning(SETTINGS_REFUSED, "ApplySettings", &refused.message));
     }
+}
+
+fn block_problem(change: Change<'_>) -> Option<ClusterEvent> {
+    let new = change.new_reason(condition::SYNCED, &[STORE_FAILED, TRANSFER_FAILED])?;
+    let problem = change.current.backup.as_ref()?.blocks.as_ref()?.problem.as_ref()?;
+    let message = format!("{}: {problem}", new.reason);
+    Some(ClusterEvent::warning("BlockBackupProblem", "Upload", message))
 }
 
 fn verification_events(change: Change<'_>, events: &mut Vec<ClusterEvent>) {

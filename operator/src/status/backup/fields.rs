@@ -8,6 +8,7 @@ use metafs_crds::{
 };
 use metafs_namespace::settings;
 
+use super::blocks;
 use crate::convert::{self, int, time};
 use crate::status::condition::{ConditionStatus, ConditionValue};
 use crate::validate::backup::ValidatedBackup;
@@ -34,6 +35,7 @@ pub fn backup(
         status.latest_restorable_time = window.and_then(|window| time(window.latest_ms));
         status.restored = reported.recovery().and_then(restored);
         status.existing_backup = None;
+        status.blocks = reported.blocks().map(blocks::fields);
     }
     if let Some(verification) = reported.verification() {
         status.last_verified_time = verification.last_success_ms.and_then(time);
@@ -228,6 +230,7 @@ pub fn remove_volatile_numbers(status: &mut MetadataClusterStatus) {
         backup.verification_percent = None;
         backup.earliest_restorable_time = None;
         backup.latest_restorable_time = None;
+        backup.blocks.iter_mut().for_each(blocks::remove_volatile_numbers);
         // The backup of a living cluster changes all the time.
         if let Some(existing) = &mut backup.existing_backup {
             (existing.directories, existing.files, existing.bytes) = (0, 0, 0);

@@ -47,7 +47,7 @@ fn spec(mode: TablestoreMode) -> MetadataClusterSpec {
     }
 }
 
-fn uploading(phase: UploadPhase) -> BackupStatus {
+pub(crate) fn uploading(phase: UploadPhase) -> BackupStatus {
     BackupStatus {
         mode: settings::TablestoreMode::AsyncUpload,
         read_only: false,
@@ -110,24 +110,24 @@ fn other_cluster() -> BackupOwner {
     BackupOwner { cluster_id: "c-old".into(), name: "MetadataCluster default/old".into(), epoch: 4 }
 }
 
-fn report(kind: Problem, seconds: u64) -> ProblemReport {
+pub(super) fn report(kind: Problem, seconds: u64) -> ProblemReport {
     ProblemReport { kind, message: "Repair it.".into(), seconds }
 }
 
 /// Returns a ready cluster whose servers report this, and have applied the present spec.
-fn reporting(backup: BackupStatus) -> Simulator {
+pub(crate) fn reporting(backup: BackupStatus) -> Simulator {
     let mut simulator = ready_cluster();
     simulator.backup = Some(backup);
     simulator.settings_generation = 7;
     simulator
 }
 
-fn now() -> Timestamp {
+pub(super) fn now() -> Timestamp {
     Timestamp::from_second(500).unwrap()
 }
 
 /// Status and reason of a condition.
-fn state_of<'a>(status: &'a MetadataClusterStatus, type_: &str) -> (&'a str, &'a str) {
+pub(super) fn state_of<'a>(status: &'a MetadataClusterStatus, type_: &str) -> (&'a str, &'a str) {
     let condition = condition_of(status, type_);
     (condition.status.as_str(), condition.reason.as_str())
 }

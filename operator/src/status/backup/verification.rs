@@ -25,6 +25,11 @@ pub fn condition(
         let message = "Only a cluster that uploads verifies its backup.";
         return ConditionValue::unknown("NotUploading", message);
     }
+    if reported.blocks().is_some_and(|blocks| blocks.enabled && blocks.damaged_blocks > 0) {
+        let message = "Objects of blocks are missing or changed (status.backup.blocks). The \
+                       servers upload them again if a DataNode has a replica.";
+        return ConditionValue::new(false, DAMAGED, message);
+    }
     let Some(BackupVerification { interval_ms, last_success_ms, damage, problem, .. }) =
         reported.verification()
     else {

@@ -169,7 +169,7 @@ fn deleting_ahead(blocks: BlocksStatus) -> ConditionValue {
         return ConditionValue::new(false, "NotAhead", "No block that a backup needs is deleted.");
     }
     let message = "The backup lags and the DataNodes are nearly full, so they delete the blocks of \
-                   removed files that the backup still has. A restore would bring these files back \
+                   removed files that the backup still has. A restore may bring these files back \
                    without their data. Repair the backup, or add space.";
     ConditionValue::new(true, "DisksFull", message)
 }

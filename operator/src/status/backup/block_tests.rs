@@ -1,0 +1,123 @@
+//! Tests of the block backup in conditions, status and events.
+
+use metafs_admin_api::{BackupStatus, BlockBackupStatus, Format, Problem, UploadPhase};
+use metafs_crds::{MetadataClusterSpec, MetadataClusterStatus};
+use serde_json::Value;
+
+use super::tests::{now, report, reporting, state_of, uploading};
+use crate::decide::decide;
+use crate::status::events::changes;
+use crate::status::tests::condition_of;
+use crate::status::{Blockers, must_write, status};
+use crate::validate::block_backup::tests::{beside_tablestore, in_bucket};
+use crate::validate::tests::valid;
+use crate::view::View;
+use crate::view::backup::TriggerState;
+
+fn waiting() -> BlockBackupStatus {
+    BlockBackupStatus { enabled: true, waiting_blocks: 2, waiting_bytes: 9, ..Default::default() }
+}
+
+fn synced() -> BlockBackupStatus {
+    BlockBackupStatus { enabled: true, synced: true, ..Default::default() }
+}
+
+/// Returns a cluster whose namespace is backed up.
+fn view_at(format: Format, blocks: Option<BlockBackupStatus>) -> View {
+    let mut backup = BackupStatus { blocks, ..uploading(UploadPhase::Tailing) };
+    backup.upload.as_mut().unwrap().synced = true;
+    let mut view = reporting(backup).view();
+    for server in view.members.iter_mut().filter_map(|member| member.server.as_mut()) {
+        server.format_version = format;
+    }
+    view
+}
+
+fn status_with(spec: MetadataClusterSpec, view: &View) -> MetadataClusterStatus {
+    status(&valid(spec), view, &decide(view), &Blockers::default(), None, now())
+}
+
+fn shown(blocks: BlockBackupStatus) -> MetadataClusterStatus {
+    status_with(beside_tablestore(&in_bucket()), &view_at(Format::V5, Some(blocks)))
+}
+
+#[test]
+fn each_state_of_the_blocks_has_its_reason_and_triggers_a_reconcile() {
+    let error = || Some(report(Problem::Unreachable, 9));
+    let mut triggers = Vec::new();
+    for (blocks, reason) in [
+        (synced(), "Synced"),
+        (waiting(), "UploadingBlocks"),
+        (BlockBackupStatus { enabled: false, ..synced() }, "Starting"),
+        (BlockBackupStatus { counting: true, ..waiting() }, "CountingBlocks"),
+        (BlockBackupStatus { lag_ms: 60_000, ..waiting() }, "FarBehind"),
+        (BlockBackupStatus { problem: error(), ..waiting() }, "BlockStoreFailed"),
+        (BlockBackupStatus { transfer_problem: error(), ..waiting() }, "BlockTransferFailed"),
+    ] {
+        let status = shown(blocks.clone());
+        let expected = (if reason == "Synced" { "True" } else { "False" }, reason);
+        assert_eq!(state_of(&status, "Synced"), expected);
+        assert_eq!(state_of(&status, "BlocksBackedUp"), expected);
+        let events = changes(Some(&shown(synced())), &status);
+        let warns = events.iter().any(|event| event.message.contains("Repair it."));
+        assert_eq!(warns, reason.ends_with("Failed"), "{reason}");
+        let trigger = TriggerState::new(view_at(Format::V5, Some(blocks)).leader().unwrap().status);
+        assert!(!triggers.contains(&trigger), "{reason}");
+        triggers.push(trigger);
+    }
+}
+
+#[test]
+fn declared_blocks_are_not_synced_before_the_servers_upload_them() {
+    let mut pending = view_at(Format::V5, Some(synced()));
+    pending.settings_generation += 1;
+    for (view, expected) in [
+        (view_at(Format::V3, None), ("False", "FormatTooLow")),
+        (view_at(Format::V4, None), ("False", "FormatTooLow")),
+        (view_at(Format::V5, None), ("False", "Starting")),
+        (pending, ("Unknown", "SettingsPending")),
+    ] {
+        let status = status_with(beside_tablestore(&in_bucket()), &view);
+        assert_eq!(state_of(&status, "Synced"), expected);
+        assert_eq!(state_of(&status, "Uploading"), ("True", "Tailing"));
+    }
+}
+
+#[test]
+fn datanodes_without_a_block_backup_are_reported_as_not_backed_up() {
+    let [none, namespace_only] = [Default::default(), beside_tablestore(&Value::Null)]
+        .map(|spec| MetadataClusterSpec { data_nodes: Some(Default::default()), ..spec })
+        .map(|spec| status_with(spec, &view_at(Format::V5, None)));
+    for (status, field) in [(&none, "spec.backup.blocks"), (&namespace_only, "tablestore.blocks")] {
+        assert_eq!(state_of(status, "BlocksBackedUp"), ("False", "NotEnabled"));
+        assert!(condition_of(status, "BlocksBackedUp").message.contains(field));
+    }
+    assert_eq!(state_of(&namespace_only, "Synced"), ("True", "Synced"));
+    assert!(condition_of(&namespace_only, "Synced").message.contains("are not backed up"));
+}
+
+#[test]
+fn new_counts_and_error_texts_are_not_written_at_once() {
+    let [one, two] = [1, 2].map(|count: u64| {
+        let mut problem = report(Problem::Other, count);
+        problem.message = format!("block {count}");
+        let (problem, lag_ms) = (Some(problem), count * 1000);
+        shown(BlockBackupStatus { problem, lag_ms, only_in_store: count, ..waiting() })
+    });
+    assert!(!must_write(Some(&one), &two, false));
+    assert!(must_write(Some(&one), &two, true));
+}
+
+#[test]
+fn waiting_bytes_are_shown_only_if_they_are_known() {
+    let bytes = |blocks| shown(blocks).backup.unwrap().blocks.unwrap().waiting_bytes;
+    assert_eq!(bytes(waiting()), Some(9));
+    assert_eq!(bytes(BlockBackupStatus { counting: true, ..waiting() }), None);
+    assert_eq!(bytes(BlockBackupStatus::default()), None);
+}
+
+#[test]
+fn a_damaged_object_fails_the_verification() {
+    let status = shown(BlockBackupStatus { damaged_blocks: 1, ..waiting() });
+    assert_eq!(state_of(&status, "BackupVerified"), ("False", "Damaged"));
+}

@@ -1,0 +1,128 @@
+//! The block backup in the status: `status.backup.blocks`, its part in the condition Synced, and
+//! the condition BlocksBackedUp.
+//!
+//! Errors can name a block, and a new message is written at once. So conditions do not quote them.
+
+use metafs_admin_api::{self as admin, DrainState};
+use metafs_crds::{BlockBackupStatus, condition};
+
+use super::conditions::{
+    ConditionInputs, FAR_BEHIND, LAGGING, credentials_missing, settings_pending, was_synced,
+};
+use crate::backup_form::BackupForm;
+use crate::convert::{int, time, truncate};
+use crate::status::condition::ConditionValue;
+use crate::validate::backup::ValidatedBackup;
+use crate::view::backup::{BlockDelay, ReportedBackup, persistent};
+
+/// Requests to the store of the blocks fail.
+pub const STORE_FAILED: &str = "BlockStoreFailed";
+/// Blocks cannot be read from the DataNodes.
+pub const TRANSFER_FAILED: &str = "BlockTransferFailed";
+
+/// Returns the condition Synced of a cluster whose namespace is backed up.
+pub fn synced(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
+    let message = if inputs.backup.settings.includes_blocks() {
+        if let Some(unsynced) = why_unsynced(reported, inputs) {
+            return unsynced;
+        }
+        "The backup contains the namespace and all finished blocks as of 5 seconds ago."
+    } else if inputs.has_datanodes {
+        "The backup contains the namespace as of 5 seconds ago. The contents of files on DataNodes \
+         are not backed up (condition BlocksBackedUp)."
+    } else {
+        "Everything that was acknowledged until 5 seconds ago is in the backup."
+    };
+    ConditionValue::new(true, "Synced", message)
+}
+
+fn why_unsynced(
+    reported: &ReportedBackup<'_>,
+    inputs: ConditionInputs<'_>,
+) -> Option<ConditionValue> {
+    if inputs.are_blocks_held_back {
+        let message = "The contents of files on DataNodes are not backed up until the format \
+                       version is raised (condition FormatCurrent). The namespace is backed up.";
+        return Some(ConditionValue::new(false, "FormatTooLow", message));
+    }
+    // The pending spec may name another store for the blocks.
+    if !reported.settings_applied {
+        return Some(settings_pending());
+    }
+    let Some(blocks) = reported.blocks().filter(|blocks| blocks.enabled) else {
+        let message = "The leader has not started the block backup yet.";
+        return Some(ConditionValue::new(false, "Starting", message));
+    };
+    let delay = BlockDelay::of(blocks)?;
+    if let Some(error) = inputs.credentials_error {
+        return Some(credentials_missing(error));
+    }
+    let (reason, cause) = match delay {
+        BlockDelay::StoreFails => (STORE_FAILED, "Requests to the store of the blocks fail"),
+        BlockDelay::TransferFails => (TRANSFER_FAILED, "Transfers from or to DataNodes fail"),
+        BlockDelay::Counting => ("CountingBlocks", "The leader is still checking the blocks"),
+        BlockDelay::FarBehind => (FAR_BEHIND, "Blocks have waited for more than a minute"),
+        BlockDelay::Uploading if was_synced(inputs.previous) => {
+            (LAGGING, "The upload of blocks is slightly behind")
+        }
+        BlockDelay::Uploading => ("UploadingBlocks", "Blocks wait for their upload"),
+    };
+    let message = format!("{cause}. See status.backup.blocks. The namespace is backed up.");
+    Some(ConditionValue::new(false, reason, message))
+}
+
+/// Returns the condition BlocksBackedUp. `others` includes Synced if a backup is declared.
+pub fn backed_up(
+    declared: Option<&ValidatedBackup>,
+    has_datanodes: bool,
+    others: &[(&str, ConditionValue)],
+) -> Option<(&'static str, ConditionValue)> {
+    let value = if declared.is_some_and(|backup| backup.settings.includes_blocks()) {
+        // Objects are of no use without the namespace that names them.
+        others.iter().find(|(type_, _)| *type_ == condition::SYNCED)?.1.clone()
+    } else {
+        let message = format!(
+            "The contents of files on DataNodes are not backed up, and are lost with the \
+             DataNodes' volumes. To back them up, set {}.blocks.enabled to true.",
+            declared.map_or(BackupForm::Backup, |backup| backup.form)
+        );
+        has_datanodes.then(|| ConditionValue::new(false, "NotEnabled", message))?
+    };
+    Some((condition::BLOCKS_BACKED_UP, value))
+}
+
+/// Returns `status.backup.blocks`. It omits the counts that could be too low.
+pub fn fields(blocks: &admin::BlockBackupStatus) -> BlockBackupStatus {
+    let counted = |number: u64| (!blocks.counting).then(|| int(number));
+    let of_upload = |number: u64| counted(number).filter(|_| blocks.enabled);
+    let problem =
+        persistent(blocks.problem.as_ref()).or(persistent(blocks.transfer_problem.as_ref()));
+    let mut status = BlockBackupStatus::default();
+    status.enabled = blocks.enabled;
+    status.location = Some(blocks.location.clone()).filter(|location| !location.is_empty());
+    status.waiting_blocks = of_upload(blocks.waiting_blocks);
+    status.waiting_bytes = of_upload(blocks.waiting_bytes);
+    status.lag_seconds = of_upload(blocks.lag_ms / 1000);
+    status.open_files = Some(int(blocks.open_files));
+    status.borrowed_blocks = counted(blocks.borrowed_blocks);
+    status.damaged_blocks = counted(blocks.damaged_blocks);
+    status.only_in_store = counted(blocks.only_in_store);
+    status.last_verified_time = blocks.verified_ms.and_then(time);
+    status.problem = problem.map(|problem| truncate(&problem.message, 1000));
+    status.drain = blocks.drain.map(|state| match state {
+        DrainState::Draining => "Draining".into(),
+        DrainState::Drained => "Drained".into(),
+    });
+    status
+}
+
+/// Removes the values that change all the time, so that two statuses can be compared.
+pub fn remove_volatile_numbers(status: &mut BlockBackupStatus) {
+    (status.waiting_blocks, status.waiting_bytes) = (None, None);
+    (status.lag_seconds, status.open_files) = (None, None);
+    let rare = [&mut status.borrowed_blocks, &mut status.damaged_blocks, &mut status.only_in_store];
+    for count in rare.into_iter().flatten() {
+        *count = count.signum();
+    }
+    status.problem.iter_mut().for_each(String::clear);
+}
