@@ -1,23 +1,34 @@
 #!/usr/bin/env bash
-# Stores a file above the inline limit on a DataNode that the operator runs.
+# Stores small and large files on a DataNode that the operator runs, and backs them up to Tablestore
+# and a bucket. Then deletes the cluster with every volume, restores it, and compares each file.
 set -euo pipefail
 export METAFS_NAME=large
 # shellcheck source=SCRIPTDIR/../cluster/metafs.sh
 source "$(dirname "$(readlink -f "$0")")/../cluster/metafs.sh"
 # shellcheck source=SCRIPTDIR/../cluster/datanodes.sh
 source "$LIB/datanodes.sh"
+# shellcheck source=SCRIPTDIR/../cluster/tablestore.sh
+source "$LIB/tablestore.sh"
+# shellcheck source=SCRIPTDIR/../cluster/minio.sh
+source "$LIB/minio.sh"
 
 cleanup() {
   if [[ -n ${forward:-} ]]; then kill "$forward" || true; fi
   delete_cluster
   delete_datanode_volumes
+  delete_emulator
+  delete_minio
 }
 
-must "a cluster with a DataNode of Hadoop is created" \
-  make_cluster 'replicas: 1' "$SMALL" 'defaults: {replication: 1}' "$(datanodes_spec 1)"
+# declare_cluster SERVERS [SPEC LINE...]
+declare_cluster() {
+  make_cluster "replicas: $1" "$SMALL" 'defaults: {replication: 1}' "$(datanodes_spec 1)" "${@:2}"
+}
+
+must "a cluster with a DataNode of Hadoop is created" declare_cluster 1
 must "the Hadoop client starts" start_client
 must "the DataNode reports to the server" wait_ready 300
-must "a file of 31 MB is written over hdfs://" write_large_file /large
+must "a file of 31 MB is written over hdfs://" write_large_file /large -D dfs.blocksize=8388608
 check "it is read with the same SHA-256" large_file_is_intact /large
 
 PAGE=http://127.0.0.1:19854
@@ -31,3 +42,65 @@ timeout 300 kubectl -n "$NAMESPACE" port-forward "$NAME-0" "${PAGE##*:}:9870" >/
 forward=$!
 must "the web page answers through kubectl port-forward" wait_for 60 "the page" page ''
 check "it uploads to the DataNode and downloads, through that port alone" page_copies_contents
+kill "$forward" || true
+forward=
+
+if own_cluster && [[ -z ${METAFS_TABLESTORE_IMAGE:-} || -z ${METAFS_MINIO_IMAGE:-} ]]; then
+  log "skipped the restore, which needs METAFS_TABLESTORE_IMAGE and METAFS_MINIO_IMAGE"
+  exit 0
+fi
+
+# declare_backup SERVERS FIELDS: the namespace goes to the emulator, and the blocks go to MinIO.
+# Both accept the same access key.
+declare_backup() {
+  declare_cluster "$1" "backup: {$2, prefix: large,
+    tablestore: {instance: local, endpoint: 'http://tablestore.$NAMESPACE.svc:8087'},
+    blocks: {enabled: true, s3: {bucket: backups, endpoint: 'https://$MINIO_HOST:9000'}},
+    credentialsSecret: {name: tablestore-credentials}, caSecret: {name: minio-tls}}"
+}
+# or_status COMMAND...: shows the status if the command fails.
+or_status() { "$@" || { mdc_field .status && return 1; }; }
+write_small_file() { hdfs -put - /small <<<hello; }
+delete_everything() {
+  delete_cluster
+  delete_datanode_volumes
+  wait_for 60 "the volumes of the servers to be deleted" prints '' names_of pvc
+  prints '' of_datanodes pvc .metadata.name
+}
+# files_are_intact SCHEME
+files_are_intact() {
+  local expected
+  expected=$(sha256sum <<<hello && seq 500000 | sha256sum && $LARGE_CONTENT | sha256sum)
+  in_client mkdir "/tmp/$1"
+  in_client timeout 120 hadoop fs -get "$1://$NAME"/{small,uploaded,large} "/tmp/$1"
+  prints "$expected" in_client sh -ec \
+    "cd /tmp/$1; sha256sum <small; sha256sum <uploaded; sha256sum <large"
+}
+replica_count() {
+  in_namespace exec "$NAME-datanode-0" -- ls -R /disks/0/hdfs |
+    awk '/\.meta$/ { n++ } END { print n + 0 }'
+}
+
+must "a file of six bytes is written" write_small_file
+replicas=$(replica_count)
+check "the DataNode has the blocks" at_least "$replicas" 5
+check "the status says that they are not backed up" wait_reason BlocksBackedUp NotEnabled 30
+must "the Tablestore emulator starts" start_emulator
+must "MinIO starts" start_minio
+must "the backup is switched on, with the blocks" declare_backup 1 'mode: AsyncUpload'
+must "the namespace and the blocks are synced" or_status wait_condition Synced 180
+log "status.backup.blocks: $(mdc_field .status.backup.blocks)"
+must "the cluster is deleted with every volume" delete_everything
+
+# With takeover, the new cluster does not wait for the lease of the deleted one to end.
+must "three servers are created to restore it" declare_backup 3 'mode: Recovery, takeover: true'
+must "the Hadoop client starts for them" start_client
+must "the restore says FINISH" or_status wait_condition Recovered 180
+must "the cluster becomes ready" or_status wait_ready 300
+check "its DataNode is empty" prints 0 replica_count
+check "each file has the same SHA-256 over hdfs://" files_are_intact hdfs
+check "each file has the same SHA-256 over webhdfs://" files_are_intact webhdfs
+must "the cluster is made writable" declare_backup 3 'mode: AsyncUpload, takeover: true'
+check "the DataNode gets the replicas back" \
+  or_status wait_for 180 "the replicas" prints "$replicas" replica_count
+check "the backup continues" or_status wait_condition Synced 180

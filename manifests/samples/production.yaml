@@ -82,7 +82,6 @@ spec:
         pipelines/etl: etl
     protection: [privacy]
     allowSignedAdminCalls: false
-  # The backup contains the namespace, but not the blocks on the DataNodes.
   backup:
     mode: AsyncUpload
     s3:
@@ -91,6 +90,9 @@ spec:
     credentialsSecret:
       name: backup-keys
     prefix: metafs/warehouse
+    # The bucket also gets the contents of the files, so a restore needs no volume of this cluster.
+    blocks:
+      enabled: true
     # If this manifest is applied again after a disaster, the new cluster restores the backup.
     existingBackup: Restore
     # A point-in-time restore can go back this far. Keep deleted files for as long.

@@ -23,6 +23,10 @@ spec:
     # caSecret: {name: store-ca}
     # A restore finds the backup by this prefix.
     prefix: metafs/warehouse
+    # The bucket also gets the contents of files on DataNodes. See docs/operate/block-backup.md.
+    blocks:
+      enabled: true
+      # maxBytesPerSecond: 104857600
     # If this manifest is applied again after a disaster, the new cluster restores the backup.
     existingBackup: Restore
     # A restore can go back this far.

@@ -21,6 +21,8 @@ spec:
     credentialsSecret:
       name: backup-keys
     prefix: metafs/warehouse
+    blocks:
+      enabled: true
     existingBackup: Restore
     retentionHours: 72
   undelete:

@@ -20,5 +20,11 @@ spec:
       name: tablestore-keys
     # The prefix of the lost cluster.
     tablePrefix: warehouse
+    # The bucket of the lost cluster. Clients read from it until DataNodes have the blocks again.
+    blocks:
+      enabled: true
+      s3:
+        bucket: example-blocks
+        endpoint: https://s3.example.com
     # With AsyncUpload, the cluster takes writes and continues the backup after the restore.
     onRecovered: StayReadOnly

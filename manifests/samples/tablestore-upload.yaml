@@ -1,4 +1,4 @@
-# Three servers with a continuous backup in Tablestore. First create the Secret:
+# Three servers with a continuous backup in Tablestore. First create the bucket, and the Secret:
 #   kubectl create secret generic tablestore-keys \
 #     --from-literal=accessKeyId=... --from-literal=accessKeySecret=...
 # Then wait until everything is backed up:
@@ -22,6 +22,13 @@ spec:
     # The name of the backup's table begins with this. Without it, the operator uses a name that no
     # other cluster finds, not even one from this manifest.
     tablePrefix: warehouse
+    # Tablestore cannot hold the contents of files on DataNodes, so they go to a bucket, which must
+    # accept the same access key. See docs/operate/block-backup.md.
+    blocks:
+      enabled: true
+      s3:
+        bucket: example-blocks
+        endpoint: https://s3.example.com
     # If this manifest is applied again after a disaster, the new cluster restores the backup. With
     # the default, Refuse, it waits for your decision and serves no client.
     existingBackup: Restore
