@@ -28,7 +28,7 @@ pub async fn spec_in_force(
     unreadable: Option<Invalid>,
     record: &UpgradeRecord,
 ) -> Result<Result<ValidatedCluster, Rejection>, Error> {
-    let mut chosen = admitted_spec(context, resource, unreadable, record).await?;
+    let mut chosen = Box::pin(admitted_spec(context, resource, unreadable, record)).await?;
     if let (Ok(cluster), Some(before)) = (&mut chosen, record.accepted_for(resource)) {
         try_datanodes(&context.client, cluster, before).await?;
     }

@@ -75,7 +75,7 @@ impl ValidatedBackup {
         } = backup;
         let identity = if pod_identity.is_some() { Identity::Pod } else { Identity::Keys };
         let settings = BackupSettings {
-            blocks: blocks.map(|blocks| block_backup::settings(blocks, identity)),
+            blocks: blocks.map(|blocks| block_backup::settings(*blocks, identity)),
             mode,
             prefix: prefix.unwrap_or_else(|| default_prefix(namespace, name, uid)),
             tablestore: tablestore.map(stores::tablestore),
