@@ -747,6 +747,9 @@ spec:
                     maximum: 604800
                     minimum: 10
                     type: integer
+                  deleteVolumesAfterDrain:
+                    description: 'Whether the volumes of the DataNodes are deleted with the MetadataCluster. The operator first stops all writes, and waits without a time limit until the backup contains every file. Needs the block backup, and spec.volumeRetention Delete. Default: false.'
+                    type: boolean
                   hdfsSite:
                     additionalProperties:
                       maxLength: 4096
@@ -1585,7 +1588,7 @@ spec:
                     default:
                       disks: 1
                       size: 20Gi
-                    description: The volumes of each DataNode. They stay when the MetadataCluster is deleted, whatever spec.volumeRetention says, because they may have the only copy of a block.
+                    description: The volumes of each DataNode. They stay when the MetadataCluster is deleted, whatever spec.volumeRetention says, unless deleteVolumesAfterDrain is true.
                     properties:
                       disks:
                         default: 1
@@ -3339,7 +3342,7 @@ spec:
                 type: object
               volumeRetention:
                 default: Retain
-                description: 'What happens to the volumes when the MetadataCluster is deleted. Retain: the volumes and the Secret NAME-cluster stay, and a new MetadataCluster of the same name uses them again. Delete: they are deleted too, after up to 30 seconds in which the backup catches up. The volumes of DataNodes always stay.'
+                description: 'What happens to the volumes when the MetadataCluster is deleted. Retain: the volumes and the Secret NAME-cluster stay, and a new MetadataCluster of the same name uses them again. Delete: they are deleted too, after up to 30 seconds in which the backup catches up. The volumes of DataNodes stay, unless spec.dataNodes.deleteVolumesAfterDrain is true.'
                 enum:
                 - Retain
                 - Delete
@@ -4353,6 +4356,9 @@ spec:
         - fieldPath: .spec.backup
           message: 'spec.backup can be removed only while its mode is Disabled: set spec.backup.mode to Disabled, and wait until status.backup.mode shows it'
           rule: 'has(self.spec.backup) || !has(oldSelf.spec.backup) || (oldSelf.spec.backup.mode == ''Disabled'' && (has(self.status) && has(self.status.backup) && has(self.status.backup.mode) ? self.status.backup.mode : '''') in ['''', ''Disabled'']) || (has(self.spec.tablestore) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.instance) ? self.spec.tablestore.instance : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.instance) ? self.spec.backup.tablestore.instance : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.instance) ? oldSelf.spec.tablestore.instance : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.instance) ? oldSelf.spec.backup.tablestore.instance : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.endpoint) ? self.spec.tablestore.endpoint : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.endpoint) ? self.spec.backup.tablestore.endpoint : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.endpoint) ? oldSelf.spec.tablestore.endpoint : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.endpoint) ? oldSelf.spec.backup.tablestore.endpoint : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.tablePrefix) ? oldSelf.spec.tablestore.tablePrefix : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.prefix) ? oldSelf.spec.backup.prefix : '''')))'
+        - fieldPath: .spec.dataNodes.deleteVolumesAfterDrain
+          message: spec.dataNodes.deleteVolumesAfterDrain needs spec.volumeRetention Delete, and blocks.enabled in spec.backup or spec.tablestore
+          rule: '!has(self.spec.dataNodes) || !has(self.spec.dataNodes.deleteVolumesAfterDrain) || !self.spec.dataNodes.deleteVolumesAfterDrain || (self.spec.volumeRetention == ''Delete'' && ((has(self.spec.backup) && has(self.spec.backup.blocks) && self.spec.backup.blocks.enabled) || (has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && self.spec.tablestore.blocks.enabled)))'
         - fieldPath: .spec.tablestore.credentialsSecret.name
           message: 'spec.tablestore.credentialsSecret.name must not be the name of the resource followed by -tablestore: the operator makes a Secret of that name; choose another one'
           rule: '(has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.credentialsSecret) && has(self.spec.tablestore.credentialsSecret.name) ? self.spec.tablestore.credentialsSecret.name : '''') != self.metadata.name + ''-tablestore'''

@@ -12,8 +12,12 @@ source "$LIB/tablestore.sh"
 # shellcheck source=SCRIPTDIR/../cluster/minio.sh
 source "$LIB/minio.sh"
 
+set_delete_after_drain() {
+  patch_cluster "{\"spec\": {\"dataNodes\": {\"deleteVolumesAfterDrain\": $1}}}"
+}
 cleanup() {
   if [[ -n ${forward:-} ]]; then kill "$forward" || true; fi
+  set_delete_after_drain false
   delete_cluster
   delete_datanode_volumes
   delete_emulator
@@ -104,3 +108,8 @@ must "the cluster is made writable" declare_backup 3 'mode: AsyncUpload, takeove
 check "the DataNode gets the replicas back" \
   or_status wait_for 180 "the replicas" prints "$replicas" replica_count
 check "the backup continues" or_status wait_condition Synced 180
+
+must "deleteVolumesAfterDrain is set" set_delete_after_drain true
+must "the cluster is drained and deleted" or_status delete_cluster
+check "the operator has deleted the volume of the DataNode" \
+  wait_for 60 "the volume to be deleted" prints '' of_datanodes pvc .metadata.name

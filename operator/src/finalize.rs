@@ -74,6 +74,21 @@ fn namespace(resource: &MetadataCluster) -> Result<String, Error> {
         .ok_or_else(|| Error::MissingField { object: resource.name_any(), field: "namespace" })
 }
 
+/// Reads a deleted resource again. While its finalizer exists, no new resource can have the name.
+/// So if the resource is returned, it owns all objects that were fetched before.
+///
+/// # Errors
+/// [`Error::Kubernetes`]
+pub async fn live_resource(
+    client: &Client,
+    resource: &MetadataCluster,
+) -> Result<Option<MetadataCluster>, Error> {
+    let name = resource.name_any();
+    let live = api(client, resource)?.get_opt(&name).await;
+    let live = live.context(|| format!("reading MetadataCluster {name}"))?;
+    Ok(live.filter(|live| live.uid() == resource.uid() && has_finalizer(live)))
+}
+
 /// Continues the deletion of a resource.
 ///
 /// A watch may report a resource that does not exist any more, while a new one has its name.
@@ -87,12 +102,7 @@ pub async fn finalize(client: &Client, resource: &MetadataCluster) -> Result<Pro
     }
     let (name, namespace) = (resource.name_any(), namespace(resource)?);
     let fetched = fetch(client, &namespace, &name, None).await?;
-    // While the finalizer exists, no new resource can have the name. If the resource still exists
-    // now, it owns all objects that were fetched before.
-    let live = api(client, resource)?.get_opt(&name).await;
-    let live = live.context(|| format!("reading MetadataCluster {name}"))?;
-    let live = live.filter(|live| live.uid() == resource.uid() && has_finalizer(live));
-    let Some(resource) = live else { return Ok(Progress::Done) };
+    let Some(resource) = live_resource(client, resource).await? else { return Ok(Progress::Done) };
     if resource.spec.volume_retention == VolumeRetention::Delete {
         let sets = [&fetched.voter_set, &fetched.read_replica_set];
         // While a StatefulSet exists, its controller creates missing volumes again.

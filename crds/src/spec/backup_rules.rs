@@ -107,6 +107,23 @@ pub fn blocks_suit_the_pod_identity() -> Rule {
         .field_path(".blocks")
 }
 
+pub fn deleted_blocks_are_backed_up() -> Rule {
+    let field = "spec.dataNodes.deleteVolumesAfterDrain";
+    let enabled = ["self.spec.backup", "self.spec.tablestore"]
+        .map(|at| format!("(has({at}) && has({at}.blocks) && {at}.blocks.enabled)"));
+    let message = format!(
+        "{field} needs spec.volumeRetention Delete, and blocks.enabled in spec.backup or \
+         spec.tablestore"
+    );
+    Rule::new(format!(
+        "!has(self.spec.dataNodes) || !has(self.{field}) || !self.{field} || \
+         (self.spec.volumeRetention == 'Delete' && ({}))",
+        enabled.join(" || ")
+    ))
+    .message(message.as_str())
+    .field_path(format!(".{field}"))
+}
+
 pub fn recovery_starts_at_creation(section: &str) -> Rule {
     let field = format!("spec.{section}.mode");
     let message = format!(

@@ -30,9 +30,15 @@ pub struct DataNodes {
     pub image: String,
 
     /// The volumes of each DataNode. They stay when the MetadataCluster is deleted, whatever
-    /// spec.volumeRetention says, because they may have the only copy of a block.
+    /// spec.volumeRetention says, unless deleteVolumesAfterDrain is true.
     #[serde(default)]
     pub storage: DataNodeStorage,
+
+    /// Whether the volumes of the DataNodes are deleted with the MetadataCluster. The operator first
+    /// stops all writes, and waits without a time limit until the backup contains every file. Needs
+    /// the block backup, and spec.volumeRetention Delete. Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delete_volumes_after_drain: Option<bool>,
 
     /// CPU and memory of each DataNode. Java's heap can take half of the memory limit. A change
     /// restarts the DataNodes one by one.
@@ -111,6 +117,7 @@ impl Default for DataNodes {
             replicas: default_replicas(),
             image: default_image(),
             storage: DataNodeStorage::default(),
+            delete_volumes_after_drain: None,
             resources: default_resources(),
             scheduling: Scheduling::default(),
             rack_labels: default_rack_labels(),

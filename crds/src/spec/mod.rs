@@ -273,6 +273,7 @@ pub use tablestore::{CredentialsSecret, Tablestore};
     validation = backup_rules::target_time_changes_before_the_restore(),
     validation = backup_rules::tablestore_is_removed_while_disabled(),
     validation = backup_rules::backup_is_removed_while_disabled(),
+    validation = backup_rules::deleted_blocks_are_backed_up(),
     validation = backup_rules::secret_is_not_the_copy("spec.tablestore.credentialsSecret.name"),
     validation = backup_rules::secret_is_not_the_copy("spec.backup.credentialsSecret.name"),
     validation = backup_rules::secret_is_not_the_copy("spec.backup.caSecret.name"),
@@ -361,7 +362,7 @@ pub struct MetadataClusterSpec {
     /// What happens to the volumes when the MetadataCluster is deleted. Retain: the volumes and the
     /// Secret NAME-cluster stay, and a new MetadataCluster of the same name uses them again.
     /// Delete: they are deleted too, after up to 30 seconds in which the backup catches up. The
-    /// volumes of DataNodes always stay.
+    /// volumes of DataNodes stay, unless spec.dataNodes.deleteVolumesAfterDrain is true.
     #[serde(default)]
     pub volume_retention: VolumeRetention,
 

@@ -152,3 +152,25 @@ async fn blocks_need_one_object_store_that_the_identity_reaches() {
         assert_error(create(&client, "demo", &body).await.err(), expected, &body);
     }
 }
+
+#[tokio::test]
+#[ignore = "needs an API server"]
+async fn volumes_of_datanodes_can_be_deleted_only_with_a_block_backup() {
+    let client = client().await;
+    install(&client).await;
+    let blocks = |enabled| json!({ "blocks": { "enabled": enabled, "s3": { "bucket": "c" } } });
+    let refused = "deleteVolumesAfterDrain needs";
+    for (mut spec, retention, deletes, expected) in [
+        (s3(blocks(true)), "Delete", true, ""),
+        (tablestore(blocks(true)), "Delete", true, ""),
+        (json!({}), "Retain", false, ""),
+        (json!({}), "Delete", true, refused),
+        (s3(blocks(false)), "Delete", true, refused),
+        (s3(blocks(true)), "Retain", true, refused),
+    ] {
+        spec["volumeRetention"] = json!(retention);
+        spec["dataNodes"] = json!({ "deleteVolumesAfterDrain": deletes });
+        let body = json!({ "spec": spec });
+        assert_error(create(&client, "demo", &body).await.err(), expected, &body);
+    }
+}

@@ -9,6 +9,7 @@ use metafs_admin_api::{Status, UploadPhase};
 use metafs_crds::MetadataCluster;
 
 use super::context::Context;
+use super::last_drain;
 use crate::convert::time_since;
 use crate::error::Error;
 use crate::events::{self, ClusterEvent};
@@ -25,7 +26,7 @@ const MAX_WAIT: Duration = Duration::from_secs(30);
 const BLOCKS_COVERED: Duration = Duration::from_secs(6);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Whether the deletion must wait for the upload of earlier changes.
+/// Whether the deletion must wait for the upload of earlier changes, or for a drain.
 ///
 /// # Errors
 /// [`Error::Kubernetes`]
@@ -55,7 +56,11 @@ pub async fn is_pending(
     let servers = join_all(fetched.pods.iter().map(|pod| async move {
         admin.client(&pod.name_any(), STATUS_TIMEOUT).ok()??.status().await.ok()
     }));
-    if !servers.await.iter().flatten().any(|server| is_behind(server, deleted, waited)) {
+    let servers = Vec::from_iter(servers.await.into_iter().flatten());
+    if Box::pin(last_drain::is_pending(context, resource, &cluster, admin, &servers)).await? {
+        return Ok(true);
+    }
+    if !servers.iter().any(|server| is_behind(server, deleted, waited)) {
         return Ok(false);
     }
     if waited < MAX_WAIT {

@@ -2,6 +2,7 @@
 
 mod acceptance;
 mod context;
+mod last_drain;
 mod last_upload;
 mod reconcile;
 mod security;

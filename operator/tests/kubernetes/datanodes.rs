@@ -23,7 +23,7 @@ fn with_datanodes(replicas: u32) -> MetadataClusterSpec {
 }
 
 /// The uids of the DataNodes' pods or claims that are not being deleted.
-async fn uids<K>(harness: &Harness) -> BTreeSet<String>
+pub async fn uids<K>(harness: &Harness) -> BTreeSet<String>
 where
     K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>
         + Clone

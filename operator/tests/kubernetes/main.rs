@@ -15,6 +15,7 @@ mod formation;
 mod harness;
 mod healing;
 mod kubelet;
+mod last_drain;
 mod observers;
 mod operators;
 mod ownership;

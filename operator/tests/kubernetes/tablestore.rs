@@ -43,7 +43,7 @@ fn tablestore_spec(mode: TablestoreMode) -> Tablestore {
     }
 }
 
-fn upload(phase: UploadPhase) -> UploadStatus {
+pub fn upload(phase: UploadPhase) -> UploadStatus {
     UploadStatus {
         phase,
         synced: false,
@@ -58,7 +58,7 @@ fn upload(phase: UploadPhase) -> UploadStatus {
     }
 }
 
-fn uploading(upload: UploadStatus) -> BackupStatus {
+pub fn uploading(upload: UploadStatus) -> BackupStatus {
     BackupStatus {
         mode: settings::TablestoreMode::AsyncUpload,
         read_only: false,

@@ -14,6 +14,7 @@
 //! 8. A restart waits until the blocks have their replicas, unless the DataNode is down and keeps
 //!    its disks (`needs`).
 
+pub mod deletion;
 pub mod evictions;
 pub mod needs;
 mod replacement;

@@ -9,9 +9,9 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post, put};
 use axum::{Json, Router};
 use metafs_admin_api::{
-    ApiError, Backup, Continuation, ContinueRequest, DatanodesStatus, Done, ErrorCode, Format,
-    FormatRequest, Guard, InitRequest, LearnerRequest, LogLevel, NodeId, SetAsideRequest, Status,
-    StoredBackup, TransferRequest, VERSION, VERSION_HEADER, VotersRequest, authenticate,
+    ApiError, Backup, Continuation, ContinueRequest, DatanodesStatus, Done, DrainState, ErrorCode,
+    Format, FormatRequest, Guard, InitRequest, LearnerRequest, LogLevel, NodeId, SetAsideRequest,
+    Status, StoredBackup, TransferRequest, VERSION, VERSION_HEADER, VotersRequest, authenticate,
 };
 use metafs_namespace::Settings;
 use metafs_namespace::settings::DatanodeSettings;
@@ -57,6 +57,7 @@ pub fn routes(servers: Servers, pod: &str) -> Router {
         .route("/v1/halt", post(halt))
         .route("/v1/set-aside", post(set_aside))
         .route("/v1/backup", get(stored_backup))
+        .route("/v1/backup/drain", put(drain))
         .route("/v1/format", put(raise_format))
         .route("/v1/learners", post(add_learner))
         .route("/v1/voters", put(set_voters))
@@ -116,6 +117,17 @@ impl Server {
 
 async fn status(State(server): State<Server>, headers: HeaderMap) -> Answer<Status> {
     server.handle(&headers, |shared, own| Ok(Json(shared.status(&shared.servers[&own.pod]))))
+}
+
+async fn drain(State(server): State<Server>, headers: HeaderMap) -> Answer<Done> {
+    server.handle_as_leader(&headers, |cluster| {
+        let blocks = cluster.backup.as_mut().and_then(|backup| backup.blocks.as_mut());
+        let Some(blocks) = blocks.filter(|blocks| blocks.enabled) else {
+            return error(ErrorCode::Conflict, "the block backup is off");
+        };
+        blocks.drain.get_or_insert(DrainState::Draining);
+        Ok(Json(Done { applied_index: Some(1) }))
+    })
 }
 
 async fn init(
