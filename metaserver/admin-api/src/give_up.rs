@@ -22,7 +22,7 @@ pub struct GivenUp {
     pub kept_bytes: u64,
 }
 
-/// The answer of `/v1/blocks/lost-ends`: open files of a restored cluster whose last block was on
+/// The answer of `/v1/blocks/lost-ends`: files of a restored cluster whose last bytes were only on
 /// DataNodes that are gone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

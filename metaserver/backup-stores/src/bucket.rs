@@ -1,10 +1,18 @@
 //! What buckets and directories share, and the search for backups in them.
 
+use std::ops::Range;
+
+use bytes::Bytes;
 use futures::future::try_join_all;
 use metafs_backup::objects::{DIRECTORIES, IfExists, Name, Objects, Reply};
 use metafs_backup::{OperationError, StoreErrorKind};
 use metafs_namespace::settings::Location;
 use object_store::{PutMode, PutOptions};
+
+use crate::parts::Parts;
+
+/// The directory under a prefix that has the objects of blocks.
+pub const BLOCKS: &str = "blocks/";
 
 /// The most directories that a search looks into. A bucket may also hold a data lake.
 pub const MAX_DIRECTORIES: usize = 5_000;
@@ -13,6 +21,12 @@ const IN_FLIGHT: usize = 16;
 pub trait Bucket: Objects {
     /// The paths of the directories in `parent`. Paths end with a slash; that of the root is empty.
     fn directories(&self, parent: String) -> Reply<'_, Vec<String>>;
+
+    /// Like [`Objects::get`], for up to 8 MiB of an object. One that is too short gives less.
+    fn get_range(&self, name: String, range: Range<u64>) -> Reply<'_, Option<Bytes>>;
+
+    /// Starts to write a large object.
+    fn put_parts(&self, name: String) -> Reply<'_, Parts>;
 }
 
 pub fn put_options(if_exists: IfExists) -> PutOptions {
@@ -45,6 +59,12 @@ pub async fn find_prefixes(
                 let own = DIRECTORIES.map(|directory| format!("{parent}{directory}"));
                 children.retain(|child| !own.contains(child));
             }
+            // A prefix may be named like the directory of blocks, but not like an era in it.
+            let is_era = |path: &String| {
+                let name = path.strip_prefix(parent).unwrap_or_default().trim_end_matches('/');
+                name.len() == 16 && u64::from_str_radix(name, 16).is_ok()
+            };
+            children.retain(|child| !(parent.ends_with(&format!("/{BLOCKS}")) && is_era(child)));
             seen += children.len();
             // This skips `lost+found`, and the partitions of tables.
             children.retain(|path| location.check_prefix("", path.trim_end_matches('/')).is_ok());

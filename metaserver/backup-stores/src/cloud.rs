@@ -1,6 +1,7 @@
 //! A bucket of S3 or GCS, or a container of Azure.
 
 use std::fmt;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -18,6 +19,7 @@ use parking_lot::Mutex;
 use crate::bucket::{Bucket, put_options, too_large};
 use crate::clients::{self, Client};
 use crate::failure::{Failure, Meaning};
+use crate::parts::Parts;
 use crate::secrets::Secrets;
 use crate::transport::Transport;
 
@@ -26,6 +28,7 @@ const CACHE_TIME: Duration = Duration::from_secs(1);
 /// The most pages of one directory that a search for backups reads.
 const MAX_PAGES: usize = 100;
 
+#[derive(Clone)]
 pub struct Cloud {
     location: Location,
     connector: Arc<Mutex<Connector>>,
@@ -93,10 +96,27 @@ impl Cloud {
         let Failure { meaning, message } = Failure::of(error);
         let kind = match meaning {
             Meaning::Exists => return OperationError::ConditionFailed,
-            Meaning::NoObject => StoreErrorKind::Rejected,
+            Meaning::NoObject | Meaning::TooShort => StoreErrorKind::Rejected,
             Meaning::Error(kind) => kind,
         };
         kind.error(format!("cannot {action} {self}: {message}")).into()
+    }
+
+    async fn read(
+        &self,
+        name: String,
+        options: GetOptions,
+    ) -> Result<Option<Bytes>, OperationError> {
+        let is_part = options.range.is_some();
+        let result = match self.client().await?.get_opts(&name.into(), options).await {
+            Ok(object) => object.bytes().await.map(Some),
+            Err(error) => match Failure::of(&error).meaning {
+                Meaning::NoObject => Ok(None),
+                Meaning::TooShort if is_part => Ok(Some(Bytes::new())),
+                _ => Err(error),
+            },
+        };
+        result.map_err(|error| self.error("read from", &error))
     }
 
     async fn delete_with(
@@ -142,15 +162,7 @@ impl Objects for Cloud {
     }
 
     fn get(&self, name: String) -> Reply<'_, Option<Bytes>> {
-        Box::pin(async move {
-            let result =
-                match self.client().await?.get_opts(&name.into(), GetOptions::default()).await {
-                    Ok(object) => object.bytes().await.map(Some),
-                    Err(error) if is_missing(&error) => Ok(None),
-                    Err(error) => Err(error),
-                };
-            result.map_err(|error| self.error("read from", &error))
-        })
+        Box::pin(self.read(name, GetOptions::default()))
     }
 
     fn list(&self, start: String, after: Option<String>, limit: usize) -> Reply<'_, Vec<Entry>> {
@@ -194,6 +206,19 @@ impl Objects for Cloud {
 }
 
 impl Bucket for Cloud {
+    fn get_range(&self, name: String, range: Range<u64>) -> Reply<'_, Option<Bytes>> {
+        Box::pin(self.read(name, GetOptions { range: Some(range.into()), ..Default::default() }))
+    }
+
+    fn put_parts(&self, name: String) -> Reply<'_, Parts> {
+        Box::pin(async move {
+            let (client, this) = (self.client().await?, self.clone());
+            let upload = client.put_multipart_opts(&name.into(), Default::default()).await;
+            let upload = upload.map_err(|error| self.error("write to", &error))?;
+            Ok(Parts::new(upload, Arc::new(move |error| this.error("write to", error))))
+        })
+    }
+
     fn directories(&self, parent: String) -> Reply<'_, Vec<String>> {
         Box::pin(async move {
             let (mut found, mut options) = (Vec::new(), PaginatedListOptions::default());

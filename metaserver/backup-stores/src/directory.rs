@@ -4,8 +4,10 @@
 //! Its listings are not sorted, and it takes a missing root for an empty one, so the rest is here.
 
 use std::collections::BinaryHeap;
-use std::io::{self, ErrorKind, Read as _};
+use std::io::{self, ErrorKind, Read as _, Seek as _, SeekFrom};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::{fmt, fs};
 
 use bytes::Bytes;
@@ -17,6 +19,7 @@ use tokio::sync::Semaphore;
 
 use crate::bucket::{Bucket, MAX_DIRECTORIES, put_options};
 use crate::failure::causes;
+use crate::parts::Parts;
 
 /// Limits the calls that wait for a file system, so that one that hangs cannot take all threads.
 static CALLS: Semaphore = Semaphore::const_new(32);
@@ -77,13 +80,23 @@ fn write(root: &Path, name: String, value: Bytes, if_exists: IfExists) -> io::Re
     match result {
         Ok(_) => Ok(true),
         Err(object_store::Error::AlreadyExists { .. }) => Ok(false),
-        Err(error) => {
-            Err(match causes(&error).find_map(|cause| cause.downcast_ref::<io::Error>()) {
-                Some(cause) => io::Error::new(cause.kind(), cause.to_string()),
-                None => io::Error::other(error.to_string()),
-            })
-        }
+        Err(error) => Err(io_error(&error)),
     }
+}
+
+fn io_error(error: &object_store::Error) -> io::Error {
+    match causes(error).find_map(|cause| cause.downcast_ref::<io::Error>()) {
+        Some(cause) => io::Error::new(cause.kind(), cause.to_string()),
+        None => io::Error::other(error.to_string()),
+    }
+}
+
+fn read_range(path: &Path, range: Range<u64>) -> io::Result<Bytes> {
+    let (mut file, length) = (fs::File::open(path)?, range.end - range.start);
+    let mut value = Vec::with_capacity(length as usize);
+    file.seek(SeekFrom::Start(range.start))?;
+    file.take(length).read_to_end(&mut value)?;
+    Ok(value.into())
 }
 
 fn read(path: &Path) -> io::Result<Bytes> {
@@ -136,10 +149,29 @@ impl Objects for Directory {
 }
 
 impl Bucket for Directory {
+    fn get_range(&self, name: String, range: Range<u64>) -> Reply<'_, Option<Bytes>> {
+        self.run("read from", move |root| if_found(read_range(&root.join(name), range)))
+    }
+
+    fn put_parts(&self, name: String) -> Reply<'_, Parts> {
+        let place = self.to_string();
+        let explain = move |error: &object_store::Error| {
+            let error = io_error(error);
+            kind(&error).error(format!("cannot write to {place}: {error}")).into()
+        };
+        self.run("write to", move |root| {
+            let upload = tokio::runtime::Handle::current().block_on(async {
+                let files = LocalFileSystem::new_with_prefix(root)?.with_fsync(true);
+                files.put_multipart_opts(&name.into(), Default::default()).await
+            });
+            Ok(Parts::new(upload.map_err(|error| io_error(&error))?, Arc::new(explain)))
+        })
+    }
+
     fn directories(&self, parent: String) -> Reply<'_, Vec<String>> {
         self.run("list", move |root| {
             let mut found = Vec::new();
-            for file in fs::read_dir(root.join(&parent))? {
+            for file in if_found(fs::read_dir(root.join(&parent)))?.into_iter().flatten() {
                 let file = file?;
                 if file.file_type()?.is_dir() && found.len() <= MAX_DIRECTORIES {
                     found.push(format!("{parent}{}/", file.file_name().display()));

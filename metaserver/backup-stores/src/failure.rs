@@ -19,6 +19,8 @@ pub enum Meaning {
     NoObject,
     /// The object to create exists, or another writer is creating it.
     Exists,
+    /// The object ends before the range to read.
+    TooShort,
     Error(StoreErrorKind),
 }
 
@@ -113,6 +115,7 @@ const BAD_CREDENTIALS: [&str; 11] = [
 fn meaning(status: u16, code: &str, creates: bool) -> Meaning {
     Meaning::Error(match (status, code) {
         (404, "NoSuchKey" | "BlobNotFound") => return Meaning::NoObject,
+        (416, _) => return Meaning::TooShort,
         (304 | 412, _) | (409, "ConditionalRequestConflict" | "BlobAlreadyExists") if creates => {
             return Meaning::Exists;
         }

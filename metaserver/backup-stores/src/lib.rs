@@ -12,6 +12,7 @@ mod clients;
 mod cloud;
 mod directory;
 mod failure;
+mod parts;
 mod secrets;
 mod transport;
 
@@ -25,9 +26,10 @@ use metafs_backup::{
 use metafs_namespace::settings::{Location, TablestoreLocation};
 
 pub use any_store::AnyStore;
-use bucket::Bucket;
+pub use bucket::{BLOCKS, Bucket};
 use cloud::Cloud;
 use directory::Directory;
+pub use parts::Parts;
 pub use transport::requests;
 
 /// An instance of Tablestore, a bucket or a directory, with all backups in it.
@@ -71,6 +73,14 @@ impl Stores {
             Kind::Bucket(bucket) => {
                 AnyStore::Objects(ObjectBackup::new(bucket, prefix, Random::default()))
             }
+        }
+    }
+
+    /// All objects of the store; `None` for Tablestore.
+    pub fn bucket(self) -> Option<Arc<dyn Bucket>> {
+        match self.kind {
+            Kind::Tables(_) => None,
+            Kind::Bucket(bucket) => Some(bucket),
         }
     }
 

@@ -9,6 +9,7 @@ use std::fmt;
 use async_trait::async_trait;
 use bytes::Bytes;
 use metafs_format::form;
+use metafs_types::Problem;
 use serde::{Deserialize, Serialize};
 
 /// Number of partition keys over which the rows of a base backup are spread.
@@ -137,6 +138,25 @@ pub struct StoreError {
 }
 
 impl StoreErrorKind {
+    /// The kind in a status.
+    pub fn problem(self) -> Problem {
+        match self {
+            Self::NoCredentials => Problem::CredentialsMissing,
+            Self::BadCredentials => Problem::CredentialsRefused,
+            Self::NoInstance => Problem::InstanceMissing,
+            Self::NoPermission => Problem::PermissionDenied,
+            Self::Quota => Problem::QuotaExceeded,
+            Self::Throttled => Problem::Throttled,
+            Self::Unreachable => Problem::Unreachable,
+            Self::ForeignTable => Problem::ForeignTables,
+            Self::NewerFormat => Problem::NewerFormat,
+            Self::NoTable => Problem::NoCopy,
+            Self::NoBucket => Problem::BucketMissing,
+            Self::Unsafe => Problem::UnsafeStore,
+            Self::Server | Self::Rejected => Problem::Other,
+        }
+    }
+
     /// An error of this kind.
     pub fn error(self, message: impl Into<String>) -> StoreError {
         StoreError { kind: self, message: message.into() }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct BlockSet {
+pub struct BlockSet {
     /// A bit for each id, by id / 64. No word is 0.
     words: BTreeMap<u64, u64>,
     len: u64,

@@ -6,6 +6,7 @@
 //!
 //! - [`Datanodes`]: the entry point, thread-safe. The RPC frontend feeds it and asks it.
 //! - [`Manager`]: runs on the leader, and orders DataNodes to copy, recover and delete replicas.
+//!   It also plans the jobs of the block backup.
 //! - `rules`: the decisions of the manager. Pure.
 //! - [`replicas`]: which storages have a replica of a block, in a few bytes for each block.
 //! - [`placement`]: chooses storages for a new block. Pure.
@@ -14,6 +15,7 @@
 mod block_set;
 mod commands;
 mod datanode;
+mod job_board;
 mod leases;
 mod leftovers;
 mod lock;
@@ -32,7 +34,9 @@ use std::net::IpAddr;
 
 use metafs_namespace::blocks::Block;
 
+pub use block_set::BlockSet;
 pub use datanode::STALE_AFTER;
+pub use job_board::{BackupFacts, BackupReport, Lane};
 pub use manager::{Manager, Outcome, Progress};
 pub use metafs_types::{AdminState, BlocksStatus};
 pub use registry::Datanodes;

@@ -8,6 +8,7 @@ use metafs_namespace::blocks::Block;
 use metafs_types::{Redundancy, RestoredBlocks};
 
 use crate::block_set::BlockSet;
+use crate::job_board::JobBoard;
 use crate::replicas::StorageNumber;
 use crate::{BlockRisks, BlocksStatus, CopyCommand, RecoveryCommand, Replica};
 
@@ -32,6 +33,7 @@ pub(crate) struct Leadership {
     pub missing_recent: BlockSet,
     /// See [`crate::Datanodes::request_close`].
     pub close_requests: BlockSet,
+    pub board: JobBoard,
     pub status: Option<BlocksStatus>,
     /// See [`crate::BlockLoad`], also for the next field.
     pub unchecked: u64,

@@ -69,6 +69,8 @@ pub(crate) struct State {
     pub leadership: Option<Leadership>,
     /// The last term in which this server has made sure that the counters are unused.
     pub jumped_term: Option<u64>,
+    /// See [`crate::Datanodes::set_inherited_stamp`].
+    pub inherited_stamp: u64,
     /// By UUID.
     pub datanodes: BTreeMap<String, Datanode>,
     numbers: StorageNumbers,
@@ -95,6 +97,7 @@ impl State {
             last_awaited: now,
             leadership: None,
             jumped_term: None,
+            inherited_stamp: 0,
             datanodes: BTreeMap::new(),
             numbers: StorageNumbers::default(),
             replicas: ReplicaMap::default(),

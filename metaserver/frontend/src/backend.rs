@@ -135,6 +135,11 @@ pub trait Backend: HaService + 'static {
         None
     }
 
+    /// Returns the reader of the objects of blocks.
+    fn block_store(&self) -> Option<&dyn crate::block_store::BlockStore> {
+        None
+    }
+
     /// Returns the cluster time, ms since the epoch.
     fn time_ms(&self) -> i64;
 

@@ -7,8 +7,10 @@
 //!   rules that both protocols need.
 //! - [`new_file`]: the one way to create a file.
 //! - [`replicas`]: operations on the contents of files that are on DataNodes, or move there.
+//! - [`block_store`]: reads of the blocks that only an object store has.
 
 mod backend;
+pub mod block_store;
 pub mod counts;
 mod datanodes;
 pub mod erasure_coding;

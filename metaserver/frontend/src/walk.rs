@@ -32,14 +32,14 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Returns the blocks that have no good replica on a live DataNode, and expect none.
+    /// Returns the blocks that have neither an object nor a good live replica, and expect none.
     pub fn lost_blocks<'a>(&'a self, datanodes: &'a Datanodes) -> impl Iterator<Item = Block> + 'a {
         let now = Instant::now();
         let recent = if self.status.under_construction { 2 } else { 0 };
         let (settled, recent) = self.blocks.split_at(self.blocks.len().saturating_sub(recent));
         let settled = settled.iter().filter(move |stored| {
             let health = datanodes.health(&stored.block, self.status.replication, now);
-            health.in_service + health.leaving == 0
+            health.in_service + health.leaving == 0 && !datanodes.is_in_store(stored)
         });
         let recent = recent.iter().filter(|last| datanodes.is_recent_block_missing(last.block.id));
         settled.chain(recent).map(|stored| stored.block)

@@ -4,7 +4,7 @@
 //! `BlockChecksumHelper`). It depends on the content and the block size.
 
 use md5::{Digest, Md5};
-use metafs_hadoop_proto::hdfs::{ChecksumTypeProto, OpBlockChecksumResponseProto};
+use metafs_hadoop_proto::hdfs::{ChecksumProto, ChecksumTypeProto, OpBlockChecksumResponseProto};
 
 /// dfs.bytes-per-checksum.
 pub const BYTES_PER_CRC: usize = 512;
@@ -91,6 +91,23 @@ pub fn is_valid_block_size(block_size: u64) -> bool {
 /// Returns the CRCs of `data`, as DataNodes store and send them.
 pub fn chunk_crcs(data: &[u8]) -> Vec<u8> {
     data.chunks(BYTES_PER_CRC).flat_map(|chunk| crc32c(chunk).to_be_bytes()).collect()
+}
+
+/// Returns the number of bytes that one CRC covers.
+pub(crate) fn chunk_size(kind: &ChecksumProto) -> usize {
+    kind.bytes_per_checksum.max(1) as usize
+}
+
+/// Like [`chunk_crcs`], for any kind of CRC.
+pub(crate) fn append_crcs(kind: &ChecksumProto, data: &[u8], out: &mut Vec<u8>) {
+    let crc = match kind.r#type() {
+        ChecksumTypeProto::ChecksumNull => return,
+        ChecksumTypeProto::ChecksumCrc32 => crc32fast::hash,
+        ChecksumTypeProto::ChecksumCrc32c => crc32c,
+    };
+    let chunks = data.chunks(chunk_size(kind));
+    out.reserve(4 * chunks.len());
+    chunks.for_each(|chunk| out.extend_from_slice(&crc(chunk).to_be_bytes()));
 }
 
 /// Computes the checksum of a block.

@@ -8,8 +8,9 @@
 //! - [`visible_length`]: asks a DataNode how much of a block its writer has flushed.
 //! - [`token`]: signs and verifies block tokens. Pure.
 //! - [`credentials`]: the names and passwords of a handshake. Pure.
-//! - [`checksum`]: the checksums of chunks, blocks and files. Pure.
+//! - [`checksum`] and [`block_digest`]: the checksums of chunks, blocks and files. Pure.
 
+pub mod block_digest;
 pub mod checksum;
 pub mod credentials;
 pub mod rpc;

@@ -1,6 +1,6 @@
 //! What the namespace records about the objects of blocks in an object store.
 //!
-//! An object contains one version of a block, and is in a [`Folder`]. The block's row then gets a
+//! An object contains one version of a block, and is in an [`Era`]. The block's row then gets a
 //! [`Mark`]. docs/internals/block-backup.md explains the rules.
 
 use serde::{Deserialize, Serialize};
@@ -11,9 +11,9 @@ use crate::settings::{BackupSettings, BlockPlace};
 /// The objects that one cluster has uploaded to one place.
 ///
 /// Two clusters from one backup can give the same id and stamp to different bytes. So no cluster
-/// uploads into the folder of another.
+/// uploads into the era of another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Folder {
+pub struct Era {
     /// Random.
     pub name: u64,
     pub place: BlockPlace,
@@ -28,8 +28,8 @@ pub struct Folder {
 /// Says which object has the bytes of a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mark {
-    /// The position of its [`Folder`] in the list.
-    pub folder: u32,
+    /// The position of its [`Era`] in the list.
+    pub era: u32,
     /// The version of the block that was uploaded, with the next field.
     pub stamp: u64,
     pub length: u64,
@@ -41,9 +41,9 @@ pub struct Mark {
 
 impl Mark {
     /// The mark of an object with exactly this version of a block.
-    pub fn of(block: &Block, folder: u32) -> Self {
+    pub fn of(block: &Block, era: u32) -> Self {
         let Block { generation_stamp: stamp, length, .. } = *block;
-        Self { folder, stamp, length, valid: length, is_damaged: false }
+        Self { era, stamp, length, valid: length, is_damaged: false }
     }
 }
 
@@ -54,7 +54,7 @@ impl FileBlock {
         self.mark.filter(|mark| is_whole(mark) && !mark.is_damaged)
     }
 
-    /// Whether the block has bytes, and nobody is changing them.
+    /// Whether the block has bytes, and no writer or recovery is changing them.
     pub fn is_finished(&self) -> bool {
         !self.is_being_written() && self.recovery.is_none() && self.block.length > 0
     }
@@ -70,8 +70,8 @@ impl FileBlock {
 /// An operation of the leader for the block backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BlockBackupOp {
-    /// Adds a folder at the place in the settings, unless the cluster has an open one there.
-    OpenFolder { name: u64, cluster: String },
+    /// Adds an era at the place in the settings, unless the cluster has an open one there.
+    OpenEra { name: u64, cluster: String },
     /// Gives each block its mark, if the block still has this version.
     SetMarks(Vec<(Block, Mark)>),
     /// Starts or cancels a drain, in which clients cannot change the namespace.
@@ -80,65 +80,64 @@ pub enum BlockBackupOp {
     ReleaseFiles(Vec<u64>),
 }
 
-/// The folders of a namespace, and what its settings say about them.
+/// The eras of a namespace, and what its settings say about them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Folders {
+pub struct Eras {
     /// The oldest first.
-    pub all: Vec<Folder>,
+    pub all: Vec<Era>,
     /// See [`BackupSettings::block_place`].
     pub configured: Option<BlockPlace>,
-    /// See [`Folder::backup`].
+    /// See [`Era::backup`].
     pub(crate) backup: String,
-    /// For each folder, see [`Self::is_own`].
+    /// For each era, see [`Self::is_own`].
     own: Vec<bool>,
 }
 
-impl Folders {
-    pub fn new(all: Vec<Folder>, settings: Option<&BackupSettings>) -> Self {
+impl Eras {
+    pub fn new(all: Vec<Era>, settings: Option<&BackupSettings>) -> Self {
         let configured = settings.and_then(BackupSettings::block_place);
         let name = |own: &BackupSettings| Some(format!("{}/{}", own.location().ok()?, own.prefix));
         let backup = settings.and_then(name).unwrap_or_default();
-        let is_own = |folder: &Folder| {
-            folder.backup == backup && configured.iter().any(|at| at.is_same(&folder.place))
-        };
+        let is_own =
+            |era: &Era| era.backup == backup && configured.iter().any(|at| at.is_same(&era.place));
         Self { own: all.iter().map(is_own).collect(), all, configured, backup }
     }
 
-    pub fn get(&self, folder: u32) -> Option<&Folder> {
-        self.all.get(folder as usize)
+    pub fn get(&self, era: u32) -> Option<&Era> {
+        self.all.get(era as usize)
     }
 
-    /// Whether a folder belongs to the backup in the settings. Somebody else may delete the others.
-    pub fn is_own(&self, folder: u32) -> bool {
-        self.own.get(folder as usize) == Some(&true)
+    /// Whether an era belongs to the backup in the settings. The others may be deleted any time.
+    pub fn is_own(&self, era: u32) -> bool {
+        self.own.get(era as usize) == Some(&true)
     }
 
-    /// The folder into which the cluster with this id uploads.
+    /// The era into which the cluster with this id uploads.
     pub fn open_for(&self, cluster: &str) -> Option<u32> {
         let (number, last) = (0..).zip(&self.all).last()?;
         let is_open = last.last_stamp.is_none() && last.cluster == cluster;
         (is_open && self.is_own(number)).then_some(number)
     }
 
-    /// Where the objects of a folder may be. The settings come first: they may name a copy of the
+    /// Where the objects of an era may be. The settings come first: they may name a copy of the
     /// bucket, or another address of it.
-    pub fn places(&self, folder: u32) -> impl Iterator<Item = &BlockPlace> {
-        let recorded = self.get(folder).map(|folder| &folder.place);
+    pub fn places(&self, era: u32) -> impl Iterator<Item = &BlockPlace> {
+        let recorded = self.get(era).map(|era| &era.place);
         let differs = |place: &&BlockPlace| !self.configured.iter().any(|at| at.is_same(place));
         self.configured.iter().chain(recorded.filter(differs))
     }
 
     /// A block up to this stamp may have an object whose mark a restore has missed. 0: none may.
     pub fn inherited_stamp(&self) -> u64 {
-        self.all.iter().filter_map(|folder| folder.last_stamp).max().unwrap_or(0)
+        self.all.iter().filter_map(|era| era.last_stamp).max().unwrap_or(0)
     }
 
     /// All objects that have the bytes of `block` if they exist, the most likely one first.
     pub fn candidates(&self, block: &Block, mark: Option<Mark>) -> Vec<Mark> {
         let marked = mark.filter(|mark| mark.valid == block.length);
         let marked = marked.map(|mark| Mark { is_damaged: false, ..mark });
-        let may_have = |(_, folder): &(u32, &Folder)| {
-            folder.last_stamp.is_none_or(|last| block.generation_stamp <= last)
+        let may_have = |(_, era): &(u32, &Era)| {
+            era.last_stamp.is_none_or(|last| block.generation_stamp <= last)
         };
         let exact = (0..).zip(&self.all).filter(may_have).map(|(at, _)| Mark::of(block, at));
         marked.into_iter().chain(exact.filter(|exact| Some(*exact) != marked)).collect()

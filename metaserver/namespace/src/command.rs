@@ -140,7 +140,9 @@ pub enum BlockOp {
     SkipPast(Counters),
     /// Closes a file without this version of its unfinished last block. Replicas that appear later
     /// are orphans. Does nothing if no file has the block.
-    /// The beginning of the block stays if it has an object. Those replicas are then outdated.
+    ///
+    /// If an object has the beginning of the block, that stays, and the block may be finished.
+    /// Replicas that appear later are then outdated.
     GiveUp(Block),
     Backup(BlockBackupOp),
 }

@@ -6,7 +6,7 @@ use metafs_format::{Feature, Form, FormError, form};
 
 use crate::acl::AclEntry;
 use crate::backup::{RestoreState, UploadProgress};
-use crate::block_backup::{Folder, Mark};
+use crate::block_backup::{Era, Mark};
 use crate::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{BlockOp, Command, Mutation, Op};
@@ -66,7 +66,7 @@ form!(Deletion);
 form!(Dentry);
 form!(Differences);
 form!(FileBlock { 1 => mark since BLOCK_BACKUP });
-form!(Folder { 1 => place });
+form!(Era { 1 => place });
 form!(Jump);
 form!(KeptTotals);
 form!(Keys);

@@ -18,7 +18,10 @@ use metafs_consensus::KeyFile;
 use metafs_metactl::cluster_client::ClusterClient;
 use metafs_metactl::formation;
 use metafs_namespace::Settings;
-use metafs_namespace::settings::{BackupMode, BackupSettings, Location, TablestoreLocation};
+use metafs_namespace::settings::{
+    BackupMode, BackupSettings, BlockBackupSettings, DirectoryLocation, Location,
+    TablestoreLocation,
+};
 use metafs_tablestore_emulator::Service;
 use metafs_tablestore_emulator::server::serve_forever as serve_emulator;
 use metafs_tablestore_emulator::service::{AccessKey, Settings as EmulatorSettings};
@@ -179,7 +182,9 @@ async fn run_cluster(
     is_temporary: bool,
 ) -> anyhow::Result<ExitCode> {
     let intro = introduction(dir, &ports, is_temporary);
-    let settings = settings(&ports);
+    let objects = std::path::absolute(dir.join("objects"))?;
+    std::fs::create_dir_all(&objects)?;
+    let settings = settings(&ports, &objects);
     let listener = tokio::net::TcpListener::from_std(ports.tablestore_listener)?;
     tokio::spawn(serve_emulator(listener, Arc::new(emulator)));
 
@@ -197,8 +202,8 @@ async fn run_cluster(
     Ok(server.await)
 }
 
-/// The first settings of the cluster.
-fn settings(ports: &Ports) -> Settings {
+/// The first settings of the cluster. `objects` is the directory for the backup of blocks.
+fn settings(ports: &Ports, objects: &Path) -> Settings {
     let emulator = Location::Tablestore(TablestoreLocation {
         endpoint: format!("http://{HOST}:{}", ports.tablestore),
         instance: INSTANCE.to_owned(),
@@ -213,13 +218,18 @@ fn settings(ports: &Ports) -> Settings {
         audit_log: false,
         ..Settings::default()
     };
-    settings.set_backup(Some(BackupSettings::new(BackupMode::AsyncUpload, emulator, "dev".into())));
+    let directory = Some(DirectoryLocation { path: objects.display().to_string() });
+    settings.set_backup(Some(BackupSettings {
+        blocks: Some(BlockBackupSettings { enabled: true, directory, ..Default::default() }),
+        ..BackupSettings::new(BackupMode::AsyncUpload, emulator, "dev".into())
+    }));
     settings
 }
 
 /// Gives the settings of an earlier start the ports of `first`. The user's changes stay.
 fn with_ports(mut current: Settings, first: &Settings) -> Settings {
-    let mut backup = current.backup().or_else(|| first.backup());
+    let mut backup =
+        current.backup().or_else(|| Some(BackupSettings { blocks: None, ..first.backup()? }));
     if let Some(backup) = &mut backup
         && backup.tablestore.as_ref().is_some_and(|tablestore| tablestore.instance == INSTANCE)
     {
@@ -321,13 +331,14 @@ mod tests {
     fn a_later_start_changes_only_the_ports_in_the_settings() {
         let ports = [(); 2].map(|()| Ports::choose(&options(0)).unwrap());
         let with_retention = |ports| {
-            let mut settings = settings(ports);
+            let mut settings = settings(ports, Path::new("/objects"));
             let retention_hours = 2.0.try_into().ok();
             let backup = BackupSettings { retention_hours, ..settings.backup().unwrap() };
             settings.set_backup(Some(backup));
             settings
         };
-        let moved = with_ports(with_retention(&ports[0]), &settings(&ports[1]));
+        let moved =
+            with_ports(with_retention(&ports[0]), &settings(&ports[1], Path::new("/objects")));
         assert_eq!(moved, with_retention(&ports[1]));
     }
 

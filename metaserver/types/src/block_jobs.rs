@@ -22,8 +22,8 @@ pub struct Job {
 pub enum Task {
     /// Writes an object.
     Upload {
-        /// The number of its folder.
-        folder: u32,
+        /// The number of its era.
+        era: u32,
         /// The replica to read; `None`: the present object.
         source: Option<Target>,
     },

@@ -43,6 +43,13 @@ pub(crate) fn redirect_to_replica(
     opened: Option<u64>,
 ) -> Result<Outcome, WebHdfsError> {
     let (path, name) = (&call.path, block.block);
+    if call.backend().datanodes().is_read_from_store(block, Instant::now()) {
+        match choose(call) {
+            Some(datanode) => return redirect_to(call, &datanode, opened),
+            None if call.op != Op::Append => return redirect::to_relay(call, opened),
+            None => {}
+        }
+    }
     let replicas = metafs_frontend::locate(call.backend().datanodes(), block, Instant::now());
     if replicas.is_empty() {
         check_reported(call.backend())?;

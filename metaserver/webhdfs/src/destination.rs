@@ -1,7 +1,8 @@
 //! Decides where the data of CREATE and APPEND goes: to this server, or to a DataNode.
 
 use metafs_frontend::new_file::require_existing;
-use metafs_frontend::{CommittedView, Role};
+use metafs_frontend::{CommittedView, Role, block_store};
+use metafs_namespace::access::Access;
 use metafs_namespace::reply::FileEnd;
 use metafs_namespace::{ErrorKind, FsError};
 
@@ -54,6 +55,12 @@ pub(crate) async fn redirect(call: &Call<'_>, data: Data) -> Result<Option<Outco
         }
         match end {
             Some(FileEnd { last: Some(last), .. }) => {
+                let may_write = |view: &CommittedView<'_>| {
+                    view.check_access(&call.caller, &call.path, Access::WRITE.bits())
+                };
+                if call.backend().peek(may_write).is_some() {
+                    Box::pin(block_store::await_replica(call.backend(), &last)).await?;
+                }
                 return datanodes::redirect_to_replica(call, &last, None).map(Some);
             }
             end => limit.saturating_sub(end.map_or(0, |end| end.file.length)),

@@ -62,8 +62,10 @@ async fn run(
         if !takes_data {
             check_offset(inode.file().map_or(0, |file| file.length), offset, path)?;
         }
-        let file = view.file_blocks(caller, path, offset, 1)?;
-        let block = file.blocks.into_iter().next().or(file.last);
+        let mut file = view.file_blocks(caller, path, offset, 1)?;
+        let last = file.last.clone();
+        metafs_frontend::block_store::hide_lost_end(view, call.backend().datanodes(), &mut file)?;
+        let block = file.blocks.into_iter().next().or(file.last).or(last);
         Ok(block
             .map_or(Source::ThisServer(inode.id), |(_, block)| Source::Datanodes(inode.id, block)))
     };

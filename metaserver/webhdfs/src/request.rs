@@ -68,8 +68,14 @@ pub(crate) struct Call<'a> {
 impl Call<'_> {
     /// Whether this is the second step, and this server takes the place of a DataNode.
     pub(crate) fn is_relayed(&self) -> bool {
-        (self.origin.may_be_relayed() || self.server.limits.relay_contents)
-            && self.params.get(REDIRECTED) == Some(RELAYED)
+        let may_read_objects = || {
+            matches!(self.op, Op::Open | Op::GetFileChecksum)
+                && self.backend().peek(|view| Ok(view.eras()?.all.is_empty())) == Some(false)
+        };
+        self.params.get(REDIRECTED) == Some(RELAYED)
+            && (self.origin.may_be_relayed()
+                || self.server.limits.relay_contents
+                || may_read_objects())
     }
 
     pub(crate) fn backend(&self) -> &dyn Backend {

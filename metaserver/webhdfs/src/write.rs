@@ -74,6 +74,13 @@ pub(crate) async fn run(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
         Op::Truncate => {
             call.required("newlength")?;
             let length = call.params.long("newlength", 0, i64::MAX)?.unwrap_or(0).unsigned_abs();
+            metafs_frontend::block_store::prepare_truncate(
+                call.backend(),
+                &call.caller,
+                &call.path,
+                length,
+            )
+            .await?;
             let mutation = Mutation::Truncate { path: path(&call), length };
             Ok(Outcome::boolean(mutate_boolean(&call, mutation).await?).with_status_of(&call.path))
         }

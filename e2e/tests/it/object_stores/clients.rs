@@ -9,7 +9,7 @@ use metafs_backup::StoreErrorKind::{
     self, BadCredentials, NoBucket, NoCredentials, NoPermission, NoTable, Unreachable,
 };
 use metafs_backup::{Expect, Key, MAX_VALUE, OperationError, Row};
-use metafs_backup_stores::{AnyStore, Stores};
+use metafs_backup_stores::{AnyStore, Bucket, Stores};
 use metafs_e2e::cluster::TIMEOUT;
 use metafs_e2e::minio::Minio;
 use metafs_e2e::wait::eventually;
@@ -62,6 +62,21 @@ async fn check_rows(store: &AnyStore) -> anyhow::Result<()> {
     Ok(())
 }
 
+async fn check_parts_and_ranges(bucket: &dyn Bucket) -> anyhow::Result<()> {
+    const PART: u64 = 5 << 20;
+    let name = "a/blocks/000000000000000a/01/1-2-3";
+    let get = |range| bucket.get_range(name.into(), range);
+    let mut parts = bucket.put_parts(name.into()).await?;
+    parts.put(vec![b'a'; PART as usize].into()).await?;
+    parts.put("bc".into()).await?;
+    assert_eq!(get(0..1).await?, None);
+    parts.complete().await?;
+    assert_eq!(get(PART - 1..PART + 1).await?, Some("ab".into()));
+    assert_eq!(get(PART..PART + 9).await?, Some("bc".into()));
+    assert_eq!(get(PART + 5..PART + 9).await?, Some("".into()));
+    Ok(bucket.delete(vec![name.into()]).await?)
+}
+
 /// What every store must do. It has an empty bucket `backups`.
 async fn check_store(bucket: &dyn Fn(&str) -> Location, keys: &Path) -> anyhow::Result<()> {
     let missing = Stores::connect(&bucket("missing"), Some(keys.into()))?;
@@ -78,6 +93,7 @@ async fn check_store(bucket: &dyn Fn(&str) -> Location, keys: &Path) -> anyhow::
         stores.open(prefix).rows().prepare(true).await?;
     }
     check_rows(&stores.open("a")).await?;
+    check_parts_and_ranges(&*stores.clone().bucket().unwrap()).await?;
     assert_eq!(stores.prefixes().await?, prefixes);
     for store in prefixes.map(|prefix| stores.open(prefix)) {
         store.rows().prepare(false).await?;

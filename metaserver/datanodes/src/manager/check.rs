@@ -2,6 +2,7 @@
 
 use metafs_namespace::blocks::StoredBlock;
 
+use super::backup::Circumstances;
 use super::copies::Attempt;
 use super::round::Round;
 use super::{Findings, Manager, deletions};
@@ -30,10 +31,16 @@ impl Manager {
         self.first_reports.observe(id, stored, &holders, round.now);
         self.reserves.record(state, round, id, stored, &holders);
         self.copies.settle(state, id, stored, &holders);
-        if let Some(forecast) = &mut self.forecast {
-            forecast.record(id, rules::fate(stored.map(|own| &own.block), origin, &holders));
-        }
         let is_written_off = self.write_offs.blocks.remove(id);
+        let (block, awaits_report) = (stored.map(|own| &own.block), self.first_reports.is_due(id));
+        let circumstances = Circumstances { awaits_report, is_written_off };
+        if self.backup.check(state, round, id, block, &holders, circumstances) {
+            self.findings.postponed.insert(id);
+        }
+        let is_only_in_store = self.backup.only_in_store.contains(id);
+        if let Some(forecast) = &mut self.forecast {
+            forecast.record(id, rules::fate(block, origin, &holders), is_only_in_store);
+        }
         let needed = stored.filter(|StoredBlock { block, .. }| {
             !is_written_off || block.is_being_written() || !rules::is_ruined(&block.block, &holders)
         });
@@ -42,7 +49,9 @@ impl Manager {
         }
         let recovered = stored.filter(|StoredBlock { block, .. }| {
             block.recovery.is_some()
-                || (!block.is_being_written() && rules::needs_trimming(&block.block, &holders))
+                || (!block.is_being_written()
+                    && !is_only_in_store
+                    && rules::needs_trimming(&block.block, &holders))
         });
         if recovered.is_none() {
             self.recoveries.forget(state, id);
@@ -71,6 +80,10 @@ impl Manager {
                 self.findings.missing.set(id, is_unreadable(stored));
             }
             (_, Some(stored)) => self.check_committed(state, round, stored, &holders, may_copy),
+        }
+        if is_only_in_store {
+            self.findings.missing.set(id, self.backup.fails_unreported(id));
+            self.findings.under_replicated.insert(id);
         }
         if is_written_off && self.findings.missing.remove(id) {
             self.findings.corrupt.remove(id);

@@ -191,7 +191,7 @@ impl Copies {
 }
 
 /// Describes where the copies of a block may go.
-fn placement_request(
+pub(super) fn placement_request(
     state: &State,
     round: &Round,
     block: &Block,

@@ -6,6 +6,7 @@
 use metafs_namespace::{Rows, RowsError, View};
 use metafs_types::RestoredBlocks;
 
+use super::backup::Backup;
 use super::round::Round;
 use crate::block_set::BlockSet;
 use crate::rules::Fate;
@@ -63,10 +64,11 @@ pub(super) struct Forecast {
 }
 
 impl Forecast {
-    pub fn record(&mut self, id: u64, fate: Fate) {
-        self.lost.set(id, fate == Fate::Lost);
+    /// `is_in_store`: clients read the block from its object.
+    pub fn record(&mut self, id: u64, fate: Fate, is_in_store: bool) {
+        self.lost.set(id, fate == Fate::Lost && !is_in_store);
         self.appended.set(id, matches!(fate, Fate::Appended | Fate::Suspect));
-        self.suspect.set(id, fate == Fate::Suspect);
+        self.suspect.set(id, fate == Fate::Suspect && !is_in_store);
         self.orphaned.set(id, fate == Fate::Orphaned);
     }
 
@@ -76,14 +78,15 @@ impl Forecast {
     }
 
     /// Notes whether the checks cover all DataNodes. `is_idle`: the manager's queues are empty.
-    pub fn observe(&mut self, state: &State, round: &Round, is_idle: bool) {
+    pub fn observe(&mut self, state: &State, round: &Round, is_idle: bool, backup: &Backup) {
         let live = || state.live_datanodes(round.now);
         let count = live().count() as u64;
         let is_checked = is_idle && state.leadership.iter().all(|own| own.bulk_changed.is_empty());
-        // Without any DataNode, every block would seem lost.
+        // Without any DataNode, every block would seem lost, unless the store has blocks.
         let has_reports = !round.awaits_reports
             && live().all(|datanode| datanode.is_known)
-            && (count > 0 || self.lost.blocks.is_empty());
+            && !backup.is_probing()
+            && (count > 0 || backup.is_used() || self.lost.blocks.is_empty());
         // The periodic checks of postponed blocks do not withdraw the result.
         let is_covered = has_reports && (is_checked || self.datanodes == Some(count));
         self.datanodes = is_covered.then_some(count);

@@ -7,6 +7,7 @@
 //! The manager does no I/O besides reading rows, and has no clock. Its caller runs
 //! [`Manager::step`] a few times a second.
 
+mod backup;
 mod census;
 mod check;
 mod copies;
@@ -103,6 +104,7 @@ pub struct Manager {
     /// Exists while the namespace is restored, and not open yet.
     forecast: Option<Forecast>,
     topology: Topology,
+    backup: backup::Backup,
     copies: Copies,
     first_reports: FirstReports,
     recoveries: Recoveries,
@@ -153,6 +155,7 @@ impl Manager {
             write_offs: WriteOffs::default(),
             forecast: None,
             topology: Topology::default(),
+            backup: backup::Backup::default(),
             copies: Copies::new(term),
             first_reports: FirstReports::default(),
             recoveries: Recoveries::default(),
@@ -166,6 +169,11 @@ impl Manager {
 
     pub fn term(&self) -> u64 {
         self.term
+    }
+
+    /// Sets the facts for the next step. Without any, no block is uploaded.
+    pub fn set_backup_facts(&mut self, facts: crate::BackupFacts) {
+        self.backup.facts = facts;
     }
 
     /// Checks some blocks. Call it on a thread that may block.
@@ -202,6 +210,11 @@ impl Manager {
             (self.forecast, self.gaps) = (is_restored.then(Forecast::default), None);
         }
         self.recoveries.may_give_up = view.format().has(GIVE_UP_BLOCK);
+        let is_changed = self.backup.observe(view, &changes)?;
+        self.census.is_due |= is_changed;
+        let due = self.backup.collect(&mut self.datanodes.state.write(), is_changed, now);
+        let queue = if due.len() <= STEP as u64 { &mut self.urgent } else { &mut self.backlog };
+        queue.blocks.insert_all(&due);
         self.collect_events(view, changes, &round)?;
         // The search comes first, because a census need not look up the blocks that it has found.
         if !(self.census.is_due && self.topology.is_searching()) {
@@ -218,6 +231,7 @@ impl Manager {
             self.last_tick = now;
             self.tick(view, &round)?;
         }
+        self.backup.order(&self.datanodes, view, &round)?;
         let is_checked = !self.topology.is_searching()
             && self.backlog.blocks.is_empty()
             && self.lost.blocks.is_empty();
@@ -226,11 +240,12 @@ impl Manager {
             !(is_checked && rests && self.urgent.blocks.is_empty() && self.files.is_empty());
         self.is_complete |= is_checked && self.census.is_done();
         if let Some(forecast) = &mut self.forecast {
-            forecast.observe(&self.datanodes.state.read(), &round, !has_more);
+            forecast.observe(&self.datanodes.state.read(), &round, !has_more, &self.backup);
             has_more |= forecast.advance(view)?;
         }
         self.publish(&round, is_behind, is_checked && self.census.is_done());
-        let proposals = self.recoveries.take_proposals();
+        let mut proposals = self.recoveries.take_proposals();
+        proposals.extend(self.backup.take_proposals());
         Ok(Outcome { has_more: has_more || !proposals.is_empty(), proposals })
     }
 
@@ -317,6 +332,7 @@ impl Manager {
                     let id = stored.block.block.id;
                     let needs_check = self.findings.has(id)
                         || self.write_offs.blocks.contains(id)
+                        || self.backup.concerns(&stored.block)
                         || self.forecast.as_ref().is_some_and(|forecast| forecast.has(id))
                         || !sieve.is_sound(state, round, stored);
                     if !needs_check {
@@ -375,7 +391,8 @@ impl Manager {
     }
 
     /// `is_settled`: the checks cover all changes of the DataNodes.
-    fn publish(&self, round: &Round, is_behind: bool, is_settled: bool) {
+    fn publish(&mut self, round: &Round, is_behind: bool, is_settled: bool) {
+        let report = self.backup.report(self.urgent.blocks.is_empty(), is_settled, round.now);
         let Findings { under_replicated, missing, corrupt, orphaned, future, .. } = &self.findings;
         let orphans = orphaned.from(0).take(MAX_LISTED).collect();
         let redundancy = self.reserves.summary(missing, round.has_racks && is_settled);
@@ -409,6 +426,7 @@ impl Manager {
             leadership.counted_dead = self.lost.blocks.is_empty().then(|| self.topology.dead());
             leadership.restored = self.forecast.as_ref().and_then(Forecast::result);
             leadership.orphans = orphans;
+            leadership.board.report = Some(report);
             leadership.redundancy = redundancy;
             leadership.missing = missing.from(0).take(MAX_MISSING_LISTED).collect();
             if is_behind && !leadership.is_behind {

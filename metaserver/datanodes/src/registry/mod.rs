@@ -3,6 +3,7 @@
 mod blocks;
 mod give_up;
 mod guard;
+mod objects;
 
 use std::net::IpAddr;
 use std::time::{Duration, Instant};

@@ -1,10 +1,12 @@
 //! Decides which replicas are read, copied, recovered and deleted. Pure.
 //!
-//! A replica is deleted for one of two reasons only:
+//! A replica is deleted for one of three reasons only:
 //!
 //! - Its block was removed from the namespace: [`origin`].
 //! - Other replicas of its block are known to be safe: [`surplus`].
+//! - It is bad, and in the way of one from an intact object: [`objects::obstacle`].
 
+pub(crate) mod objects;
 #[cfg(test)]
 mod tests;
 

@@ -10,7 +10,7 @@ use rand::{Rng, SeedableRng};
 
 use crate::cluster::{Cluster, SERVERS, Server};
 
-const DATANODES: usize = 5;
+pub const DATANODES: usize = 5;
 
 #[test]
 fn no_needed_replica_is_deleted_and_all_blocks_heal() {
@@ -19,7 +19,11 @@ fn no_needed_replica_is_deleted_and_all_blocks_heal() {
 
 /// `METAFS_SEEDS=FIRST..END` runs other histories.
 pub fn for_each_seed(run: fn(&mut StdRng)) {
-    let seeds = std::env::var("METAFS_SEEDS").unwrap_or_else(|_| "0..300".into());
+    for_seeds(300, run);
+}
+
+pub fn for_seeds(count: u64, run: fn(&mut StdRng)) {
+    let seeds = std::env::var("METAFS_SEEDS").unwrap_or_else(|_| format!("0..{count}"));
     let (first, end) = seeds.split_once("..").unwrap();
     for seed in first.parse().unwrap()..end.parse().unwrap() {
         let history = std::panic::catch_unwind(|| run(&mut StdRng::seed_from_u64(seed)));
@@ -53,7 +57,7 @@ fn run(rng: &mut StdRng) {
     check_health(&cluster);
 }
 
-fn client(cluster: &mut Cluster, rng: &mut StdRng) {
+pub fn client(cluster: &mut Cluster, rng: &mut StdRng) {
     let file = cluster.view().block_ids(0, 1000).unwrap().choose(rng).copied();
     let (replication, crashes) = (rng.random_range(1..=4), rng.random_bool(0.2));
     match (rng.random_range(0..10), file) {
@@ -72,7 +76,7 @@ fn client(cluster: &mut Cluster, rng: &mut StdRng) {
     }
 }
 
-fn fault(cluster: &mut Cluster, number: usize, server: usize, rng: &mut StdRng) {
+pub fn fault(cluster: &mut Cluster, number: usize, server: usize, rng: &mut StdRng) {
     let datanode = &mut cluster.datanodes[number];
     let mut destroyed = Vec::new();
     match rng.random_range(0..200) {
@@ -114,7 +118,7 @@ fn fault(cluster: &mut Cluster, number: usize, server: usize, rng: &mut StdRng) 
     }
 }
 
-fn heal(cluster: &mut Cluster) {
+pub fn heal(cluster: &mut Cluster) {
     for number in 0..DATANODES {
         cluster.datanodes[number].is_down = false;
         cluster.configure(number, |host| host.service = Service::InService);

@@ -2,6 +2,7 @@
 //!
 //! Time is simulated. The model checks each deletion at the moment when a DataNode carries it out.
 
+mod block_backup;
 mod census;
 mod clients;
 mod cluster;

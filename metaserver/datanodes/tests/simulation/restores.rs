@@ -19,7 +19,7 @@ fn set_mode(cluster: &mut Cluster, mode: BackupMode) {
 }
 
 /// Replaces all servers by new ones that have restored `source`, and are not open.
-fn restore(cluster: &mut Cluster, source: &MemoryRows) {
+pub fn restore(cluster: &mut Cluster, source: &MemoryRows) {
     cluster.reset(MemoryRows::default());
     cluster.apply(Op::RaiseFormat(Format::NEWEST)).unwrap();
     set_mode(cluster, BackupMode::Recovery);

@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::time::Instant;
 
 use bytes::Bytes;
+use futures::StreamExt as _;
 use metafs_datanodes::Location;
 use metafs_hadoop_client::checksum::FileChecksum;
 use metafs_hadoop_client::token::Mode;
@@ -15,6 +16,7 @@ use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::{ErrorKind, FsError};
 
 use super::connector::{Connector, step};
+use crate::block_store::{self, Pieces};
 
 /// The replicas of a block that have not failed yet.
 struct Replicas {
@@ -30,16 +32,17 @@ impl Replicas {
     }
 
     fn first(&self) -> Result<&Location, FsError> {
-        self.left.front().ok_or_else(|| {
-            let Self { block, failure, .. } = self;
-            FsError::new(ErrorKind::Io, format!("Could not obtain block {block}: {failure}"))
-        })
+        self.left.front().ok_or_else(|| unobtainable(&self.block, &self.failure))
     }
 
     fn fail(&mut self, failure: String) {
         self.left.pop_front();
         self.failure = failure;
     }
+}
+
+fn unobtainable(block: &Block, failure: impl std::fmt::Display) -> FsError {
+    FsError::new(ErrorKind::Io, format!("Could not obtain block {block}: {failure}"))
 }
 
 /// The rest of a range of one block.
@@ -79,16 +82,24 @@ pub struct Reader {
     blocks: std::vec::IntoIter<(u64, FileBlock)>,
     range: Range<u64>,
     current: Option<(Replicas, Part)>,
+    /// Takes the place of `current` for a block that is read from its object.
+    object: Option<(Block, Pieces)>,
 }
 
 impl Reader {
     pub fn new(connector: Connector, blocks: Vec<(u64, FileBlock)>, range: Range<u64>) -> Self {
-        Self { connector, blocks: blocks.into_iter(), range, current: None }
+        Self { connector, blocks: blocks.into_iter(), range, current: None, object: None }
     }
 
     /// Returns the next bytes, which match their checksums; `None`: the range has ended.
     pub async fn next(&mut self) -> Result<Option<Bytes>, FsError> {
         loop {
+            if let Some((block, pieces)) = &mut self.object
+                && let Some(piece) = pieces.next().await
+            {
+                return piece.map(Some).map_err(|error| unobtainable(block, error));
+            }
+            self.object = None;
             if let Some((replicas, part)) = &mut self.current
                 && !part.range.is_empty()
             {
@@ -104,6 +115,16 @@ impl Reader {
             let Some((offset, stored)) = self.blocks.next() else { return Ok(None) };
             let within = |position: u64| position.saturating_sub(offset).min(stored.block.length);
             let range = within(self.range.start)..within(self.range.end);
+            let backend = &*self.connector.backend;
+            if !range.is_empty() && backend.datanodes().is_read_from_store(&stored, Instant::now())
+            {
+                let pieces = block_store::read(backend, &stored, range);
+                self.object = Some((
+                    stored.block,
+                    pieces.map_err(|error| unobtainable(&stored.block, error))?,
+                ));
+                continue;
+            }
             let part = Part { block: stored.block, range, open: None };
             self.current = Some((Replicas::of(&self.connector, &stored), part));
         }
@@ -128,6 +149,11 @@ async fn block_checksum(
     connector: &Connector,
     block: &FileBlock,
 ) -> Result<OpBlockChecksumResponseProto, FsError> {
+    if connector.datanodes().is_read_from_store(block, Instant::now()) {
+        let sums = block_store::sums(&*connector.backend, block, block.block.length).await;
+        let sums = sums.map_err(|error| unobtainable(&block.block, error))?;
+        return Ok(sums.answer(block.block.length, Default::default()));
+    }
     let mut replicas = Replicas::of(connector, block);
     loop {
         let from = replicas.first()?;

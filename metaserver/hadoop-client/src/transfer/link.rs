@@ -69,13 +69,17 @@ impl Link {
         self.stream.flush().await
     }
 
+    pub(super) async fn request(&mut self, op: u8, request: impl Message) -> io::Result<()> {
+        let request = request.encode_length_delimited_to_vec();
+        self.send(&[&VERSION[..], &[op], &request].concat()).await
+    }
+
     pub(super) async fn call(
         &mut self,
         op: u8,
         request: impl Message,
     ) -> io::Result<BlockOpResponseProto> {
-        let request = request.encode_length_delimited_to_vec();
-        self.send(&[&VERSION[..], &[op], &request].concat()).await?;
+        self.request(op, request).await?;
         let response: BlockOpResponseProto = read_message(&mut self.stream).await?;
         if response.status != i32::from(Status::Success) {
             let (status, message) = (response.status, response.message());

@@ -7,8 +7,8 @@ use metafs_hadoop_proto::hdfs::{ChecksumProto, ChecksumTypeProto, PacketHeaderPr
 use prost::Message as _;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
-use super::framing::PACKET_DATA;
-use crate::checksum::{BYTES_PER_CRC, chunk_crcs, crc32c};
+use super::framing::{CHECKSUM, PACKET_DATA};
+use crate::checksum::{BYTES_PER_CRC, append_crcs};
 
 /// The number of a packet that only keeps the connection open.
 pub(super) const HEARTBEAT: i64 = -1;
@@ -41,20 +41,27 @@ impl Packet {
     }
 
     pub fn is_intact(&self, checksum: &ChecksumProto) -> bool {
-        let crc = match checksum.r#type() {
-            ChecksumTypeProto::ChecksumNull => return true,
-            ChecksumTypeProto::ChecksumCrc32 => crc32fast::hash,
-            ChecksumTypeProto::ChecksumCrc32c => crc32c,
-        };
-        let chunks = self.data.chunks(checksum.bytes_per_checksum.max(1) as usize);
-        chunks.flat_map(|chunk| crc(chunk).to_be_bytes()).eq(self.crcs.iter().copied())
+        let mut crcs = Vec::new();
+        append_crcs(checksum, &self.data, &mut crcs);
+        crcs == self.crcs || checksum.r#type() == ChecksumTypeProto::ChecksumNull
     }
 }
 
 /// Encodes a packet. An empty one ends the block, unless it is a [`HEARTBEAT`].
 ///
 /// With `sync`, a DataNode acknowledges the packet only when the block is on its disk.
-pub(super) fn encode(number: i64, offset: u64, data: &[u8], sync: bool) -> Vec<u8> {
+pub fn encode(number: i64, offset: u64, data: &[u8], sync: bool) -> Vec<u8> {
+    encode_as(&CHECKSUM, number, offset, data, sync)
+}
+
+/// Like [`encode`], for any kind of CRC.
+pub(super) fn encode_as(
+    kind: &ChecksumProto,
+    number: i64,
+    offset: u64,
+    data: &[u8],
+    sync: bool,
+) -> Vec<u8> {
     let is_last = data.is_empty() && number != HEARTBEAT;
     let header = PacketHeaderProto {
         offset_in_block: offset as i64,
@@ -64,7 +71,8 @@ pub(super) fn encode(number: i64, offset: u64, data: &[u8], sync: bool) -> Vec<u
         sync_block: sync.then_some(true),
     }
     .encode_to_vec();
-    let crcs = chunk_crcs(data);
+    let mut crcs = Vec::new();
+    append_crcs(kind, data, &mut crcs);
     let payload = ((4 + crcs.len() + data.len()) as u32).to_be_bytes();
     [&payload[..], &(header.len() as u16).to_be_bytes(), &header, &crcs, data].concat()
 }

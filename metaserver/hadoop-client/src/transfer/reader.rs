@@ -39,6 +39,11 @@ impl BlockReader {
         Ok(Self { link, checksum: info.checksum, rest: range })
     }
 
+    /// The kind of CRC that the replica has.
+    pub fn checksum(&self) -> ChecksumProto {
+        self.checksum
+    }
+
     /// Returns the next bytes, which match their checksums. They are empty after the range.
     pub async fn read(&mut self) -> Result<Bytes, ReadError> {
         if self.rest.is_empty() {

@@ -8,7 +8,7 @@ use metafs_format::Feature;
 use self::Scope::{Backup, Cluster, Export};
 use super::decode::{self, Decoder};
 use crate::acl::AclEntry;
-use crate::block_backup::Folder;
+use crate::block_backup::Era;
 use crate::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool};
 use crate::features::{
@@ -110,8 +110,8 @@ kinds! {
         /// It is apart from the block pool, which is read for every located block.
         JUMPS_KEY = b"\x00jumps",
             Backup(decode::singleton::<Vec<Jump>>), since BLOCK_FLOOR;
-        /// Key of the list of [`crate::block_backup::Folder`].
-        FOLDERS_KEY = b"\x00folders", Backup(decode::singleton::<Vec<Folder>>), since BLOCK_BACKUP;
+        /// Key of the list of [`crate::block_backup::Era`].
+        ERAS_KEY = b"\x00eras", Backup(decode::singleton::<Vec<Era>>), since BLOCK_BACKUP;
         /// Prefix of the keys of `keys::cut_back`.
         CUT_BACK_PREFIX = b"\x00cut", Backup(decode::cut_back), since CUT_BACK;
         /// Key of [`crate::settings::DatanodeSettings`].

@@ -1,17 +1,17 @@
-//! Records folders and marks of the block backup, and closes files for a drain.
+//! Records eras and marks of the block backup, and closes files for a drain.
 
 use super::fail;
-use crate::block_backup::{BlockBackupOp, Folder, Folders, Mark};
+use crate::block_backup::{BlockBackupOp, Era, Eras, Mark};
 use crate::blocks::{Block, BlockOwner, FileBlock};
 use crate::features::BLOCK_BACKUP;
-use crate::keys::{self, FOLDERS_KEY};
+use crate::keys::{self, ERAS_KEY};
 use crate::resolve::Tree;
 use crate::{Batch, ErrorKind, Failure, Reply, Rows, RowsError};
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn change_block_backup(&mut self, op: &BlockBackupOp) -> Result<Reply, Failure> {
         match op {
-            BlockBackupOp::OpenFolder { name, cluster } => self.open_folder(*name, cluster)?,
+            BlockBackupOp::OpenEra { name, cluster } => self.open_era(*name, cluster)?,
             BlockBackupOp::SetMarks(marks) => {
                 marks.iter().try_for_each(|(block, mark)| self.set_mark(block, *mark))?;
             }
@@ -31,52 +31,52 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(Reply::Done)
     }
 
-    fn open_folder(&mut self, name: u64, cluster: &str) -> Result<(), Failure> {
+    fn open_era(&mut self, name: u64, cluster: &str) -> Result<(), Failure> {
         self.block_pool()?;
         let settings = self.settings.clone().unwrap_or_default();
         let backup = settings.backup.as_ref().filter(|backup| backup.includes_blocks());
-        let folders = Folders::new(self.row(FOLDERS_KEY)?.unwrap_or_default(), backup);
-        if folders.open_for(cluster).is_some() {
+        let eras = Eras::new(self.row(ERAS_KEY)?.unwrap_or_default(), backup);
+        if eras.open_for(cluster).is_some() {
             return Ok(());
         }
-        let Folders { configured: Some(place), backup, .. } = folders else {
+        let Eras { configured: Some(place), backup, .. } = eras else {
             return fail(ErrorKind::Io, "The block backup is off".into());
         };
-        self.close_folders()?;
-        let folder = Folder { name, place, backup, cluster: cluster.into(), last_stamp: None };
-        Ok(self.edit_folders(|all, _| all.push(folder))?)
+        self.close_eras()?;
+        let era = Era { name, place, backup, cluster: cluster.into(), last_stamp: None };
+        Ok(self.edit_eras(|all, _| all.push(era))?)
     }
 
-    /// Ends the uploads of this namespace into all folders, as after an import or a restore.
-    pub(super) fn close_folders(&mut self) -> Result<(), RowsError> {
-        self.edit_folders(|all, stamp| {
-            all.iter_mut().for_each(|folder| _ = folder.last_stamp.get_or_insert(stamp));
+    /// Ends the uploads of this namespace into all eras, as after an import or a restore.
+    pub(super) fn close_eras(&mut self) -> Result<(), RowsError> {
+        self.edit_eras(|all, stamp| {
+            all.iter_mut().for_each(|era| _ = era.last_stamp.get_or_insert(stamp));
         })
     }
 
-    /// Undoes [`Self::close_folders`] for a restore that resumes, and so gets later blocks.
-    pub(super) fn reopen_folders(&mut self) -> Result<(), RowsError> {
-        self.edit_folders(|all, stamp| {
-            all.iter_mut().for_each(|folder| _ = folder.last_stamp.take_if(|last| *last == stamp));
+    /// Undoes [`Self::close_eras`] for a restore that resumes, and so gets later blocks.
+    pub(super) fn reopen_eras(&mut self) -> Result<(), RowsError> {
+        self.edit_eras(|all, stamp| {
+            all.iter_mut().for_each(|era| _ = era.last_stamp.take_if(|last| *last == stamp));
         })
     }
 
     /// `edit` also gets the last generation stamp.
-    pub(super) fn edit_folders(
+    pub(super) fn edit_eras(
         &mut self,
-        edit: impl FnOnce(&mut Vec<Folder>, u64),
+        edit: impl FnOnce(&mut Vec<Era>, u64),
     ) -> Result<(), RowsError> {
         if !self.state.format.has(BLOCK_BACKUP) {
             return Ok(());
         }
-        let before: Vec<Folder> = self.row(FOLDERS_KEY)?.unwrap_or_default();
+        let before: Vec<Era> = self.row(ERAS_KEY)?.unwrap_or_default();
         let mut all = before.clone();
         edit(&mut all, self.find_block_pool()?.map_or(0, |pool| pool.last_generation_stamp));
         if all == before {
             return Ok(());
         }
         let value = (!all.is_empty()).then(|| keys::encode(&all)).transpose()?;
-        self.overlay.set_raw(FOLDERS_KEY, value)
+        self.overlay.set_raw(ERAS_KEY, value)
     }
 
     fn set_mark(&mut self, block: &Block, mark: Mark) -> Result<(), RowsError> {

@@ -169,9 +169,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(Reply::Done)
     }
 
-    /// Forgets the jumps and the folders of a block pool that another one replaces.
+    /// Forgets the jumps and the eras of a block pool that another one replaces.
     pub(super) fn forget_pool_history(&mut self) -> Result<(), RowsError> {
-        self.edit_folders(|all, _| all.clear())?;
+        self.edit_eras(|all, _| all.clear())?;
         self.edit_jumps(Vec::clear)
     }
 

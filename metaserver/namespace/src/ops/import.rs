@@ -102,7 +102,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.skip_inodes();
         }
         self.skip_blocks(since_ms)?;
-        self.close_folders()
+        self.close_eras()
     }
 
     /// Skips the inode ids of files that the loaded rows lack. Their readers may still run, and

@@ -87,10 +87,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         let BlockOwner { file: id, index } = self.block_owner(block.id)?;
         let stored = self.block(id, index)?;
-        if stored.block != block || !stored.is_being_written() {
+        let (file, is_kept) = self.recovered_file(id, block)?;
+        let has_unstored_end = index + 1 == file.inode.block_count()
+            && stored.backed_up_part().is_some_and(|part| part.block.length < block.length);
+        if stored.block != block || !(stored.is_being_written() || has_unstored_end) {
             return fail(ErrorKind::Io, format!("{block} has changed, and was not given up"));
         }
-        let (file, is_kept) = self.recovered_file(id, block)?;
         // During a truncation, the file counts more bytes than its blocks have.
         let length = self.length_of_blocks(&file.inode)?.saturating_sub(block.length);
         let above = ids(&file.ancestors);
@@ -135,6 +137,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let message = format!("{block} cannot have {} bytes after its recovery", block.length);
             return fail(ErrorKind::Io, message);
         }
+        // The replicas may have lost bytes that the object has.
+        let least = stored.backed_up_part().map_or(0, |part| part.block.length);
+        let block = Block { length: block.length.max(least), ..block };
         if recovery.truncates {
             self.set_block(id, index, &FileBlock::committed(block))?;
             if self.state.format.has(LENGTH_AFTER_CUT) && stored.is_being_written() {

@@ -143,7 +143,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         match action {
             // As in a new cluster, the mode AsyncUpload now waits for the end of the restore.
             RestoreAction::Begin { .. } if resumes => {
-                self.reopen_folders()?;
+                self.reopen_eras()?;
                 (restore.phase, self.state.admission) =
                     (RestorePhase::Loading, Admission::Restoring);
             }

@@ -21,7 +21,7 @@ pub struct BlockBackupSettings {
     pub max_bytes_per_second: Option<u64>,
 }
 
-/// An object store, and the prefix under which it has folders of blocks.
+/// An object store, and the prefix under which it has eras of blocks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BlockPlace {
     pub prefix: String,

@@ -5,7 +5,7 @@ use std::ops::{Bound, ControlFlow};
 use bytes::Bytes;
 
 use super::View;
-use crate::block_backup::Folders;
+use crate::block_backup::Eras;
 use crate::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock, FileBlocks, RECOVERY_HOLDER, StoredBlock};
 use crate::caller::Caller;
@@ -41,13 +41,24 @@ impl<R: Rows + ?Sized> View<'_, R> {
         Ok(rows)
     }
 
-    /// The folders of the block backup.
+    /// The eras of the block backup.
     ///
     /// # Errors
     /// If the row cannot be read.
-    pub fn folders(&self) -> Result<Folders, RowsError> {
-        let all = read_row(self.rows, keys::FOLDERS_KEY)?.unwrap_or_default();
-        Ok(Folders::new(all, self.settings().as_ref().and_then(|own| own.backup.as_ref())))
+    pub fn eras(&self) -> Result<Eras, RowsError> {
+        let all = read_row(self.rows, keys::ERAS_KEY)?.unwrap_or_default();
+        Ok(Eras::new(all, self.settings().as_ref().and_then(|own| own.backup.as_ref())))
+    }
+
+    /// Whether every finished block should get an object.
+    ///
+    /// # Errors
+    /// If the state of a restore cannot be read.
+    pub fn uploads_blocks(&self) -> Result<bool, RowsError> {
+        let settings = self.settings();
+        let backup = settings.as_ref().and_then(|own| own.backup.as_ref());
+        Ok(backup.is_some_and(|backup| backup.includes_blocks())
+            && self.tablestore_mode()? == crate::settings::BackupMode::AsyncUpload)
     }
 
     /// See [`crate::state::State::drain_started_ms`].

@@ -116,6 +116,13 @@ async fn check_last_block(call: &Call<'_>, path: &str, holder: &str) -> Result<(
         return Ok(());
     }
     let (datanodes, block) = (call.backend().datanodes(), last.block);
+    if datanodes.is_in_store(&last) {
+        // The mutation has the right error for a cluster that is read-only.
+        if call.backend().applied(|view| Ok(view.is_read_only()?))? {
+            return Ok(());
+        }
+        Box::pin(metafs_frontend::block_store::await_replica(call.backend(), &last)).await?;
+    }
     // A new leader may get a report a moment later than the one that has closed the file.
     if datanodes.wait_for_replica(&block, REPORT_TIMEOUT).await
         && datanodes.has_live_replica(&block, Instant::now())

@@ -1,10 +1,10 @@
 //! Describes the blocks of files in Hadoop's messages, and where clients find them.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Instant;
 
 use metafs_datanodes::{Datanodes, Location};
-use metafs_frontend::{CommittedView, Role};
+use metafs_frontend::{Backend, CommittedView, Role, block_store};
 use metafs_namespace::blocks::{Block, FileBlock, FileBlocks};
 use metafs_namespace::{ErrorKind, FsError, RowsError};
 
@@ -15,10 +15,13 @@ use crate::proto::hdfs::{LocatedBlockProto, LocatedBlocksProto};
 
 /// Finds the replicas of blocks.
 pub(super) struct Locator<'a> {
-    datanodes: &'a Datanodes,
+    backend: &'a dyn Backend,
+    pub(super) datanodes: &'a Datanodes,
     /// The id of the block pool.
     pool: String,
     client: IpAddr,
+    /// Where the client has reached this server.
+    server: SocketAddr,
     now: Instant,
 }
 
@@ -27,7 +30,8 @@ impl<'a> Locator<'a> {
     pub(super) fn in_view(call: &'a Call<'_>, view: &CommittedView<'_>) -> Result<Self, RowsError> {
         let pool = view.block_pool()?.map(|pool| pool.pool_id).unwrap_or_default();
         let (datanodes, client) = (call.backend().datanodes(), call.client_ip());
-        Ok(Self { datanodes, pool, client, now: Instant::now() })
+        let (backend, server) = (call.backend(), call.context.local);
+        Ok(Self { backend, datanodes, pool, client, server, now: Instant::now() })
     }
 
     pub(super) fn blocks(&self, file: &FileBlocks) -> LocatedBlocksProto {
@@ -46,6 +50,17 @@ impl<'a> Locator<'a> {
 
     /// Returns a block with its finalized replicas, or with its pipeline while it is being written.
     pub(super) fn block(&self, offset: u64, block: &FileBlock) -> LocatedBlockProto {
+        if self.datanodes.is_read_from_store(block, self.now) {
+            // Only the leader learns whether a block without a mark has an object.
+            let is_known = block.backed_up().is_some() || self.backend.leader_term().is_some();
+            let mut workers = block_store::workers(self.datanodes, block.block.id, self.server);
+            workers.retain(|_| is_known);
+            if self.datanodes.has_live_replica(&block.block, self.now) {
+                // A DataNode whose heartbeats are late may still serve it.
+                workers.extend(self.datanodes.locations(&block.block, self.now));
+            }
+            return self.block_at(offset, block.block, workers);
+        }
         let mut locations = metafs_frontend::locate(self.datanodes, block, self.now);
         self.datanodes.sort_for(self.client, &mut locations);
         let corrupt = metafs_frontend::is_corrupt(block, &locations);

@@ -122,8 +122,9 @@ impl<'a> FileLocator<'a> {
         offset: u64,
         length: u64,
     ) -> Result<LocatedBlocksProto, Failure> {
-        let file = view.file_blocks(caller, path, offset, length)?;
+        let mut file = view.file_blocks(caller, path, offset, length)?;
         if !file.has_inline_content() {
+            metafs_frontend::block_store::hide_lost_end(view, self.datanodes.datanodes, &mut file)?;
             return Ok(self.datanodes.blocks(&file));
         }
         let status = view.file_status(caller, path)?.ok_or_else(|| not_found(path))?;

@@ -100,6 +100,13 @@ pub(super) async fn truncate(call: &mut Call<'_>, request: &[u8]) -> CallResult 
     let path = path::normalize(src)?;
     call.set_audit_path(&path);
     call.set_audit_status(&path);
+    metafs_frontend::block_store::prepare_truncate(
+        call.backend(),
+        &*call.caller()?,
+        &path,
+        new_length,
+    )
+    .await?;
     let reply = call.write_at_most_once(Mutation::Truncate { path, length: new_length }).await?;
     encode(&TruncateResponseProto { result: succeeded(&reply) })
 }

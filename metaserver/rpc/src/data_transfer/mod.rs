@@ -8,9 +8,11 @@
 //! - [`retained`]: keeps located contents for their readers.
 //! - [`content`]: finds the bytes that a token stands for.
 //! - [`reads`]: answers READ_BLOCK and BLOCK_CHECKSUM.
+//! - [`objects`]: answers them for the blocks that only an object store has.
 
 mod content;
 pub(crate) mod locations;
+mod objects;
 pub(crate) mod reads;
 pub(crate) mod retained;
 pub(crate) mod token;

@@ -10,12 +10,14 @@ use std::time::Instant;
 use bytes::Bytes;
 use metafs_auth::{AuthMethod, audit};
 use metafs_frontend::replicas::BlockAccess;
+use metafs_hadoop_client::block_digest::BlockSums;
 use metafs_hadoop_client::checksum::{BYTES_PER_CRC, block_md5, crc32c};
 use metafs_hadoop_client::token::Grant;
 use metafs_hadoop_client::transfer::framing::{
     self, BLOCK_CHECKSUM, CHECKSUM, PACKET_DATA, READ_BLOCK, read_message,
 };
 use metafs_hadoop_client::transfer::{Protected, packet};
+use metafs_namespace::blocks::INLINE_POOL;
 use metafs_ports::{Client, MemoryReservation};
 use prost::Message as _;
 use tokio::io::{
@@ -30,9 +32,8 @@ use super::content::{self, ContentError};
 use super::token::Claim;
 use crate::proto::common::TokenProto;
 use crate::proto::hdfs::{
-    BaseHeaderProto, BlockChecksumTypeProto, BlockOpResponseProto, ClientReadStatusProto,
-    OpBlockChecksumProto, OpBlockChecksumResponseProto, OpReadBlockProto, ReadOpChecksumInfoProto,
-    Status,
+    BaseHeaderProto, BlockOpResponseProto, ClientReadStatusProto, OpBlockChecksumProto,
+    OpBlockChecksumResponseProto, OpReadBlockProto, ReadOpChecksumInfoProto, Status,
 };
 use crate::server::RpcServer;
 
@@ -46,8 +47,8 @@ enum Request {
 }
 
 #[derive(Debug, thiserror::Error)]
-enum ReadError {
-    #[error("A metadata server only serves reads and checksums of inline files")]
+pub(super) enum ReadError {
+    #[error("A metadata server only serves reads and checksums")]
     Unsupported,
     #[error("The block token is not valid; locate the block again")]
     InvalidToken,
@@ -59,6 +60,10 @@ enum ReadError {
     OutOfRange,
     #[error("The server cannot read the file now; try again")]
     Unavailable,
+    #[error("The object store does not have these bytes of the block")]
+    NoObject,
+    #[error("{0}")]
+    Store(io::Error),
     #[error(transparent)]
     Io(#[from] io::Error),
 }
@@ -74,6 +79,8 @@ impl ReadError {
             | Self::Content(_)
             | Self::OutOfRange
             | Self::Unavailable
+            | Self::NoObject
+            | Self::Store(_)
             | Self::Io(_) => Status::Error,
         }
     }
@@ -133,6 +140,10 @@ fn claim_of(token: &TokenProto) -> Option<Claim> {
 
 /// Whether the client of a refused token gets the same file if it locates its path again.
 fn may_renew(server: &RpcServer, token: &TokenProto) -> bool {
+    if Grant::claimed_by(token).is_ok_and(|grant| grant.pool != INLINE_POOL) {
+        // So a DataNode answers for its blocks.
+        return true;
+    }
     // A client without any token has its block from a listing, and has opened no file.
     let Some(claim) = claim_of(token) else { return *token == TokenProto::default() };
     // Only the active server has applied all renames.
@@ -144,7 +155,7 @@ fn may_renew(server: &RpcServer, token: &TokenProto) -> bool {
 }
 
 /// Audits a client without valid credentials.
-fn audit_failure(server: &RpcServer, client: &Client) {
+pub(super) fn audit_failure(server: &RpcServer, client: &Client) {
     if server.backend.settings().is_ok_and(|settings| settings.audit_log) {
         audit::log_unauthenticated(None, AuthMethod::Token, client.peer().ip(), "data");
     }
@@ -160,23 +171,30 @@ async fn read_request(input: &mut (impl AsyncRead + Unpin)) -> io::Result<Reques
 }
 
 /// Extends a requested range to whole chunks, which the checksums cover.
-fn whole_chunks(offset: u64, length: u64, block_length: usize) -> Option<Range<usize>> {
+pub(super) fn whole_chunks(offset: u64, length: u64, block_length: usize) -> Option<Range<usize>> {
     let end =
         usize::try_from(offset.checked_add(length)?).ok().filter(|end| *end <= block_length)?;
     let start = usize::try_from(offset).ok()? / BYTES_PER_CRC * BYTES_PER_CRC;
     Some(start..end.next_multiple_of(BYTES_PER_CRC).min(block_length))
 }
 
-struct Responder<'a> {
-    server: &'a RpcServer,
-    client: &'a Client,
+pub(super) struct Responder<'a> {
+    pub server: &'a RpcServer,
+    pub client: &'a Client,
     stream: BufReader<Protected<Socket<'a>>>,
 }
 
 impl Responder<'_> {
     async fn respond(&mut self, request: Request) -> Result<(), ReadError> {
         let (started, _in_progress) = (Instant::now(), self.client.begin_request());
+        let is_inline = |header: &BaseHeaderProto| header.block.pool_id == INLINE_POOL;
         let (method, result) = match request {
+            Request::Read(request) if !is_inline(&request.header.base_header) => {
+                ("readObject", Box::pin(self.read_object(request)).await)
+            }
+            Request::Checksum(request) if !is_inline(&request.header) => {
+                ("objectChecksum", Box::pin(self.sum_object(request)).await)
+            }
             Request::Read(request) => ("readBlock", self.read(request).await),
             Request::Checksum(request) => ("blockChecksum", self.checksum(request).await),
             Request::Other => ("unknown", Err(ReadError::Unsupported)),
@@ -192,16 +210,25 @@ impl Responder<'_> {
         let (block, _reservation) = self.load(&mut request.header.base_header).await?;
         let range =
             whole_chunks(request.offset, request.len, block.len()).ok_or(ReadError::OutOfRange)?;
-        let info = ReadOpChecksumInfoProto { checksum: CHECKSUM, chunk_offset: range.start as u64 };
+        self.accept_read(range.start as u64).await?;
+        for packet in packet::encode_all(&block[range.clone()], range.start) {
+            self.send_packet(&packet).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn accept_read(&mut self, chunk_offset: u64) -> io::Result<()> {
+        let info = ReadOpChecksumInfoProto { checksum: CHECKSUM, chunk_offset };
         let response =
             BlockOpResponseProto { read_op_checksum_info: Some(info), ..Default::default() };
-        self.send(&response.encode_length_delimited_to_vec()).await?;
-        for packet in packet::encode_all(&block[range.clone()], range.start) {
-            self.send(&packet).await?;
-            if !self.stream.get_ref().is_plain() {
-                // The ciphers of DIGEST-MD5 need milliseconds for a packet.
-                tokio::task::yield_now().await;
-            }
+        self.send(&response.encode_length_delimited_to_vec()).await
+    }
+
+    pub(super) async fn send_packet(&mut self, packet: &[u8]) -> io::Result<()> {
+        self.send(packet).await?;
+        if !self.stream.get_ref().is_plain() {
+            // The ciphers of DIGEST-MD5 need milliseconds for a packet.
+            tokio::task::yield_now().await;
         }
         Ok(())
     }
@@ -212,16 +239,14 @@ impl Responder<'_> {
         let length = usize::try_from(request.header.block.num_bytes()).unwrap_or(usize::MAX);
         let data = block.get(..length).ok_or(ReadError::OutOfRange)?;
         let options = request.block_checksum_options.unwrap_or_default();
-        let checksum = OpBlockChecksumResponseProto {
-            bytes_per_crc: CHECKSUM.bytes_per_checksum,
-            crc_per_block: block.len().div_ceil(BYTES_PER_CRC) as u64,
-            block_checksum: match options.block_checksum_type() {
-                BlockChecksumTypeProto::Md5crc => block_md5(data).to_vec(),
-                BlockChecksumTypeProto::CompositeCrc => crc32c(data).to_be_bytes().to_vec(),
-            },
-            crc_type: Some(CHECKSUM.r#type),
-            block_checksum_options: Some(options),
-        };
+        let sums = BlockSums { kind: CHECKSUM, md5: block_md5(data), crc: crc32c(data) };
+        self.send_checksum(sums.answer(block.len() as u64, options)).await
+    }
+
+    pub(super) async fn send_checksum(
+        &mut self,
+        checksum: OpBlockChecksumResponseProto,
+    ) -> Result<(), ReadError> {
         let response =
             BlockOpResponseProto { checksum_response: Some(checksum), ..Default::default() };
         Ok(self.send(&response.encode_length_delimited_to_vec()).await?)

@@ -17,6 +17,10 @@ use metafs_auth::audit::{self, Entry};
 const ADMIN: &str = "admin";
 const UNKNOWN: &str = "unknown";
 
+/// Marks the response to a request that members send each other many times a second.
+#[derive(Clone, Copy)]
+pub struct Routine;
+
 /// Middleware that writes the log line when the response is known.
 pub async fn record(request: Request, next: Next) -> Response {
     let peer = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|info| info.0);
@@ -29,9 +33,10 @@ pub async fn record(request: Request, next: Next) -> Response {
     let status = response.status();
     let allowed = status != StatusCode::UNAUTHORIZED;
     let forged = response.extensions().get::<ForgedRequest>().is_some();
+    let routine = response.extensions().get::<Routine>().is_some();
     let in_clear = response.extensions().get::<KeyInClear>().is_some();
     if audit::enabled()
-        && (in_clear || forged || anonymous || allowed && is_audited(&method, &path))
+        && (in_clear || forged || anonymous || allowed && !routine && is_audited(&method, &path))
     {
         audit::log(&Entry {
             allowed,

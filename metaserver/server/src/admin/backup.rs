@@ -18,6 +18,7 @@ pub async fn verify(State(admin): State<AdminState>) -> Result<Json<Done>, Admin
     let (code, message) = match phase {
         Some(UploadPhase::Backfill | UploadPhase::Tailing) => {
             admin.server.backup().verify_requested.send_replace(true);
+            admin.server.block_backup().request_verification();
             return Ok(Json(Done::default()));
         }
         Some(UploadPhase::Starting | UploadPhase::TakingOver) => {

@@ -6,8 +6,10 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use metafs_admin_api::{GiveUpRequest, GivenUp};
-use metafs_namespace::Op;
+use metafs_frontend::CommittedView;
+use metafs_namespace::blocks::Block;
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::{Op, RowsError};
 
 use super::undelete::read;
 use super::{AdminError, AdminState, parse};
@@ -19,9 +21,24 @@ pub async fn post(
 ) -> Result<Json<GivenUp>, AdminError> {
     let GiveUpRequest { path } = parse(&body)?;
     let known = admin.server.datanodes();
-    let (kept_bytes, block) =
-        read(&admin, |view| known.block_to_give_up(view, &path, Instant::now())).await?;
+    let found = read(&admin, |view| {
+        let (offset, block) = known.block_to_give_up(view, &path, Instant::now())?;
+        Ok((block, describe(view, offset, block)?))
+    });
+    let (block, loss) = found.await?;
     tracing::warn!(path, %block, "an administrator gives up the last block of a file");
     let _ = admin.propose(Op::Blocks(BlockOp::GiveUp(block))).await?;
-    Ok(Json(GivenUp { block: block.to_string(), lost_bytes: block.length, kept_bytes }))
+    Ok(Json(loss))
+}
+
+/// Says what a file loses with its last block, which starts at `offset`.
+pub(super) fn describe(
+    view: &CommittedView<'_>,
+    offset: u64,
+    block: Block,
+) -> Result<GivenUp, RowsError> {
+    let part = view.block_by_id(block.id)?.and_then(|stored| stored.block.backed_up_part());
+    let kept = part.map_or(0, |part| part.block.length);
+    let lost_bytes = block.length.saturating_sub(kept);
+    Ok(GivenUp { block: block.to_string(), lost_bytes, kept_bytes: offset + kept })
 }

@@ -4,6 +4,7 @@
 
 mod audit;
 mod backup;
+mod block_backup;
 mod datanodes;
 mod export;
 mod format;
@@ -149,6 +150,7 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/halt", post(volume::halt))
         .route("/v1/backup", get(volume::stored_backup))
         .route("/v1/backup/verify", post(backup::verify))
+        .route("/v1/backup/drain", put(block_backup::drain).delete(block_backup::drain))
         .route("/v1/settings", get(settings::get).put(settings::put))
         .route("/v1/format", put(format::put))
         .route("/v1/roles/{name}", put(roles::force))
@@ -158,6 +160,8 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/safe-mode", put(datanodes::set_safe_mode))
         .route("/v1/orphans", get(datanodes::orphans).delete(datanodes::delete_orphans))
         .route("/v1/blocks/give-up", post(give_up::post))
+        .route("/v1/blocks/lost-ends", get(block_backup::lost_ends).delete(block_backup::lost_ends))
+        .route("/v1/blocks/work", post(block_backup::work))
         .route("/v1/deletions/search", post(undelete::search))
         .route("/v1/deletions/undelete", post(undelete::restore))
         .route("/v1/deletions/release", post(undelete::release))

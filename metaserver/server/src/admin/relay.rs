@@ -1,12 +1,13 @@
 //! Runs what another member relays for its clients: see [`crate::serving::relay`].
 
-use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
+use axum::{Extension, Json};
 use metafs_admin_api::{ErrorCode, RelayRequest, Relayed};
 use metafs_consensus::ProposeError;
 use metafs_namespace::Reply;
 
+use super::audit::Routine;
 use super::{AdminError, AdminState, parse};
 use crate::replica::Applied;
 use crate::state::member_authentication::NOT_AUTHENTICATING;
@@ -15,17 +16,18 @@ use crate::state::member_authentication::NOT_AUTHENTICATING;
 pub async fn post(
     State(admin): State<AdminState>,
     body: Bytes,
-) -> Result<Json<Relayed>, AdminError> {
+) -> Result<(Option<Extension<Routine>>, Json<Relayed>), AdminError> {
     let RelayRequest { command, unauthenticated } = parse(&body)?;
     if unauthenticated && admin.server.config().security.authenticates() {
         return Err(AdminError::new(ErrorCode::Conflict, NOT_AUTHENTICATING));
     }
     let Some(command) = command else {
-        return Ok(Json(Relayed { index: admin.node()?.read().await?, reply: Ok(Reply::Done) }));
+        let relayed = Relayed { index: admin.node()?.read().await?, reply: Ok(Reply::Done) };
+        return Ok((Some(Extension(Routine)), Json(relayed)));
     };
     let invalid = || AdminError::new(ErrorCode::BadRequest, "this is no command of a client");
     match admin.server.propose(crate::serving::relay::decode(&command).ok_or_else(invalid)?).await {
-        Ok(Applied { index, reply }) => Ok(Json(Relayed { index, reply })),
+        Ok(Applied { index, reply }) => Ok((None, Json(Relayed { index, reply }))),
         // Only this code tells the caller that nothing was changed.
         Err(ProposeError::Retriable(reason)) => Err(AdminError::new(ErrorCode::NotLeader, reason)),
         Err(error) => Err(error.into()),

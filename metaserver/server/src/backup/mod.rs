@@ -4,6 +4,7 @@
 //! ([`task`]), starts and stops it, connects it with Raft and the state machine, and reports its
 //! status.
 
+mod block_status;
 mod existing_backup;
 mod metrics;
 mod opening;

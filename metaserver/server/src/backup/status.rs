@@ -5,7 +5,7 @@ use metafs_admin_api::{
     RecoveryStatus, RestoredBlocks, SettingDifference, UploadPhase, UploadStatus,
 };
 use metafs_backup::status;
-use metafs_backup::{FailureKind, Outage, StoreErrorKind};
+use metafs_backup::{FailureKind, Outage};
 use metafs_namespace::RowsError;
 use metafs_namespace::admission::Admission;
 use metafs_namespace::backup::{self, RestorePhase, RestoreState};
@@ -16,29 +16,11 @@ use super::settings_differences;
 use crate::replica::Replica;
 use crate::state::{ServerState, now_ms};
 
-fn problem(kind: StoreErrorKind) -> Problem {
-    match kind {
-        StoreErrorKind::NoCredentials => Problem::CredentialsMissing,
-        StoreErrorKind::BadCredentials => Problem::CredentialsRefused,
-        StoreErrorKind::NoInstance => Problem::InstanceMissing,
-        StoreErrorKind::NoPermission => Problem::PermissionDenied,
-        StoreErrorKind::Quota => Problem::QuotaExceeded,
-        StoreErrorKind::Throttled => Problem::Throttled,
-        StoreErrorKind::Unreachable => Problem::Unreachable,
-        StoreErrorKind::ForeignTable => Problem::ForeignTables,
-        StoreErrorKind::NewerFormat => Problem::NewerFormat,
-        StoreErrorKind::NoTable => Problem::NoCopy,
-        StoreErrorKind::NoBucket => Problem::BucketMissing,
-        StoreErrorKind::Unsafe => Problem::UnsafeStore,
-        StoreErrorKind::Server | StoreErrorKind::Rejected => Problem::Other,
-    }
-}
-
 fn problem_report(outage: &Outage) -> ProblemReport {
     let Outage { kind, message, since_ms } = outage;
     let seconds = now_ms().saturating_sub(*since_ms).max(0) / 1000;
     ProblemReport {
-        kind: problem(*kind),
+        kind: kind.problem(),
         message: message.clone(),
         seconds: u64::try_from(seconds).unwrap_or_default(),
     }
@@ -175,7 +157,10 @@ pub fn backup_status(server: &ServerState, node: &Replica) -> Option<BackupStatu
     let is_requested = *live.verify_requested.borrow();
     let (upload, restoring) = (live.upload(), live.restore());
     let unapplied_target = live.unapplied_target.borrow().clone();
+    let objects = super::block_status::block_status(server, node);
     let blocks = match (mode, has_datanodes) {
+        // Until then, a block whose object is gone does not count as lost.
+        _ if objects.as_ref().is_some_and(|objects| objects.counting) => None,
         (BackupMode::Recovery, true) => server.datanodes().restored_blocks(),
         (BackupMode::Recovery, false) => Some(RestoredBlocks::default()),
         _ => None,
@@ -185,7 +170,7 @@ pub fn backup_status(server: &ServerState, node: &Replica) -> Option<BackupStatu
     let restored = has_restore.then(read_restored).flatten();
     let differences = restored.map(|restored| settings_differences::between(&restored, &settings));
     Some(BackupStatus {
-        blocks: None,
+        blocks: objects,
         mode,
         read_only: mode == BackupMode::Recovery,
         closed: admission == Admission::Closed,

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use metafs_admin_api::UploadPhase;
-use metafs_datanodes::{Clearance, Datanodes, Manager, Outcome, Progress};
+use metafs_datanodes::{BackupFacts, Clearance, Datanodes, Manager, Outcome, Progress};
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::TablestoreMode;
@@ -69,8 +69,17 @@ impl Duty for Blocks {
 
 fn update_registry(server: &ServerState, node: &Replica) -> Result<(), RowsError> {
     server.datanodes().configure(node.view(|view| view.datanode_settings())??);
+    server.datanodes().set_inherited_stamp(node.view(|view| view.eras())??.inherited_stamp());
     server.datanodes().forget_replaced(Instant::now());
     Ok(())
+}
+
+/// Call it before the changes of blocks are taken.
+fn backup_facts(server: &ServerState, node: &Replica) -> BackupFacts {
+    use UploadPhase::{BackupExists, Fenced, WaitingForOwner};
+    let phase = server.backup().upload().map(|upload| upload.phase);
+    let is_foreign = matches!(phase, Some(BackupExists | Fenced | WaitingForOwner));
+    BackupFacts { uploader: node.cluster_id().filter(|_| !is_foreign), index: node.applied_index() }
 }
 
 /// Jumps before a client needs it. That also raises the state id, without which running DataNodes
@@ -96,6 +105,7 @@ async fn advance(
     term: u64,
     manager: &mut Option<Manager>,
 ) -> Result<bool, RowsError> {
+    let facts = backup_facts(server, node);
     let changes = node.take_block_changes();
     update_registry(server, node)?;
     // The snapshot of each step would make a restore write its rows in small pieces.
@@ -107,6 +117,7 @@ async fn advance(
     }
     let mut running =
         running.unwrap_or_else(|| Manager::new(server.datanodes().clone(), term, Instant::now()));
+    running.set_backup_facts(facts);
     let stepping = run_blocking({
         let (server, node) = (server.clone(), node.clone());
         move || (step(&server, &node, &mut running, changes), running)
@@ -114,6 +125,7 @@ async fn advance(
     let Some((outcome, running)) = stepping.await else { return Ok(false) };
     let Some(Outcome { proposals, has_more }) = outcome? else { return Ok(false) };
     *manager = Some(running);
+    server.block_backup().planned.notify_waiters();
     jump(server, node, term).await?;
     join_all(proposals.into_iter().map(|op| propose(server, Op::Blocks(op)))).await;
     Ok(has_more)

@@ -4,6 +4,7 @@
 //! asks `Standing::may_destroy`.
 
 mod assessment;
+mod block_backup;
 mod block_manager;
 mod healing;
 mod housekeeping;
@@ -30,6 +31,9 @@ pub(crate) fn start(server: &Arc<ServerState>, node: &Arc<Replica>, tasks: &mut 
     spawn(tasks, &member, || assessment::Assessment);
     spawn(tasks, &member, trash::Trash::default);
     spawn(tasks, &member, block_manager::Blocks::default);
+    spawn(tasks, &member, block_backup::Dispatch::default);
+    spawn(tasks, &member, block_backup::ObjectVerification::default);
+    spawn(tasks, &member, block_backup::Drain::default);
     tasks.spawn("the sweep of replicas", block_manager::sweep(server.datanodes().clone()));
 }
 

@@ -10,6 +10,7 @@ use async_trait::async_trait;
 use futures::future::BoxFuture;
 use metafs_consensus::{KeyFile, ProposeError, RaftRole};
 use metafs_datanodes::Datanodes;
+use metafs_frontend::block_store::BlockStore;
 use metafs_frontend::groups::GroupSource;
 use metafs_frontend::security::Security;
 use metafs_frontend::{Backend, CommittedView, Freshness, HaError, Role, SafeMode, Space};
@@ -358,6 +359,10 @@ impl Backend for RaftBackend {
 
     fn groups(&self) -> Option<&dyn GroupSource> {
         self.access.groups.as_deref()
+    }
+
+    fn block_store(&self) -> Option<&dyn BlockStore> {
+        Some(&self.server.block_backup().objects)
     }
 
     fn time_ms(&self) -> i64 {

@@ -41,6 +41,7 @@ pub(crate) fn open_frontends(
     tracing::info!(name = config.own.name, id = format!("{:016x}", node.id()), "serving");
     let backend = RaftBackend::new(server.clone(), node.clone(), key, access, waiting_reads);
     let backend = Arc::new(backend);
+    let _ = server.block_backup().backend.set(Arc::<RaftBackend>::downgrade(&backend));
     leader::start_for_tokens(server, node, backend.clone(), tasks);
     let web_limits = metafs_webhdfs::Limits {
         rest_csrf: config.webhdfs.rest_csrf_enabled,

@@ -1,6 +1,7 @@
 //! The state that all parts of a server share, and the way to propose commands.
 
 mod background_check;
+pub(crate) mod block_backup;
 pub(crate) mod block_ids;
 pub(crate) mod certificates;
 pub(crate) mod live_backup;
@@ -44,6 +45,7 @@ pub struct ServerState {
     /// Whether `stopped` has a reason. Every request checks it, and so needs no lock.
     is_stopped: AtomicBool,
     backup: Arc<LiveStatus>,
+    block_backup: block_backup::BlockBackup,
     datanodes: Arc<Datanodes>,
     trash: parking_lot::Mutex<Option<TrashStatus>>,
     verdict: parking_lot::Mutex<Option<Verdict>>,
@@ -68,6 +70,7 @@ impl ServerState {
         let tls = certificates.as_ref().map(|certificates| certificates.tls().clone());
         Self {
             peers: Peers::new(KeyFile::new(&config.key_file), tls),
+            block_backup: block_backup::BlockBackup::new(config.tablestore_credentials.clone()),
             config,
             commit,
             started: Instant::now(),
@@ -107,6 +110,10 @@ impl ServerState {
     /// The status of an upload or a restore that runs on this server.
     pub fn backup(&self) -> &Arc<LiveStatus> {
         &self.backup
+    }
+
+    pub(crate) fn block_backup(&self) -> &block_backup::BlockBackup {
+        &self.block_backup
     }
 
     pub fn datanodes(&self) -> &Arc<Datanodes> {

@@ -109,6 +109,8 @@ impl Fsck {
         }
         let mut live = self.backend.datanodes().datanodes(Instant::now());
         live.retain(|datanode| datanode.is_live);
+        totals.shows_store =
+            self.backend.peek(|view| Ok(view.eras()?.all.is_empty())) == Some(false);
         let summary = totals.summary(&live, self.settings.default_replication);
         drop(live);
         let (now, ms, status) = (Timestamp::now(), started.elapsed().as_millis(), totals.status());
@@ -172,6 +174,7 @@ impl Fsck {
             pool: &self.pool,
             stored,
             is_in_progress,
+            is_in_store: self.backend.datanodes().is_in_store(stored),
             replication: replication.into(),
             health,
         }
@@ -180,8 +183,9 @@ impl Fsck {
     /// Whether a block's data comes from replicas that a lost cluster has changed.
     fn is_suspect(&self, stored: &FileBlock) -> bool {
         let (block, datanodes) = (&stored.block, self.backend.datanodes());
-        let has_only_newer =
-            !stored.is_being_written() && datanodes.has_only_newer(block, Instant::now());
+        let has_only_newer = !stored.is_being_written()
+            && datanodes.has_only_newer(block, Instant::now())
+            && !datanodes.is_in_store(stored);
         let is_suspect = self.backend.peek(|view| {
             // A client may have appended since the file was listed.
             Ok(view.is_cut_back(block.id)?

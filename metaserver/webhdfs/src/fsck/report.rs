@@ -17,6 +17,8 @@ pub(super) struct CheckedBlock<'a> {
     pub(super) stored: &'a FileBlock,
     /// It is being written or recovered, and the leader does not count it as missing.
     pub(super) is_in_progress: bool,
+    /// It has an object, so it is readable without a replica.
+    pub(super) is_in_store: bool,
     pub(super) replication: usize,
     pub(super) health: BlockHealth,
 }
@@ -38,6 +40,7 @@ impl CheckedBlock<'_> {
     fn state(&self) -> State {
         match (self.replicas(), self.health.corrupt) {
             _ if self.is_in_progress => State::BeingWritten,
+            _ if self.is_in_store => State::Readable,
             (1.., _) => State::Readable,
             (0, 1..) => State::Corrupt,
             (0, 0) => State::Missing,
@@ -154,6 +157,10 @@ pub(super) struct Totals {
     /// Open files that were not checked.
     pub(super) open_files: usize,
     pub(super) suspect_blocks: usize,
+    /// The cluster has a block backup.
+    pub(super) shows_store: bool,
+    only_in_store: usize,
+    not_in_store: usize,
     files: Amount,
     inline_files: usize,
     corrupt_files: usize,
@@ -187,6 +194,8 @@ impl Totals {
                     self.missing_replicas += expected.saturating_sub(replicas);
                 }
             }
+            self.only_in_store += usize::from(block.is_in_store && replicas == 0);
+            self.not_in_store += usize::from(!block.is_in_store);
             self.blocks.add(length);
             self.replicas += replicas;
             self.expected_replicas += expected;
@@ -230,6 +239,10 @@ impl Totals {
         }
         if self.suspect_blocks > 0 {
             lines.push(format!("  SUSPECT BLOCKS:\t{}", self.suspect_blocks));
+        }
+        if self.shows_store {
+            lines.push(format!(" Blocks only in the store:\t{}", self.only_in_store));
+            lines.push(format!(" Blocks not in the store:\t{}", self.not_in_store));
         }
         let readable = blocks.count - missing.count - corrupt.count;
         let missing_replicas = share(self.missing_replicas, self.expected_replicas);

@@ -103,12 +103,10 @@ pub(crate) async fn download(
     let (Call { caller, path, .. }, transfer) = (call, Transfer::start(call).await?);
     let find = |view: &CommittedView<'_>| {
         let is_whole = opened::is_whole(call, offset, length);
-        view.file_blocks(
-            caller,
-            &opened::present_path(view, caller, path, inode, is_whole),
-            0,
-            u64::MAX,
-        )
+        let path = opened::present_path(view, caller, path, inode, is_whole);
+        let mut file = view.file_blocks(caller, &path, 0, u64::MAX)?;
+        metafs_frontend::block_store::hide_lost_end(view, transfer.datanodes(), &mut file)?;
+        Ok(file)
     };
     let mut file = call.backend().query(Freshness::Relayed, find).await?;
     if file.has_inline_content() {
@@ -127,6 +125,9 @@ pub(crate) async fn download(
     if let Some((start, mut last)) = file.last.filter(|(_, last)| last.has_targets()) {
         // Only the DataNodes know how much the writer has flushed.
         let locations = metafs_frontend::locate(transfer.datanodes(), &last, Instant::now());
+        if locations.is_empty() {
+            metafs_frontend::check_reported(call.backend())?;
+        }
         let access = BlockAccess::of(call.backend())?;
         let visible =
             access.visible_length(&caller.user, &transfer.connector.pool, last.block, &locations);

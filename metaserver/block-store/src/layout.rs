@@ -1,0 +1,97 @@
+//! The names and the bytes of objects. Pure.
+//!
+//! An object has the bytes of a block in frames of 64 KiB, and then a frame with its checksums for
+//! Hadoop. A hash follows each frame. It covers the object's name and the frame's place too, so any
+//! range is read and verified with one request.
+
+use std::ops::Range;
+
+use bytes::{Buf as _, BufMut as _, Bytes};
+use metafs_hadoop_client::block_digest::BlockSums;
+use metafs_hadoop_proto::hdfs::ChecksumProto;
+use metafs_namespace::blocks::Block;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+/// Bytes of a block in each frame but its last.
+pub const FRAME: u64 = 64 << 10;
+const HASH: u64 = 8;
+/// Bytes of the checksums: this layout's version, the kind of CRC, the MD5 and the CRC.
+const SUMS: u64 = 1 + 5 + 16 + 4;
+const VERSION: u8 = 1;
+
+/// The object of one version of a block in one era.
+#[derive(Clone, Debug)]
+pub struct Layout {
+    /// The name within the era. Its first part spreads the objects over 256 directories.
+    pub name: String,
+    pub length: u64,
+    seed: u64,
+}
+
+impl Layout {
+    pub fn new(era: u64, Block { id, generation_stamp, length }: Block) -> Self {
+        let name = format!("{:02x}/{id}-{generation_stamp}-{length}", id % 256);
+        Self { seed: xxh3_64(format!("{era:016x}/{name}").as_bytes()), name, length }
+    }
+
+    /// Returns the version that an entry of a listing has, unless its name or its size is wrong.
+    pub fn recognize(name: &str, size: u64) -> Option<Block> {
+        let mut numbers = name.split_once('/')?.1.split('-').map(|text| text.parse().ok());
+        let (id, generation_stamp, length) = (numbers.next()??, numbers.next()??, numbers.next()??);
+        let block = Block { id, generation_stamp, length };
+        let layout = Self::new(0, block);
+        (layout.name == name && layout.sums_range().end == size).then_some(block)
+    }
+
+    fn frames(&self) -> u64 {
+        self.length.div_ceil(FRAME)
+    }
+
+    /// Where frames of the block are in the object.
+    pub fn range(&self, frames: Range<u64>) -> Range<u64> {
+        let start = |at: u64| at.saturating_mul(FRAME).min(self.length).saturating_add(at * HASH);
+        start(frames.start)..start(frames.end)
+    }
+
+    pub fn sums_range(&self) -> Range<u64> {
+        let start = self.range(0..self.frames()).end;
+        start..start.saturating_add(SUMS + HASH)
+    }
+
+    pub fn hash(&self, frame: u64, data: &[u8]) -> [u8; HASH as usize] {
+        xxh3_64_with_seed(data, self.seed.wrapping_add(frame)).to_be_bytes()
+    }
+
+    /// Takes a frame from the start of `bytes`, and returns its data; `None`: it is damaged.
+    pub fn take_frame(&self, frame: u64, bytes: &mut Bytes) -> Option<Bytes> {
+        self.take(frame, (self.length - frame * FRAME).min(FRAME), bytes)
+    }
+
+    fn take(&self, frame: u64, length: u64, bytes: &mut Bytes) -> Option<Bytes> {
+        let data =
+            (bytes.len() as u64 >= length + HASH).then(|| bytes.split_to(length as usize))?;
+        (*bytes.split_to(HASH as usize) == self.hash(frame, &data)).then_some(data)
+    }
+
+    pub fn append_sums(&self, sums: &BlockSums, out: &mut Vec<u8>) {
+        let start = out.len();
+        out.put_slice(&[VERSION, sums.kind.r#type as u8]);
+        out.put_u32(sums.kind.bytes_per_checksum);
+        out.put_slice(&sums.md5);
+        out.put_u32(sums.crc);
+        out.extend(self.hash(self.frames(), &out[start..]));
+    }
+
+    /// Decodes the bytes in [`Self::sums_range`]; `None`: they are damaged.
+    pub fn decode_sums(&self, mut bytes: Bytes) -> Option<BlockSums> {
+        let mut data = self.take(self.frames(), SUMS, &mut bytes)?;
+        (data.get_u8() == VERSION).then(|| BlockSums {
+            kind: ChecksumProto {
+                r#type: data.get_u8().into(),
+                bytes_per_checksum: data.get_u32(),
+            },
+            md5: data.get_u128().to_be_bytes(),
+            crc: data.get_u32(),
+        })
+    }
+}

@@ -1,0 +1,24 @@
+//! The objects of blocks in an object store, and the worker that moves their bytes.
+//!
+//! The leader's block manager decides what is to be done. docs/internals/block-backup.md has the
+//! rules.
+//!
+//! - `layout`: the names and the bytes of objects. Pure.
+//! - [`Buckets`] and [`Shelf`]: the requests to the stores, with timeouts and retries.
+//! - `reader` and `writer`: read and write one object.
+//! - [`ObjectServer`]: reads objects for clients.
+//! - [`Worker`]: does the leader's jobs, within the bandwidth of its `pacer`.
+
+mod layout;
+mod pacer;
+mod reader;
+mod serving;
+mod shelf;
+#[cfg(test)]
+mod tests;
+mod worker;
+mod writer;
+
+pub use serving::ObjectServer;
+pub use shelf::{Buckets, Shelf};
+pub use worker::Worker;

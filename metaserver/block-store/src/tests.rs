@@ -1,0 +1,175 @@
+//! Writes and reads objects in a directory.
+
+use std::fs;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::TryStreamExt as _;
+use metafs_frontend::block_store::BlockStore as _;
+use metafs_hadoop_client::block_digest::{BlockDigest, BlockSums};
+use metafs_hadoop_client::transfer::framing::CHECKSUM;
+use metafs_namespace::block_backup::{Era, Eras, Mark};
+use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_namespace::settings::{BlockPlace, DirectoryLocation};
+use tempfile::TempDir;
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::layout::FRAME;
+use crate::pacer::Pacer;
+use crate::reader::{Object, ObjectError};
+use crate::writer::ObjectWriter;
+use crate::{Buckets, ObjectServer, Shelf};
+
+struct Store {
+    dir: TempDir,
+    eras: Eras,
+    buckets: Arc<Buckets>,
+    server: ObjectServer,
+}
+
+fn content(length: u64) -> Vec<u8> {
+    let mut bytes = Vec::from_iter(0..251).repeat(length as usize / 251 + 1);
+    bytes.truncate(length as usize);
+    bytes
+}
+
+fn sums(data: &[u8]) -> BlockSums {
+    let mut digest = BlockDigest::new(CHECKSUM);
+    digest.update(data);
+    digest.finish()
+}
+
+impl Store {
+    fn new() -> Self {
+        let (dir, buckets) = (TempDir::new().unwrap(), Arc::new(Buckets::new(None)));
+        let directory = Some(DirectoryLocation { path: dir.path().display().to_string() });
+        let place = BlockPlace { prefix: "p".into(), directory, ..Default::default() };
+        let era =
+            Era { name: 10, place, backup: "b".into(), cluster: "c".into(), last_stamp: None };
+        Self {
+            dir,
+            eras: Eras::new(vec![era], None),
+            server: ObjectServer::new(buckets.clone()),
+            buckets,
+        }
+    }
+
+    fn shelf(&self) -> Shelf {
+        self.buckets.shelves(&self.eras, 0).unwrap().remove(0)
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.dir.path().join("p/blocks/000000000000000a").join(name)
+    }
+
+    async fn put(&self, id: u64, length: u64) -> FileBlock {
+        let (block, data) = (Block { id, generation_stamp: 7, length }, content(length));
+        let mut writer = ObjectWriter::new(self.shelf(), block);
+        for piece in data.chunks(50_001) {
+            writer.write(piece).await.unwrap();
+        }
+        assert!(!self.path(&self.shelf().layout(block).name).exists());
+        writer.publish(&sums(&data)).await.unwrap();
+        FileBlock { mark: Some(Mark::of(&block, 0)), ..FileBlock::committed(block) }
+    }
+
+    async fn read(&self, block: &FileBlock, range: Range<u64>) -> Option<Vec<u8>> {
+        let pieces = self.server.read(self.eras.clone(), block, range);
+        Some(pieces.try_collect::<Vec<_>>().await.ok()?.concat())
+    }
+
+    async fn sums(&self, block: &FileBlock, length: u64) -> Option<BlockSums> {
+        self.server.sums(self.eras.clone(), block, length).await.ok()
+    }
+}
+
+#[tokio::test]
+async fn ranges_and_sums_are_right_at_the_ends_of_frames_and_parts() {
+    let store = Store::new();
+    for length in [1, FRAME - 1, FRAME, FRAME + 1, (8 << 20) - 1030, (17 << 20) + 5] {
+        let (block, data) = (store.put(1, length).await, content(length));
+        for range in [0..length, length / 3..length / 2, length - 1..length, length..length] {
+            let wanted = &data[range.start as usize..range.end as usize];
+            assert!(store.read(&block, range.clone()).await.unwrap() == wanted, "{range:?}");
+        }
+        for end in [length, length / 2] {
+            assert_eq!(store.sums(&block, end).await, Some(sums(&data[..end as usize])));
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_name_and_the_bytes_of_an_object_never_change() {
+    let store = Store::new();
+    store.put(258, FRAME + 3).await;
+    let bytes = fs::read(store.path("02/258-7-65539")).unwrap();
+    assert_eq!((bytes.len(), xxh3_64(&bytes)), (65_589, 5_187_502_768_658_477_411));
+}
+
+#[tokio::test]
+async fn changed_shortened_and_exchanged_objects_give_no_bytes() {
+    let store = Store::new();
+    let (block, path) = (store.put(1, 20).await, store.path("01/1-7-20"));
+    store.put(2, 20).await;
+    let intact = fs::read(&path).unwrap();
+    let mut damaged = vec![fs::read(store.path("02/2-7-20")).unwrap()];
+    for at in 0..intact.len() {
+        damaged.push(intact[..at].to_vec());
+        damaged.push([&intact[..at], &[intact[at] ^ 1], &intact[at + 1..]].concat());
+    }
+    for bytes in damaged {
+        fs::write(&path, &bytes).unwrap();
+        let has_data = bytes.starts_with(&intact[..28]);
+        assert_eq!(store.read(&block, 0..20).await, has_data.then(|| content(20)));
+        assert_eq!(store.sums(&block, 20).await.is_some(), bytes.ends_with(&intact[28..]));
+        assert_eq!(store.server.take_doubts(), [1]);
+    }
+}
+
+#[tokio::test]
+async fn truncated_bytes_stay_hidden() {
+    let store = Store::new();
+    let mut block = store.put(1, 20).await;
+    (block.block.length, block.mark.as_mut().unwrap().valid) = (5, 5);
+    assert_eq!(store.read(&block, 0..5).await, Some(content(5)));
+    assert_eq!(store.read(&block, 0..6).await, None);
+}
+
+#[tokio::test]
+async fn a_listing_skips_objects_of_a_wrong_size_or_name() {
+    let store = Store::new();
+    let intact = store.put(1, 20).await.block;
+    for name in ["01/257-7-20", "01/1-7-20#1", "01/1-7-18446744073709551615", "01/notes"] {
+        fs::write(store.path(name), "x").unwrap();
+    }
+    let directories = store.shelf().directories().await.unwrap();
+    assert_eq!(store.shelf().list(&directories[0], None).await, Ok((vec![intact], None)));
+}
+
+#[tokio::test]
+async fn an_object_is_absent_only_if_each_place_says_so() {
+    let mut store = Store::new();
+    let block = store.put(1, 20).await.block;
+    let directory = Some(DirectoryLocation { path: store.path("gone").display().to_string() });
+    store.eras.configured =
+        Some(BlockPlace { prefix: "p".into(), directory, ..Default::default() });
+    let find = |id| {
+        Object::find((&store.buckets, &store.eras), (Block { id, ..block }, None), Duration::ZERO)
+    };
+    assert_eq!(find(1).await.unwrap().mark, Mark::of(&block, 0));
+    assert!(matches!(find(2).await, Err(ObjectError::Store(_))));
+    fs::create_dir(store.path("gone")).unwrap();
+    assert!(matches!(find(2).await, Err(ObjectError::Absent)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn concurrent_uploads_share_the_limit() {
+    let (pacer, start) = (Pacer::default(), tokio::time::Instant::now());
+    pacer.set_limit(Some(1000));
+    futures::future::join_all((0..20).map(|_| pacer.pass(500))).await;
+    pacer.set_limit(None);
+    pacer.pass(1 << 30).await;
+    assert_eq!(start.elapsed().as_secs(), 10);
+}

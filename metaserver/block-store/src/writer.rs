@@ -1,0 +1,92 @@
+//! Writes the object of a block. It appears only with [`ObjectWriter::publish`].
+
+use metafs_backup::{StoreError, StoreErrorKind};
+use metafs_backup_stores::Parts;
+use metafs_hadoop_client::block_digest::BlockSums;
+use metafs_namespace::blocks::Block;
+use tokio_util::task::AbortOnDropHandle;
+
+use crate::layout::{FRAME, Layout};
+use crate::shelf::{Shelf, once};
+
+/// Bytes of a part. A writer fills one while it sends another.
+const PART: usize = 8 << 20;
+
+pub struct ObjectWriter {
+    shelf: Shelf,
+    layout: Layout,
+    /// Bytes of the block so far.
+    written: u64,
+    /// What is not sent yet. It contains all of the last frame.
+    buffer: Vec<u8>,
+    sending: Option<AbortOnDropHandle<Result<(), StoreError>>>,
+    /// `None` as long as one request suffices.
+    parts: Option<Parts>,
+}
+
+impl ObjectWriter {
+    pub fn new(shelf: Shelf, block: Block) -> Self {
+        let layout = shelf.layout(block);
+        let buffer = Vec::with_capacity(capacity(&layout));
+        Self { shelf, layout, written: 0, buffer, sending: None, parts: None }
+    }
+
+    /// Adds the next bytes of the block.
+    pub async fn write(&mut self, mut data: &[u8]) -> Result<(), StoreError> {
+        while !data.is_empty() {
+            let (frame, used) = (self.written / FRAME, (self.written % FRAME) as usize);
+            let piece;
+            (piece, data) = data.split_at(data.len().min(FRAME as usize - used));
+            self.buffer.extend_from_slice(piece);
+            self.written += piece.len() as u64;
+            if self.written.is_multiple_of(FRAME) || self.written == self.layout.length {
+                let start = self.buffer.len() - used - piece.len();
+                self.buffer.extend(self.layout.hash(frame, &self.buffer[start..]));
+                self.send_full_part().await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn send_full_part(&mut self) -> Result<(), StoreError> {
+        if self.buffer.len() <= PART {
+            return Ok(());
+        }
+        self.await_part().await?;
+        let mut parts = match self.parts.take() {
+            Some(parts) => parts,
+            None => self.shelf.put_parts(&self.layout.name).await?,
+        };
+        let mut next = Vec::with_capacity(capacity(&self.layout));
+        next.extend(self.buffer.drain(PART..));
+        let request = parts.put(std::mem::replace(&mut self.buffer, next).into());
+        self.sending = Some(AbortOnDropHandle::new(tokio::spawn(once(request))));
+        self.parts = Some(parts);
+        Ok(())
+    }
+
+    async fn await_part(&mut self) -> Result<(), StoreError> {
+        let Some(sending) = self.sending.take() else { return Ok(()) };
+        sending.await.map_err(|_| StoreErrorKind::Server.error("the server stops"))?
+    }
+
+    /// Creates or replaces the object.
+    pub async fn publish(mut self, sums: &BlockSums) -> Result<(), StoreError> {
+        if self.written != self.layout.length {
+            return Err(StoreErrorKind::Rejected.error("the replica has another length"));
+        }
+        self.layout.append_sums(sums, &mut self.buffer);
+        self.send_full_part().await?;
+        let last = std::mem::take(&mut self.buffer).into();
+        let Some(mut parts) = self.parts.take() else {
+            return self.shelf.put(&self.layout.name, last).await;
+        };
+        once(parts.put(last)).await?;
+        self.await_part().await?;
+        once(parts.complete()).await
+    }
+}
+
+fn capacity(layout: &Layout) -> usize {
+    layout.sums_range().end.min(PART as u64 + 2 * FRAME) as usize
+}

@@ -1,0 +1,70 @@
+//! What the manager shares with the rest of its server about the block backup.
+
+use std::collections::VecDeque;
+use std::net::SocketAddr;
+use std::time::Instant;
+
+use metafs_types::BlockBackupStatus;
+use metafs_types::block_jobs::{Job, JobResult};
+
+use crate::block_set::BlockSet;
+
+/// A kind of jobs. Each has its own share of the workers, so that none waits for another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Lane {
+    Check,
+    Load,
+    /// Uploads of blocks that were just finished.
+    Fresh,
+    /// All other uploads.
+    Backlog,
+}
+
+impl Lane {
+    pub const ALL: [Self; 4] = [Self::Check, Self::Load, Self::Fresh, Self::Backlog];
+}
+
+/// What the manager cannot read from the namespace.
+#[derive(Clone, Debug, Default)]
+pub struct BackupFacts {
+    /// The id of this cluster; `None`: it must not upload, because another one owns the backup.
+    pub uploader: Option<String>,
+    /// The next step gets, or earlier ones got, all changes of blocks up to this log index.
+    pub index: u64,
+}
+
+/// What the manager has found out about the block backup.
+#[derive(Clone, Debug)]
+pub struct BackupReport {
+    /// Only the counts of blocks and the problems are set.
+    pub status: BlockBackupStatus,
+    /// The counts cover all changes up to this log index, and up to this time.
+    pub checked: Option<(u64, Instant)>,
+    /// Since when the oldest block waits for its upload.
+    pub waiting_since: Option<Instant>,
+    /// Some of the waiting blocks may be much older than that.
+    pub has_backlog: bool,
+    /// Objects that are in doubt wait for their check.
+    pub has_doubts: bool,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct JobBoard {
+    /// By [`Lane`].
+    pub ready: [VecDeque<Job>; 4],
+    pub finished: Vec<(Job, JobResult)>,
+    /// Blocks whose replica a client waits for.
+    pub wanted: BlockSet,
+    /// Blocks whose objects are to be checked.
+    pub doubted: BlockSet,
+    /// Blocks of which a worker has found no intact object. A read-only namespace cannot record
+    /// that, and a block without a mark has no place for it.
+    pub absent: BlockSet,
+    /// Blocks without a good replica, whose object a worker has read to its end.
+    pub found: BlockSet,
+    /// See [`crate::Datanodes::partly_stored`].
+    pub partial: BlockSet,
+    /// The other servers that serve objects to clients.
+    pub workers: Vec<SocketAddr>,
+    pub report: Option<BackupReport>,
+}

@@ -1,0 +1,382 @@
+//! Plans the block backup: which blocks are uploaded, loaded from their objects, and checked.
+//!
+//! The check of a block puts it into the queue of a [`Lane`]. When its turn comes, `orders` makes
+//! a job for a worker. A block has at most one job at a time, and is checked again after it.
+
+mod failures;
+mod orders;
+mod waiting;
+
+use std::mem::take;
+use std::time::{Duration, Instant};
+
+use metafs_namespace::block_backup::{BlockBackupOp, Eras, Mark};
+use metafs_namespace::blocks::{Block, BlockChanges, FileBlock};
+use metafs_namespace::command::BlockOp;
+use metafs_namespace::settings::BackupMode;
+use metafs_namespace::{Rows, RowsError, View};
+use metafs_types::block_jobs::{Job, JobResult, Task};
+use metafs_types::{BlockBackupStatus, Problem};
+
+use self::failures::Failures;
+use self::waiting::Waiting;
+use super::round::Round;
+use crate::block_set::{BlockQueue, BlockSet};
+use crate::job_board::{BackupFacts, BackupReport, JobBoard, Lane};
+use crate::rules::{Holder, objects};
+use crate::state::State;
+
+/// Limit of marks in one command.
+const MAX_MARKS: usize = 1000;
+/// The pause before a job is repeated. It grows with the age of the failures.
+const MIN_REST: Duration = Duration::from_secs(1);
+const MAX_REST: Duration = Duration::from_secs(30);
+
+/// What is the same for all blocks. After a change, all of them are checked.
+#[derive(Debug, Default, PartialEq)]
+struct Context {
+    eras: Eras,
+    /// Every finished block should have an object.
+    is_enabled: bool,
+    /// The era for uploads; `None`: there are none now.
+    era: Option<u32>,
+    /// The namespace takes no marks.
+    is_restored: bool,
+    /// The settings have a backup, so the status shows the errors of the store.
+    is_reported: bool,
+}
+
+/// What the manager knows of a block besides its row and its replicas.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Circumstances {
+    /// Its writer has just finished it, and the reports are on their way.
+    pub awaits_report: bool,
+    /// It is lost, and its file is deleted.
+    pub is_written_off: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Backup {
+    pub facts: BackupFacts,
+    context: Context,
+    /// The blocks that commands have changed since the last step.
+    changed: BlockSet,
+    last_step: Option<Instant>,
+    /// See [`BackupReport::checked`].
+    checked: Option<(u64, Instant)>,
+    waiting: Waiting,
+    borrowed: BlockSet,
+    damaged: BlockSet,
+    pub only_in_store: BlockSet,
+    doubted: BlockSet,
+    /// Blocks without a mark and without a replica, whose objects are still to be looked for.
+    unprobed: BlockSet,
+    /// By [`Lane`].
+    queues: [BlockQueue; 4],
+    /// Blocks that have a job, or are in one of the next two fields.
+    busy: BlockSet,
+    /// Blocks whose marks the next view will have.
+    marked: BlockSet,
+    /// Blocks that wait for another attempt, or for the report of a loaded replica. They pass both
+    /// sets, so that each waits for at least one pause.
+    resting: [BlockSet; 2],
+    last_rest: Option<Instant>,
+    store_failures: Failures,
+    transfer_failures: Failures,
+    /// The number of jobs so far.
+    jobs: u64,
+    /// Blocks and bytes.
+    uploaded: (u64, u64),
+    proposals: Vec<BlockBackupOp>,
+    /// A doubt has ended in this step, and the counts will show the result in the next one.
+    has_uncounted_checks: bool,
+}
+
+impl Backup {
+    /// Whether the namespace has objects, or should have some.
+    pub fn is_used(&self) -> bool {
+        self.context.is_enabled || !self.context.eras.all.is_empty()
+    }
+
+    /// Whether it is not known yet which of the blocks without a replica are lost.
+    pub fn is_probing(&self) -> bool {
+        !self.unprobed.is_empty()
+    }
+
+    /// Whether only the count of missing blocks can show that the store fails for a block.
+    pub fn fails_unreported(&self, id: u64) -> bool {
+        !self.context.is_reported && self.store_failures.contains(id)
+    }
+
+    /// Starts a step. Returns whether all blocks must be checked.
+    pub fn observe<R: Rows + ?Sized>(
+        &mut self,
+        view: &View<'_, R>,
+        changes: &BlockChanges,
+    ) -> Result<bool, RowsError> {
+        let (eras, mode) = (view.eras()?, view.tablestore_mode()?);
+        let is_enabled = view.uploads_blocks()?;
+        let is_reported = view.settings().is_some_and(|all| all.backup_mode().is_some());
+        let uploader = self.facts.uploader.as_ref().filter(|_| is_enabled);
+        let era = uploader.and_then(|cluster| eras.open_for(cluster));
+        let next = Context {
+            eras,
+            is_enabled,
+            era,
+            is_reported,
+            is_restored: mode == BackupMode::Recovery,
+        };
+        let (was_used, differs) = (self.is_used(), self.context != next);
+        self.context = next;
+        self.changed = BlockSet::default();
+        if is_enabled {
+            self.changed.extend(changes.blocks.iter().copied());
+        } else {
+            self.waiting = Waiting::default();
+        }
+        let starts_again = (differs || changes.overflowed) && (was_used || self.is_used());
+        self.checked.take_if(|_| starts_again);
+        Ok(starts_again)
+    }
+
+    /// Takes the results of jobs and the doubts from the board. Returns the blocks to check.
+    pub fn collect(&mut self, state: &mut State, is_changed: bool, now: Instant) -> BlockSet {
+        state.inherited_stamp = self.context.eras.inherited_stamp();
+        let mut due = take(&mut self.marked);
+        let Some(board) = state.leadership.as_mut().map(|own| &mut own.board) else { return due };
+        if is_changed {
+            // The settings may name another store now.
+            board.found = BlockSet::default();
+            board.doubted.insert_all(&board.absent);
+        }
+        if !self.context.is_restored {
+            // A check allows the deletion of a bad replica only in the step after its result.
+            let found = take(&mut board.found);
+            board.found.extend(due.from(0).filter(|id| found.contains(*id)));
+            board.wanted.insert_all(&board.found);
+        }
+        let age = self.store_failures.age(now).max(self.transfer_failures.age(now));
+        if self.last_rest.is_none_or(|last| now >= last + (age / 8).clamp(MIN_REST, MAX_REST)) {
+            self.last_rest = Some(now);
+            due.insert_all(&take(&mut self.resting[1]));
+            self.resting.reverse();
+            self.open_era();
+        }
+        self.busy.remove_all(&due);
+        self.has_uncounted_checks = false;
+        let mut marks = Vec::new();
+        for (job, result) in take(&mut board.finished) {
+            marks.extend(self.finish(board, job, result, now));
+        }
+        if !self.context.is_restored {
+            let commands = marks.chunks(MAX_MARKS).map(<[_]>::to_vec);
+            self.proposals.extend(commands.map(BlockBackupOp::SetMarks));
+        }
+        let doubted = take(&mut board.doubted);
+        self.doubted.insert_all(&doubted);
+        due.insert_all(&doubted);
+        board.report.iter_mut().for_each(|report| report.has_doubts |= !doubted.is_empty());
+        due
+    }
+
+    fn open_era(&mut self) {
+        if let Context { is_enabled: true, era: None, .. } = self.context
+            && let Some(cluster) = self.facts.uploader.clone()
+        {
+            self.proposals.push(BlockBackupOp::OpenEra { name: rand::random(), cluster });
+        }
+    }
+
+    /// Records the result of a job. Returns the new mark of its block, if it has one.
+    fn finish(
+        &mut self,
+        board: &mut JobBoard,
+        Job { block, mark, task }: Job,
+        result: JobResult,
+        now: Instant,
+    ) -> Option<(Block, Mark)> {
+        let id = block.id;
+        match &result {
+            JobResult::StoreFailed(kind, why) => {
+                self.store_failures.insert(id, *kind, why.clone(), now)
+            }
+            JobResult::TransferFailed(why) => {
+                self.transfer_failures.insert(id, Problem::Unreachable, why.clone(), now);
+            }
+            _ => self.forget_failures(id),
+        }
+        let next = match result {
+            JobResult::Stored(stored) => Some(stored),
+            JobResult::Absent => mark
+                .filter(|mark| mark.valid == block.length)
+                .map(|mark| Mark { is_damaged: true, ..mark }),
+            _ => {
+                self.resting[0].insert(id);
+                return None;
+            }
+        };
+        let exists = result != JobResult::Absent;
+        if !exists && next.is_some() && !board.absent.contains(id) {
+            tracing::warn!(%block, "the object of a block is missing or damaged");
+        }
+        board.absent.set(id, !exists);
+        board.found.set(id, exists && task == Task::Check);
+        if exists && task != Task::Check {
+            self.uploaded = (self.uploaded.0 + 1, self.uploaded.1.saturating_add(block.length));
+        }
+        self.has_uncounted_checks |= self.doubted.remove(id);
+        if !exists && !self.context.is_restored && next.is_some() && next != mark {
+            // A replica, or an object in an earlier era, may still have the block.
+            self.doubted.insert(id);
+        }
+        self.marked.insert(id);
+        next.filter(|_| next != mark).map(|next| (block, next))
+    }
+
+    fn forget_failures(&mut self, id: u64) {
+        self.store_failures.remove(id);
+        self.transfer_failures.remove(id);
+    }
+
+    /// Whether a block needs a check although its replicas are sound.
+    pub fn concerns(&self, block: &FileBlock) -> bool {
+        let is_own = |mark: Mark| self.context.eras.is_own(mark.era);
+        let sets = [&self.waiting.blocks, &self.borrowed, &self.damaged, &self.doubted];
+        (self.context.is_enabled && !block.backed_up().is_some_and(is_own))
+            || sets.iter().any(|set| !set.is_empty() && set.contains(block.block.id))
+    }
+
+    /// Counts and queues a block. Returns whether it must be checked again without an event.
+    pub fn check(
+        &mut self,
+        state: &mut State,
+        round: &Round,
+        id: u64,
+        block: Option<&FileBlock>,
+        holders: &[Holder],
+        circumstances: Circumstances,
+    ) -> bool {
+        if !self.is_used() {
+            return false;
+        }
+        let inherited_stamp = state.inherited_stamp;
+        let lacks_replica = block.is_some_and(|block| objects::lacks_replica(block, holders));
+        let Some(board) = state.leadership.as_mut().map(|own| &mut own.board) else { return false };
+        if !lacks_replica {
+            board.found.remove(id);
+        }
+        // A block that was cut may have an object although its former version had none.
+        let is_cut =
+            board.partial.contains(id) && block.is_some_and(|own| own.backed_up().is_some());
+        if block.is_none() || is_cut {
+            board.absent.remove(id);
+        }
+        let is_in_store =
+            block.is_some_and(|block| objects::is_in_store(block, inherited_stamp, Some(board)));
+        let is_given_up = circumstances.is_written_off && lacks_replica && !is_in_store;
+        if is_given_up || block.is_none_or(FileBlock::has_targets) {
+            self.doubted.remove(id);
+        }
+        let is_absent = board.absent.contains(id);
+        self.only_in_store.set(id, lacks_replica && is_in_store);
+        let counted = block.filter(|_| !is_given_up);
+        self.count(id, counted, is_absent, round.now);
+        let may_probe = is_in_store || !(round.awaits_reports || circumstances.awaits_report);
+        let is_known = is_absent
+            || block.is_some_and(|block| block.backed_up().is_some())
+            || (self.context.is_restored && board.found.contains(id));
+        self.unprobed.set(id, lacks_replica && may_probe && !is_known && !is_given_up);
+        let is_partial =
+            |block: &FileBlock| block.backed_up().is_none() && block.backed_up_part().is_some();
+        board.partial.set(id, lacks_replica && is_absent && block.is_some_and(is_partial));
+        let lane = block.and_then(|block| self.lane(round, block, holders));
+        match lane {
+            None => self.forget_failures(id),
+            Some(_) if self.busy.contains(id) => {}
+            Some(lane) => self.queues[lane as usize].blocks.insert(id),
+        }
+        (lacks_replica && !is_absent) || (lane.is_none() && self.waiting.blocks.contains(id))
+    }
+
+    fn count(&mut self, id: u64, block: Option<&FileBlock>, is_absent: bool, now: Instant) {
+        let Context { eras, is_enabled, is_restored, .. } = &self.context;
+        let object = block.and_then(FileBlock::backed_up).filter(|_| !is_absent);
+        let finished = block.filter(|block| !block.is_being_written() && block.block.length > 0);
+        let is_marked =
+            |block: &FileBlock| block.mark.is_some_and(|own| own.valid == block.block.length);
+        let is_damaged = object.is_none() && finished.is_some_and(is_marked);
+        let is_own = object.is_some_and(|mark| eras.is_own(mark.era));
+        let waiting = finished.filter(|_| *is_enabled && !is_own);
+        self.damaged.set(id, is_damaged && (*is_enabled || (*is_restored && is_absent)));
+        self.borrowed.set(id, waiting.is_some() && object.is_some());
+        match waiting {
+            Some(FileBlock { block, .. }) => {
+                let is_fresh = self.changed.contains(id)
+                    && self.checked.is_some()
+                    && object.is_none()
+                    && !is_damaged;
+                self.waiting.insert(id, block.length, self.last_step.unwrap_or(now), is_fresh);
+            }
+            None => self.waiting.remove(id, block.is_some() && !is_own),
+        }
+    }
+
+    /// Decides which kind of job a block needs now.
+    fn lane(&self, round: &Round, block: &FileBlock, holders: &[Holder]) -> Option<Lane> {
+        let id = block.block.id;
+        let upload = if self.waiting.is_fresh(id) { Lane::Fresh } else { Lane::Backlog };
+        if self.can_upload(block, holders) && !self.only_in_store.contains(id) {
+            // It ends a doubt too, and needs no former store.
+            Some(upload)
+        } else if self.doubted.contains(id) || self.unprobed.contains(id) {
+            Some(Lane::Check)
+        } else if self.only_in_store.contains(id) && round.may_command && !round.awaits_reports {
+            Some(Lane::Load)
+        } else if self.can_upload(block, holders) {
+            Some(upload)
+        } else {
+            None
+        }
+    }
+
+    fn can_upload(&self, block: &FileBlock, holders: &[Holder]) -> bool {
+        let id = block.block.id;
+        let has_source = objects::sources(&block.block, holders).next().is_some();
+        self.context.era.is_some()
+            && self.waiting.blocks.contains(id)
+            && block.is_finished()
+            && (has_source || self.borrowed.contains(id))
+    }
+
+    pub fn take_proposals(&mut self) -> impl Iterator<Item = BlockOp> {
+        self.proposals.drain(..).map(BlockOp::Backup)
+    }
+
+    /// Ends a step. `is_current`: all changed blocks are checked; `is_settled`: all others too.
+    pub fn report(&mut self, is_current: bool, is_settled: bool, now: Instant) -> BackupReport {
+        if is_current && (is_settled || self.checked.is_some()) {
+            self.checked = Some((self.facts.index, now));
+        }
+        self.last_step = Some(now);
+        let status = BlockBackupStatus {
+            enabled: self.context.is_enabled,
+            waiting_blocks: self.waiting.blocks.len(),
+            waiting_bytes: self.waiting.bytes(),
+            borrowed_blocks: self.borrowed.len(),
+            damaged_blocks: self.damaged.len(),
+            only_in_store: self.only_in_store.len(),
+            uploaded_blocks: self.uploaded.0,
+            uploaded_bytes: self.uploaded.1,
+            problem: self.store_failures.report(now),
+            transfer_problem: self.transfer_failures.report(now),
+            ..BlockBackupStatus::default()
+        };
+        BackupReport {
+            status,
+            checked: self.checked,
+            waiting_since: self.waiting.since(),
+            has_backlog: self.waiting.has_backlog(),
+            has_doubts: !self.doubted.is_empty() || self.has_uncounted_checks,
+        }
+    }
+}

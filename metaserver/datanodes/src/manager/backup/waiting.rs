@@ -1,0 +1,98 @@
+//! Counts the blocks that wait for their upload, with their bytes and their age.
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use crate::block_set::BlockSet;
+
+/// Limit of blocks whose age is recorded. Further ones join the backlog.
+const MAX_FRESH: usize = 50_000;
+
+#[derive(Debug, Default)]
+pub(super) struct Waiting {
+    pub blocks: BlockSet,
+    /// For each bit, the blocks whose length has it. So a length takes a few bytes at most.
+    lengths: BTreeMap<u32, BlockSet>,
+    /// When blocks were finished. The time stays during an append, so that frequent appends cannot
+    /// hide that no upload succeeds.
+    fresh: BTreeMap<u64, Instant>,
+    backlog: BlockSet,
+    backlog_since: Option<Instant>,
+}
+
+impl Waiting {
+    /// `is_fresh`: the block was finished after `time`. Otherwise its age is not known.
+    pub fn insert(&mut self, id: u64, length: u64, time: Instant, is_fresh: bool) {
+        let is_fresh = is_fresh && !self.backlog.contains(id) && self.fresh.len() < MAX_FRESH;
+        if is_fresh || self.is_fresh(id) {
+            self.fresh.entry(id).or_insert(time);
+        } else {
+            self.backlog.insert(id);
+            self.backlog_since.get_or_insert(time);
+        }
+        self.forget_length(id);
+        self.blocks.insert(id);
+        for bit in (0..u64::BITS).filter(|bit| length >> bit & 1 == 1) {
+            self.lengths.entry(bit).or_default().insert(id);
+        }
+    }
+
+    /// `may_return`: a client has opened the block again.
+    pub fn remove(&mut self, id: u64, may_return: bool) {
+        self.forget_length(id);
+        if !may_return {
+            self.fresh.remove(&id);
+        }
+        if self.backlog.remove(id) && self.backlog.is_empty() {
+            self.backlog_since = None;
+        }
+    }
+
+    fn forget_length(&mut self, id: u64) {
+        if self.blocks.remove(id) {
+            self.lengths.retain(|_, blocks| !(blocks.remove(id) && blocks.is_empty()));
+        }
+    }
+
+    pub fn is_fresh(&self, id: u64) -> bool {
+        self.fresh.contains_key(&id)
+    }
+
+    pub fn has_backlog(&self) -> bool {
+        !self.backlog.is_empty()
+    }
+
+    pub fn bytes(&self) -> u64 {
+        let sums = self.lengths.iter().map(|(bit, blocks)| blocks.len().saturating_mul(1 << bit));
+        sums.fold(0, u64::saturating_add)
+    }
+
+    /// Since when the oldest block waits.
+    pub fn since(&self) -> Option<Instant> {
+        let fresh = self.fresh.iter().filter(|(id, _)| self.blocks.contains(**id));
+        fresh.map(|(_, time)| *time).chain(self.backlog_since).min()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn bytes_are_exact_and_an_append_keeps_the_age() {
+        let (mut waiting, start) = (Waiting::default(), Instant::now());
+        let later = start + Duration::from_secs(9);
+        waiting.insert(1, 100, start, true);
+        waiting.insert(2, (1 << 33) + 7, later, false);
+        assert_eq!((waiting.bytes(), waiting.since()), ((1 << 33) + 107, Some(start)));
+        waiting.remove(1, true);
+        assert_eq!((waiting.since(), waiting.has_backlog()), (Some(later), true));
+        waiting.insert(1, 155, later, true);
+        waiting.remove(2, false);
+        assert_eq!((waiting.bytes(), waiting.since()), (155, Some(start)));
+        waiting.remove(1, false);
+        assert_eq!((waiting.bytes(), waiting.since(), waiting.has_backlog()), (0, None, false));
+    }
+}

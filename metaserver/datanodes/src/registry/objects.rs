@@ -1,0 +1,126 @@
+//! What frontends and workers exchange with the manager about the objects of blocks.
+
+use std::net::SocketAddr;
+use std::time::Instant;
+
+use metafs_namespace::blocks::FileBlock;
+use metafs_types::block_jobs::{Job, JobResult, Task};
+
+use super::Datanodes;
+use crate::job_board::{BackupReport, JobBoard, Lane};
+use crate::rules::objects;
+use crate::state::State;
+
+/// A batch of jobs is full with so many jobs, or with blocks of so many bytes.
+const BATCH_JOBS: usize = 128;
+const BATCH_BYTES: u64 = 16 << 20;
+
+impl State {
+    fn is_in_store(&self, block: &FileBlock) -> bool {
+        let board = self.leadership.as_ref().map(|own| &own.board);
+        objects::is_in_store(block, self.inherited_stamp, board)
+    }
+}
+
+impl Datanodes {
+    fn with_board<T>(&self, edit: impl FnOnce(&mut JobBoard) -> T) -> Option<T> {
+        self.state.write().leadership.as_mut().map(|own| edit(&mut own.board))
+    }
+
+    /// Applies [`metafs_namespace::block_backup::Eras::inherited_stamp`].
+    pub fn set_inherited_stamp(&self, stamp: u64) {
+        if self.state.read().inherited_stamp != stamp {
+            self.state.write().inherited_stamp = stamp;
+        }
+    }
+
+    /// Whether a block would survive the loss of all its replicas, as far as this server knows.
+    pub fn is_in_store(&self, block: &FileBlock) -> bool {
+        self.state.read().is_in_store(block)
+    }
+
+    /// Whether clients get a block from the store, because no DataNode that answers has it.
+    pub fn is_read_from_store(&self, block: &FileBlock, now: Instant) -> bool {
+        let state = self.state.read();
+        !block.is_being_written() && state.is_in_store(block) && {
+            let holders = state.holders(block.block.id, now);
+            !holders.iter().any(|own| !own.standing.is_stale && objects::is_exact(block, own))
+        }
+    }
+
+    /// Whether a block is being written, and this server knows no DataNode that may have it.
+    pub fn is_lost_end(&self, block: &FileBlock, now: Instant) -> bool {
+        let state = self.state.read();
+        block.is_being_written()
+            && !state.awaits_reports(now)
+            && state.replicas_of(block.block.id).next().is_none()
+            && !block.pipeline.iter().flatten().any(|to| state.datanodes.contains_key(&to.datanode))
+    }
+
+    /// Returns lost blocks of which the store has the beginning, from before an append.
+    pub fn partly_stored(&self, limit: usize) -> Vec<u64> {
+        self.with_board(|board| board.partial.from(0).take(limit).collect()).unwrap_or_default()
+    }
+
+    /// The other servers that serve objects to clients. Only the leader knows any.
+    pub fn workers(&self) -> Vec<SocketAddr> {
+        let state = self.state.read();
+        state.leadership.as_ref().map(|own| own.board.workers.clone()).unwrap_or_default()
+    }
+
+    pub fn set_workers(&self, workers: Vec<SocketAddr>) {
+        self.with_board(|board| board.workers = workers);
+    }
+
+    /// Lets the replica of a block be loaded before all others.
+    pub fn request_load(&self, id: u64) {
+        self.with_board(|board| board.wanted.insert(id));
+    }
+
+    /// Lets the objects of blocks be checked.
+    pub fn doubt_objects(&self, ids: &[u64]) {
+        self.with_board(|board| board.doubted.extend(ids.iter().copied()));
+    }
+
+    /// Likewise, and also those that were not found before. Returns false if no manager runs.
+    pub fn doubt_with_absences(&self, ids: &crate::BlockSet) -> bool {
+        let doubt = |board: &mut JobBoard| {
+            board.doubted.insert_all(ids);
+            board.doubted.insert_all(&board.absent);
+        };
+        self.with_board(doubt).is_some()
+    }
+
+    /// Takes a batch of jobs. Each must come back through [`Self::finish_job`].
+    pub fn take_jobs(&self, lane: Lane) -> Vec<Job> {
+        let (mut jobs, mut bytes) = (Vec::new(), 0_u64);
+        self.with_board(|board| {
+            while jobs.len() < BATCH_JOBS
+                && bytes < BATCH_BYTES
+                && let Some(job) = board.ready[lane as usize].pop_front()
+            {
+                bytes = bytes.saturating_add(job.block.length);
+                jobs.push(job);
+            }
+        });
+        jobs
+    }
+
+    pub fn finish_job(&self, job: Job, result: JobResult, now: Instant) {
+        if let (Task::Upload { source: Some(from), .. }, JobResult::CorruptReplica) =
+            (&job.task, &result)
+            && self.mark_damaged(&from.datanode, &job.block, now)
+        {
+            tracing::warn!(block = %job.block, datanode = from.datanode, "a replica is corrupt");
+        }
+        self.with_board(|board| board.finished.push((job, result)));
+    }
+
+    /// `None` unless this server leads, and its manager has taken a step.
+    pub fn backup_report(&self) -> Option<BackupReport> {
+        let state = self.state.read();
+        let board = &state.leadership.as_ref()?.board;
+        let report = board.report.clone()?;
+        Some(BackupReport { has_doubts: report.has_doubts || !board.doubted.is_empty(), ..report })
+    }
+}

@@ -1,0 +1,62 @@
+//! Decides how the replicas of a block and its object stand in for each other. Pure.
+
+use metafs_namespace::blocks::{Block, FileBlock};
+
+use super::{Condition, Holder};
+use crate::job_board::JobBoard;
+
+/// Whether the store has the whole block, or may have it and was not asked yet.
+pub(crate) fn is_in_store(
+    block: &FileBlock,
+    inherited_stamp: u64,
+    board: Option<&JobBoard>,
+) -> bool {
+    let (id, stamp) = (block.block.id, block.block.generation_stamp);
+    let is_possible = stamp <= inherited_stamp
+        && block.is_finished()
+        && block.mark.is_none_or(|mark| mark.valid < block.block.length);
+    let is_found = || block.is_finished() && board.is_some_and(|own| own.found.contains(id));
+    (block.backed_up().is_some() || is_possible || is_found())
+        && board.is_none_or(|own| !own.absent.contains(id))
+}
+
+/// Whether a replica has the bytes of this version. A newer one may have others.
+pub(crate) fn is_exact(block: &FileBlock, holder: &Holder) -> bool {
+    matches!(holder.condition(&block.block), Condition::Good | Condition::Finishing)
+}
+
+/// Whether only an object could give the block a replica that is of use.
+pub(crate) fn lacks_replica(block: &FileBlock, holders: &[Holder]) -> bool {
+    let is_of_use = |holder: &Holder| match block.is_finished() {
+        true => is_exact(block, holder),
+        // A recovery gives it the right length.
+        false => holder.condition(&block.block) != Condition::Outdated,
+    };
+    !block.has_targets()
+        && block.block.length > 0
+        && !holders.iter().any(|holder| holder.standing.is_live && is_of_use(holder))
+}
+
+/// The replicas from which a block can be uploaded.
+pub(crate) fn sources<'a>(
+    block: &'a Block,
+    holders: &'a [Holder],
+) -> impl Iterator<Item = &'a Holder> {
+    holders.iter().filter(|own| own.condition(block) == Condition::Good && !own.standing.is_stale)
+}
+
+/// Chooses a bad replica whose DataNode could take one from the object instead.
+///
+/// A replica with a stamp after `last_stamp` is of an append that the caller has not seen yet.
+pub(crate) fn obstacle<'a>(
+    block: &FileBlock,
+    holders: &'a [Holder],
+    last_stamp: u64,
+) -> Option<&'a Holder> {
+    let must_wait = |own: &Holder| own.is_deleting || own.replica.generation_stamp > last_stamp;
+    if !lacks_replica(block, holders) || holders.iter().any(must_wait) {
+        return None;
+    }
+    let answering = holders.iter().filter(|h| h.standing.is_in_service() && !h.standing.is_stale);
+    answering.min_by_key(|holder| (holder.replica.generation_stamp, holder.lot))
+}

@@ -1,0 +1,196 @@
+//! Gives clients the blocks that only the object store has.
+
+use std::io;
+use std::net::SocketAddr;
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use futures::stream::BoxStream;
+use metafs_datanodes::placement::DEFAULT_RACK;
+use metafs_datanodes::{AdminState, DatanodeInfo, Datanodes, Location, Registration, StorageKind};
+use metafs_hadoop_client::block_digest::BlockSums;
+use metafs_namespace::access::Access;
+use metafs_namespace::block_backup::Eras;
+use metafs_namespace::blocks::{FileBlock, FileBlocks};
+use metafs_namespace::settings::BackupMode;
+use metafs_namespace::{Caller, ErrorKind, FsError, RowsError};
+
+use crate::{Backend, CommittedView};
+
+/// The storage in the location of a worker.
+const STORAGE: &str = "metafs-store";
+/// How long an append waits for a replica. Hadoop's client without HA does not repeat the call.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(50);
+const LOAD_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Bytes of a block that match their checksums. Each piece but the last ends at a chunk's end.
+pub type Pieces = BoxStream<'static, io::Result<Bytes>>;
+
+/// Reads the objects of blocks. It retries a store that fails for as long as clients wait.
+pub trait BlockStore: Send + Sync {
+    /// Reads a range within the block.
+    fn read(&self, eras: Eras, block: &FileBlock, range: Range<u64>) -> Pieces;
+
+    /// Returns the checksums that a replica of the first `length` bytes would have.
+    fn sums(
+        &self,
+        eras: Eras,
+        block: &FileBlock,
+        length: u64,
+    ) -> BoxFuture<'static, io::Result<BlockSums>>;
+}
+
+fn open(backend: &dyn Backend) -> io::Result<(&dyn BlockStore, Eras)> {
+    let store = backend.block_store().ok_or_else(|| io::Error::other("there is no store"))?;
+    Ok((store, backend.applied(|view| Ok(view.eras()?)).map_err(io::Error::other)?))
+}
+
+/// See [`BlockStore::read`]. The caller has checked the permission.
+///
+/// # Errors
+/// If the server cannot read its namespace.
+pub fn read(backend: &dyn Backend, block: &FileBlock, range: Range<u64>) -> io::Result<Pieces> {
+    open(backend).map(|(store, eras)| store.read(eras, block, range))
+}
+
+/// See [`BlockStore::sums`]. The caller has checked the permission.
+///
+/// # Errors
+/// If the object cannot be read.
+pub async fn sums(backend: &dyn Backend, block: &FileBlock, length: u64) -> io::Result<BlockSums> {
+    let (store, eras) = open(backend)?;
+    store.sums(eras, block, length).await
+}
+
+/// Returns two workers as the DataNodes of a block. `own`: where the client has reached this one.
+///
+/// Some clients fail for good if their only location fails once. So a single worker has two names.
+pub fn workers(datanodes: &Datanodes, block: u64, own: SocketAddr) -> Vec<Location> {
+    let mut all = datanodes.workers();
+    // A client on another machine cannot reach those.
+    all.retain(|worker| !worker.ip().is_loopback() || own.ip().to_canonical().is_loopback());
+    if all.is_empty() {
+        all.push(own);
+    }
+    let first = (block % all.len() as u64) as usize;
+    (0..2).map(|turn| location(all[(first + turn) % all.len()], turn / all.len())).collect()
+}
+
+fn location(worker: SocketAddr, alias: usize) -> Location {
+    let (ip, port) = (worker.ip().to_canonical(), worker.port().into());
+    let registration = Registration {
+        uuid: format!("{STORAGE}-{worker}-{alias}"),
+        ip,
+        host_name: ip.to_string(),
+        data_port: port,
+        http_port: 0,
+        https_port: 0,
+        rpc_port: port,
+        version: "".into(),
+    };
+    let datanode = DatanodeInfo {
+        registration,
+        storages: Vec::new(),
+        transfers: 0,
+        failed_volumes: 0,
+        silent_ms: 0,
+        is_live: true,
+        replicas: 0,
+        registered_ms: 0,
+        is_reported: true,
+        reported_ms: None,
+        rack: DEFAULT_RACK.to_owned(),
+        admin_state: AdminState::InService,
+    };
+    Location {
+        datanode,
+        storage: STORAGE.to_owned(),
+        kind: StorageKind::Archive,
+        is_corrupt: false,
+    }
+}
+
+/// Lets an open file end with its stored bytes, if the DataNodes of its last block are gone.
+///
+/// Clients read nothing of a file unless a DataNode tells the length of that block. This hides the
+/// loss from the reader, so it applies only while a restored cluster is read-only.
+///
+/// # Errors
+/// If rows cannot be read.
+pub fn hide_lost_end(
+    view: &CommittedView<'_>,
+    datanodes: &Datanodes,
+    file: &mut FileBlocks,
+) -> Result<(), RowsError> {
+    let Some((start, last)) = file.last.as_ref().filter(|(_, last)| last.is_being_written()) else {
+        return Ok(());
+    };
+    if view.tablestore_mode()? != BackupMode::Recovery
+        || !datanodes.is_lost_end(last, Instant::now())
+        || view.eras()?.all.is_empty()
+    {
+        return Ok(());
+    }
+    let (start, id, part) = (*start, last.block.id, last.backed_up_part());
+    let was_listed = file.blocks.pop_if(|(_, listed)| listed.block.id == id).is_some();
+    file.length = start + part.as_ref().map_or(0, |part| part.block.length);
+    file.last = part.map(|part| (start, part));
+    file.blocks.extend(file.last.clone().filter(|_| was_listed));
+    if file.last.is_none()
+        && let (Some(before), Some(stored)) = (start.checked_sub(1), view.block_by_id(id)?)
+    {
+        file.last = view.inode_blocks(stored.file, before, 1)?.and_then(|mut all| all.blocks.pop());
+    }
+    Ok(())
+}
+
+/// Waits until a DataNode has a block that only the store has, so that an append can continue it.
+///
+/// # Errors
+/// If that takes too long. In a read-only cluster it returns at once.
+pub async fn await_replica(backend: &dyn Backend, last: &FileBlock) -> Result<(), FsError> {
+    let (datanodes, started, block) = (backend.datanodes(), Instant::now(), last.block);
+    while datanodes.is_read_from_store(last, Instant::now())
+        && !datanodes.has_live_replica(&block, Instant::now())
+        && backend.leader_term().is_some()
+        && backend.applied(|view| {
+            let is_current =
+                view.block_by_id(block.id)?.is_some_and(|now| now.block.block == block);
+            Ok(is_current && !view.is_read_only()?)
+        })?
+    {
+        if started.elapsed() >= LOAD_TIMEOUT {
+            let message = format!("{block} is not loaded from the object store yet; retry");
+            return Err(FsError::new(ErrorKind::Retriable, message));
+        }
+        datanodes.request_load(block.id);
+        tokio::time::sleep(LOAD_INTERVAL).await;
+    }
+    Ok(())
+}
+
+/// Waits before a truncation inside a block whose object has no mark yet. The object's name has the
+/// present length, so it could not be found afterwards.
+///
+/// # Errors
+/// Like [`await_replica`].
+pub async fn prepare_truncate(
+    backend: &dyn Backend,
+    caller: &Caller,
+    path: &str,
+    length: u64,
+) -> Result<(), FsError> {
+    let cut = backend.peek(|view| {
+        view.check_access(caller, path, Access::WRITE.bits())?;
+        let Some(inode) = view.find(caller, path)? else { return Ok(None) };
+        Ok(view.inode_blocks(inode.id, length, 1)?.and_then(|mut file| file.blocks.pop()))
+    });
+    match cut.flatten() {
+        Some((start, block)) if start < length && block.backed_up().is_none() => {
+            await_replica(backend, &block).await
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,129 @@
+//! Reports the status of the block backup, from what the leader's tasks have published.
+
+use std::time::{Duration, Instant};
+
+use metafs_admin_api::{BlockBackupStatus, DrainState, ProblemReport};
+use metafs_datanodes::BackupReport;
+use metafs_frontend::CommittedView;
+use metafs_namespace::RowsError;
+use metafs_namespace::block_backup::Eras;
+use metafs_namespace::settings::BackupMode;
+
+use crate::replica::Replica;
+use crate::state::ServerState;
+use crate::state::block_backup::Verification;
+use crate::state::block_ids::leader_term;
+
+/// Younger blocks may lack an object in a backup that is synced.
+const SYNCED: Duration = Duration::from_secs(5);
+
+/// What the namespace says.
+#[derive(Default)]
+struct Recorded {
+    eras: Eras,
+    is_enabled: bool,
+    is_restored: bool,
+    has_datanodes: bool,
+    open_files: u64,
+    drain_started_ms: Option<i64>,
+}
+
+fn read(view: &CommittedView<'_>) -> Result<Recorded, RowsError> {
+    Ok(Recorded {
+        eras: view.eras()?,
+        is_enabled: view.uploads_blocks()?,
+        is_restored: view.tablestore_mode()? == BackupMode::Recovery,
+        has_datanodes: view.block_pool()?.is_some(),
+        open_files: view.totals()?.open_files,
+        drain_started_ms: view.drain_started_ms(),
+    })
+}
+
+/// Returns the status; `None` unless this server leads.
+pub(super) fn block_status(server: &ServerState, node: &Replica) -> Option<BlockBackupStatus> {
+    let (term, recorded) = (leader_term(node)?, node.view(read).flatten().ok()?);
+    // A restore has ended only when the status shows it. Readers then need this at once.
+    server.datanodes().set_inherited_stamp(recorded.eras.inherited_stamp());
+    let shared = server.block_backup();
+    let mut verification = shared.verification.lock().clone();
+    if verification.subject.take().is_none_or(|(of, all)| of != term || all != recorded.eras) {
+        verification =
+            Verification { is_requested: verification.is_requested, ..Default::default() };
+    }
+    let drained = *shared.drained.lock();
+    let drain =
+        recorded.drain_started_ms.map(|started_ms| match drained == Some((term, started_ms)) {
+            true => DrainState::Drained,
+            false => DrainState::Draining,
+        });
+    let report = server.datanodes().backup_report();
+    Some(BlockBackupStatus { drain, ..combine(&recorded, report, verification, Instant::now()) })
+}
+
+fn combine(
+    recorded: &Recorded,
+    report: Option<BackupReport>,
+    verification: Verification,
+    now: Instant,
+) -> BlockBackupStatus {
+    let Recorded { eras, is_enabled, is_restored, has_datanodes, .. } = recorded;
+    let last = eras.all.last().map(|era| &era.place);
+    let place = eras.configured.as_ref().filter(|_| *is_enabled).or(last);
+    let is_watched = *has_datanodes && (*is_enabled || (*is_restored && last.is_some()));
+    let report = report.filter(|report| report.status.enabled == *is_enabled);
+    let (checked, oldest) =
+        report.as_ref().map_or((None, None), |own| (own.checked, own.waiting_since));
+    let lag = oldest.map_or(Duration::ZERO, |since| now.duration_since(since));
+    let counting = is_watched && (checked.is_none() || verification.verified_ms.is_none());
+    let keeps_up = checked.is_some_and(|(_, time)| lag.max(now.duration_since(time)) < SYNCED)
+        && report.as_ref().is_some_and(|report| !report.has_backlog);
+    let counts = report.map(|report| report.status).unwrap_or_default();
+    let own_problem = verification.error.map(|(error, since)| ProblemReport {
+        kind: error.kind.problem(),
+        message: error.message,
+        seconds: now.duration_since(since).as_secs(),
+    });
+    BlockBackupStatus {
+        enabled: *is_enabled,
+        location: place.map(ToString::to_string).unwrap_or_default(),
+        synced: *is_enabled && !counting && (keeps_up || !has_datanodes),
+        counting,
+        lag_ms: u64::try_from(lag.as_millis()).unwrap_or(u64::MAX),
+        open_files: recorded.open_files,
+        verified_ms: verification.verified_ms,
+        verifying: is_watched && (verification.is_requested || verification.is_running),
+        problem: counts.problem.into_iter().chain(own_problem).max_by_key(|own| own.seconds),
+        ..counts
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_counted_verified_and_recent_blocks_are_synced() {
+        let start = Instant::now();
+        let at = |seconds| start + Duration::from_secs(seconds);
+        let recorded = Recorded { is_enabled: true, has_datanodes: true, ..Recorded::default() };
+        let is_synced = |edit: &dyn Fn(&mut BackupReport, &mut Verification)| {
+            let mut report = BackupReport {
+                status: BlockBackupStatus { enabled: true, ..Default::default() },
+                checked: Some((1, at(10))),
+                waiting_since: Some(at(6)),
+                has_backlog: false,
+                has_doubts: false,
+            };
+            let mut verification = Verification { verified_ms: Some(1), ..Default::default() };
+            edit(&mut report, &mut verification);
+            combine(&recorded, Some(report), verification, at(10)).synced
+        };
+        assert!(is_synced(&|_, _| ()));
+        assert!(!is_synced(&|report, _| report.waiting_since = Some(at(5))));
+        assert!(!is_synced(&|report, _| report.checked = Some((1, at(5)))));
+        assert!(!is_synced(&|report, _| report.checked = None));
+        assert!(!is_synced(&|report, _| report.has_backlog = true));
+        assert!(!is_synced(&|report, _| report.status.enabled = false));
+        assert!(!is_synced(&|_, verification| verification.verified_ms = None));
+    }
+}

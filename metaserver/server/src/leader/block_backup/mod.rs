@@ -1,0 +1,13 @@
+//! The leader's tasks for the block backup. The block manager plans the jobs.
+
+mod dispatch;
+mod drain;
+mod sweep;
+mod verification;
+
+pub(super) use dispatch::Dispatch;
+pub(super) use drain::Drain;
+pub(super) use verification::ObjectVerification;
+
+/// The pause between the steps of these tasks.
+const INTERVAL: std::time::Duration = std::time::Duration::from_millis(200);

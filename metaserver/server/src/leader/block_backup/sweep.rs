@@ -1,0 +1,120 @@
+//! Compares the marks of all blocks with a listing of the store.
+
+use std::collections::{BTreeMap, BinaryHeap};
+use std::hash::{BuildHasher as _, RandomState};
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use metafs_backup::{StoreError, StoreErrorKind};
+use metafs_block_store::Shelf;
+use metafs_datanodes::BlockSet;
+use metafs_namespace::block_backup::{Eras, Mark};
+use metafs_namespace::blocks::{Block, BlockOwner};
+use metafs_namespace::{Rows, RowsError, View};
+use parking_lot::Mutex;
+
+use crate::leader::runner::Member;
+
+/// Blocks that are read from one snapshot.
+const STEP: usize = 16_384;
+/// Directories that are listed at a time.
+const LISTINGS: usize = 8;
+
+/// Returns the blocks whose objects are not listed, and a random `sample` of all that have one.
+///
+/// The marks are read first. So no object that is uploaded meanwhile seems to be missing.
+pub(super) async fn find_doubtful(
+    member: &Member,
+    eras: &Eras,
+    sample: usize,
+) -> Result<BlockSet, StoreError> {
+    let (marked, mut doubtful) = read_marks(member, sample).await?;
+    for (era, unseen) in marked {
+        let unseen = Mutex::new(unseen);
+        for shelf in member.server.block_backup().buckets.shelves(eras, era)? {
+            if !unseen.lock().is_empty()
+                && let Err(error) = tick_off(member, &shelf, &unseen).await
+                // Another era may be at its second place. If not, the checks report the error.
+                && eras.is_own(era)
+            {
+                return Err(error);
+            }
+        }
+        doubtful.insert_all(&unseen.lock());
+    }
+    Ok(doubtful)
+}
+
+/// Returns the marked blocks by their eras, and a sample of them.
+async fn read_marks(
+    member: &Member,
+    sample: usize,
+) -> Result<(BTreeMap<u32, BlockSet>, BlockSet), StoreError> {
+    let mut marked = BTreeMap::<u32, BlockSet>::new();
+    let (lots, mut drawn) = (RandomState::new(), BinaryHeap::new());
+    let mut next = Some(BlockOwner { file: 0, index: 0 });
+    while let Some(from) = next {
+        let blocks;
+        (blocks, next) = read(member, move |view| view.scan_blocks(from, STEP)).await?;
+        for stored in blocks {
+            let (id, Some(mark)) = (stored.block.block.id, stored.block.backed_up()) else {
+                continue;
+            };
+            marked.entry(mark.era).or_default().insert(id);
+            drawn.push((lots.hash_one(id), id));
+            if drawn.len() > sample {
+                drawn.pop();
+            }
+        }
+    }
+    let mut sample = BlockSet::default();
+    sample.extend(drawn.into_iter().map(|(_, id)| id));
+    Ok((marked, sample))
+}
+
+/// Removes the blocks from `unseen` whose objects the store lists.
+async fn tick_off(
+    member: &Member,
+    shelf: &Shelf,
+    unseen: &Mutex<BlockSet>,
+) -> Result<(), StoreError> {
+    let list = |directory: String| async move {
+        let mut after = None;
+        loop {
+            let (mut versions, next) = shelf.list(&directory, after).await?;
+            versions.retain(|version| unseen.lock().contains(version.id));
+            let seen = read(member, move |view| with_mark(view, &versions)).await?;
+            unseen.lock().remove_all(&seen);
+            if next.is_none() {
+                return Ok(());
+            }
+            after = next;
+        }
+    };
+    stream::iter(shelf.directories().await?).map(Ok).try_for_each_concurrent(LISTINGS, list).await
+}
+
+/// Returns the blocks whose marks name one of these versions.
+fn with_mark(view: &View<'_, dyn Rows + '_>, versions: &[Block]) -> Result<BlockSet, RowsError> {
+    let mut found = BlockSet::default();
+    for &Block { id, generation_stamp, length } in versions {
+        let is_named = |mark: Mark| (mark.stamp, mark.length) == (generation_stamp, length);
+        if view.block_by_id(id)?.and_then(|stored| stored.block.mark).is_some_and(is_named) {
+            found.insert(id);
+        }
+    }
+    Ok(found)
+}
+
+/// Runs a query on a snapshot, so that the state machine is not blocked.
+async fn read<T: Send + 'static>(
+    member: &Member,
+    query: impl FnOnce(&View<'_, dyn Rows + '_>) -> Result<T, RowsError> + Send + 'static,
+) -> Result<T, StoreError> {
+    let node = member.node.clone();
+    let run = move || node.with_snapshot(|rows| query(&View::new(rows as &dyn Rows)?));
+    let failed =
+        |cause: String| StoreErrorKind::Server.error(format!("cannot read marks: {cause}"));
+    let result =
+        tokio::task::spawn_blocking(run).await.map_err(|error| failed(error.to_string()))?;
+    result.map_err(|error| failed(error.to_string()))
+}

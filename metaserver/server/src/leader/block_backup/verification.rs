@@ -1,0 +1,124 @@
+//! Verifies that the store has the objects that the marks name.
+//!
+//! That happens with the schedule of the backup, on request, and once in a restored cluster. The
+//! store keeps the time of the last verification, so an emptied one gets the next at once.
+
+use std::time::{Duration, Instant};
+
+use metafs_backup::{StoreError, StoreErrorKind};
+use metafs_namespace::RowsError;
+use metafs_namespace::block_backup::Eras;
+use metafs_namespace::settings::BackupMode;
+use parking_lot::MutexGuard;
+use tokio::time::sleep;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::{INTERVAL, sweep};
+use crate::leader::runner::{Duty, Member, Step, Term};
+use crate::state::block_backup::Verification;
+use crate::state::now_ms;
+
+/// The time between two looks at the store, and the same after an error.
+const PAUSE: Duration = Duration::from_secs(10);
+const ERROR_PAUSE: Duration = Duration::from_secs(2);
+/// Objects that a verification reads whole.
+const SAMPLE: usize = 32;
+
+#[derive(Clone, PartialEq)]
+struct Plan {
+    eras: Eras,
+    /// The era of this cluster; `None`: it is restored, and writes nothing.
+    open: Option<u32>,
+}
+
+#[derive(Default)]
+pub(in crate::leader) struct ObjectVerification(Option<(Plan, AbortOnDropHandle<()>)>);
+
+impl Duty for ObjectVerification {
+    const NAME: &'static str = "the verification of objects";
+
+    async fn lead(&mut self, member: &Member, term: Term) -> Step {
+        let cluster = member.node.cluster_id().unwrap_or_default();
+        let plan = member.node.view(|view| {
+            let (eras, uploads) = (view.eras()?, view.uploads_blocks()?);
+            let open = eras.open_for(&cluster).filter(|_| uploads);
+            let is_restored = view.tablestore_mode()? == BackupMode::Recovery
+                && view.check_readable().is_ok()
+                && !eras.all.is_empty();
+            Ok::<_, RowsError>((open.is_some() || is_restored).then_some(Plan { eras, open }))
+        })??;
+        let running = self.0.as_ref().filter(|(_, task)| !task.is_finished());
+        if plan.as_ref() == running.map(|(plan, _)| plan) {
+            return Ok(INTERVAL);
+        }
+        if let Some((_, task)) = self.0.take() {
+            // It must not publish a result for the next plan.
+            task.abort();
+            let _ = task.await;
+        }
+        let mut known = published(member);
+        let subject = plan.clone().map(|plan| (term.number, plan.eras));
+        let is_requested = known.is_requested || known.is_running;
+        *known = Verification { subject, is_requested, ..Default::default() };
+        let start = |plan| AbortOnDropHandle::new(tokio::spawn(run(member.clone(), plan)));
+        self.0 = plan.map(|plan| (plan.clone(), start(plan)));
+        Ok(INTERVAL)
+    }
+}
+
+fn published(member: &Member) -> MutexGuard<'_, Verification> {
+    member.server.block_backup().verification.lock()
+}
+
+async fn run(member: Member, plan: Plan) {
+    loop {
+        let (result, ended) = (verify_if_due(&member, &plan).await, Instant::now());
+        let Err(error) = result else {
+            published(&member).error = None;
+            while ended.elapsed() < PAUSE && !published(&member).is_requested {
+                sleep(INTERVAL).await;
+            }
+            continue;
+        };
+        {
+            let mut known = published(&member);
+            known.verified_ms.take_if(|_| error.kind == StoreErrorKind::NoBucket);
+            let since = known.error.take().map_or(ended, |(_, since)| since);
+            known.error = Some((error, since));
+        }
+        sleep(ERROR_PAUSE).await;
+    }
+}
+
+async fn verify_if_due(member: &Member, plan: &Plan) -> Result<(), StoreError> {
+    let (buckets, datanodes) = (&member.server.block_backup().buckets, member.server.datanodes());
+    let shelf = plan.open.map(|era| buckets.own_shelf(&plan.eras, era)).transpose()?;
+    if let Some(shelf) = &shelf {
+        let verified_ms = shelf.verified_ms().await?;
+        published(member).verified_ms = verified_ms;
+    }
+    let interval = member.node.settings().and_then(|all| all.backup()?.verify_interval());
+    {
+        let mut known = published(member);
+        let age = known.verified_ms.map(|last| Duration::from_millis(now_ms().abs_diff(last)));
+        let is_due = age.is_none_or(|age| interval.is_some_and(|interval| age >= interval));
+        known.is_running |= std::mem::take(&mut known.is_requested) || is_due;
+        if !known.is_running {
+            return Ok(());
+        }
+    }
+    let doubtful = sweep::find_doubtful(member, &plan.eras, SAMPLE).await?;
+    while !datanodes.doubt_with_absences(&doubtful) {
+        sleep(INTERVAL).await;
+    }
+    while datanodes.backup_report().is_none_or(|report| report.has_doubts) {
+        sleep(INTERVAL).await;
+    }
+    let time_ms = now_ms();
+    if let Some(shelf) = &shelf {
+        shelf.set_verified_ms(time_ms).await?;
+    }
+    let mut known = published(member);
+    (known.is_running, known.verified_ms) = (false, Some(time_ms));
+    Ok(())
+}

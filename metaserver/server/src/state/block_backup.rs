@@ -1,0 +1,79 @@
+//! The parts of a server that work on the objects of blocks, and what its leader's tasks publish.
+
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::{Duration, Instant};
+
+use metafs_admin_api::block_jobs::{WorkReply, WorkRequest};
+use metafs_backup::StoreError;
+use metafs_block_store::{Buckets, ObjectServer, Worker};
+use metafs_frontend::Backend;
+use metafs_namespace::block_backup::Eras;
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+
+use super::ServerState;
+
+/// Time for a worker to apply what the leader has applied.
+const APPLY_TIMEOUT: Duration = Duration::from_millis(1500);
+
+pub(crate) struct BlockBackup {
+    pub buckets: Arc<Buckets>,
+    pub objects: ObjectServer,
+    worker: Worker,
+    /// Set once the server serves clients. The backend owns this state.
+    pub backend: OnceLock<Weak<dyn Backend>>,
+    /// Notified after each step of the block manager, which may have made jobs.
+    pub planned: Notify,
+    pub verification: Mutex<Verification>,
+    /// The term in which a drain has become complete, and the start of that drain.
+    pub drained: Mutex<Option<(u64, i64)>>,
+}
+
+/// What the leader knows about the presence of the objects.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Verification {
+    /// The other fields are about these eras, in this term.
+    pub subject: Option<(u64, Eras)>,
+    pub is_requested: bool,
+    pub is_running: bool,
+    /// `None`: the marks cannot be trusted yet.
+    pub verified_ms: Option<i64>,
+    /// With the time of the first one.
+    pub error: Option<(StoreError, Instant)>,
+}
+
+impl BlockBackup {
+    pub fn new(credentials: Option<PathBuf>) -> Self {
+        let buckets = Arc::new(Buckets::new(credentials));
+        Self {
+            objects: ObjectServer::new(buckets.clone()),
+            worker: Worker::new(buckets.clone()),
+            buckets,
+            backend: OnceLock::new(),
+            planned: Notify::new(),
+            verification: Mutex::default(),
+            drained: Mutex::default(),
+        }
+    }
+
+    pub fn request_verification(&self) {
+        self.verification.lock().is_requested = true;
+    }
+}
+
+impl ServerState {
+    /// Does jobs of the leader. The error says why this server is no worker now.
+    pub(crate) async fn work(&self, request: WorkRequest) -> Result<WorkReply, String> {
+        let BlockBackup { backend, worker, objects, .. } = self.block_backup();
+        let serving = self.node().zip(backend.get().and_then(Weak::upgrade));
+        let (node, backend) = serving.ok_or("the server does not serve clients")?;
+        let (mut applied, index) = (node.applied(), request.index);
+        let wait = async { applied.wait_for(|applied| *applied >= index).await.is_ok() };
+        if tokio::time::timeout(APPLY_TIMEOUT, wait).await != Ok(true) {
+            return Err("the server is behind the leader".into());
+        }
+        let results = worker.run(backend, request).await.map_err(|error| error.message)?;
+        Ok(WorkReply { port: self.config().rpc.port(), results, doubted: objects.take_doubts() })
+    }
+}
