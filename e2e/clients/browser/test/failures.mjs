@@ -5,6 +5,7 @@ import { mkdir, readFile } from "node:fs/promises";
 import http from "node:http";
 
 import {
+  BASE,
   card,
   follow,
   ingress,
@@ -52,6 +53,21 @@ await test("the overview has the members, the figures, charts and the backup", a
     assert.match(await card("Latency").textContent(), /Median [\d.]+ m?s/);
   });
   await inspect("overview");
+});
+
+await test("the backup is not up to date while blocks wait for their upload", async () => {
+  await sees("the block backup is off", card("Backup"));
+  const overview = await (await page.request.get(`${BASE}ui/api/overview`)).json();
+  const waiting = { enabled: true, synced: false, counting: false, drain: "Draining" };
+  Object.assign(overview.backup.blocks, waiting, { waitingBlocks: 2, waitingBytes: 3 << 20 });
+  await page.route(/api\/overview/, (route) => route.fulfill({ json: overview }));
+  try {
+    for (const text of ["Contents are behind", /^2 blocks, 3\S* MiB/, "Clients cannot write"]) {
+      await sees(text, card("Backup"));
+    }
+  } finally {
+    await page.unrouteAll({ behavior: "wait" });
+  }
 });
 
 await test("the DataNodes show rack, disks, open files and decommissioning", async () => {

@@ -81,7 +81,7 @@ export function previewCard(place, entry) {
 }
 
 /** @param {import("../lib/types.js").Block} block */
-function blockRow({ name, offset, bytes: size, open, awaited, replicas }) {
+function blockRow({ name, offset, bytes: size, open, awaited, backedUp, readFromStore, replicas }) {
   const links = replicas.map((replica) =>
     span(
       "",
@@ -89,6 +89,8 @@ function blockRow({ name, offset, bytes: size, open, awaited, replicas }) {
       replica.corrupt && [" ", badge("critical", "Damaged")],
     ),
   );
+  if (readFromStore) links.push(badge("notice", "Read from the store"));
+  else if (backedUp) links.push(badge("plain", "Backed up"));
   const none = awaited ? badge("plain", "Not reported yet") : badge("critical", "Missing");
   const places = links.length > 0 ? div("replicas name", links) : none;
   return [name, bytes(offset), open ? badge("notice", "open") : bytes(size), places];

@@ -18,6 +18,7 @@
 /** @typedef {{path: string, usage: Usage}} Found */
 
 /** @typedef {{name: string, offset: number, bytes: number, open: boolean, awaited: boolean,
+ *   backedUp?: boolean, readFromStore?: boolean,
  *   replicas: {name: string, corrupt: boolean}[]}} Block */
 
 /** @typedef {{name: string, role: string | null, lag: number | null, version: string,
@@ -41,8 +42,15 @@
  *   damage?: {foundMs: number, message: string},
  *   problem?: {message: string}}} BackupVerification */
 
+/** @typedef {{enabled: boolean, location: string, synced: boolean, counting: boolean,
+ *   waitingBlocks: number, waitingBytes: number, lagMs: number, openFiles: number,
+ *   borrowedBlocks: number, damagedBlocks: number, onlyInStore: number, uploadedBlocks: number,
+ *   uploadedBytes: number, verifiedMs: number | null, verifying: boolean, drain: string | null,
+ *   problem: {message: string} | null,
+ *   transferProblem: {message: string} | null}} BlockBackupStatus */
+
 /** @typedef {{mode: string, readOnly: boolean, location: string, upload?: UploadStatus,
- *   recovery?: RecoveryStatus, verification?: BackupVerification,
+ *   recovery?: RecoveryStatus, verification?: BackupVerification, blocks?: BlockBackupStatus,
  *   window?: {earliestMs: number, latestMs: number}}} BackupStatus */
 
 /** @typedef {{retentionMs: number, deletions: number, files: number, directories: number,
@@ -53,7 +61,7 @@
  *   bytes: number}} DeletedTree */
 
 /** @typedef {{live: number, dead: number, failedDisks: number, capacity: number, used: number,
- *   remaining: number, reported: number, totalBlocks: number | null,
+ *   remaining: number, reported: number, totalBlocks: number | null, hasBlockPool: boolean,
  *   blocks: {missing: number, underReplicated: number} | null}} Totals */
 
 /** @typedef {{rpc: number, web: number, median: number | null, slowest: number | null}} Point */

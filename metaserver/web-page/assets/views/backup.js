@@ -3,6 +3,7 @@
 import { h } from "../lib/dom.js";
 import { bytes, count, counted, duration, time, zonedTime } from "../lib/format.js";
 import { badge, card, facts, note, progress } from "../lib/widgets.js";
+import { contentsDoubt, contentsFacts, contentsNotes } from "./block-backup.js";
 
 /** @import { BackupStatus, BackupVerification, Progress, RecoveryStatus } from "../lib/types.js" */
 
@@ -45,31 +46,38 @@ const verificationNotes = ({ runningPercent: percent, damage, problem }) => [
   problem && note(`The verification waits: ${problem.message}`),
 ];
 
-/** @param {BackupStatus | null} backup */
-export function backupCard(backup) {
+/** @param {BackupStatus | null} backup @param {boolean} hasDatanodes */
+export function backupCard(backup, hasDatanodes) {
+  const blocks = backup?.blocks;
   if (!backup?.upload) {
     const [state, why] =
       backup?.mode === "AsyncUpload"
         ? ["Unknown", "The leader has not reported on it."]
         : ["Off", "Changes are not backed up."];
-    return card("Backup", badge("plain", state), backup && facts(...place(backup)), note(why));
+    const known = backup && facts(...place(backup), ...contentsFacts(blocks));
+    return card("Backup", badge("plain", state), known, note(why), contentsNotes(blocks));
   }
   const { phase, synced, lagMs, lagEntries, checkpointTimeMs, backfill, problem } = backup.upload;
   const { verification } = backup;
-  const doubt = synced ? problem && "Failing" : (PHASES[phase] ?? phase);
+  const doubt = synced ? (problem ? "Failing" : contentsDoubt(blocks)) : (PHASES[phase] ?? phase);
   const state = doubt ? badge("warning", doubt) : badge("good", "Up to date");
   return card(
     "Backup",
-    verification?.damage ? badge("critical", "Damaged") : state,
+    verification?.damage || blocks?.damagedBlocks ? badge("critical", "Damaged") : state,
     facts(
       ...place(backup),
       !backup.window && checkpointTimeMs > 0 && ["Last change", time(checkpointTimeMs)],
       ["Lag", `${counted(lagEntries, "entry", "entries")}, ${duration(lagMs / 1000)}`],
       !!verification && ["Verified", verified(verification)],
+      ...contentsFacts(blocks),
     ),
     backfill && rows("Base backup", backfill),
     problem && note(problem.message),
     verification && verificationNotes(verification),
+    hasDatanodes &&
+      !blocks?.enabled &&
+      note("The contents of files on DataNodes are not backed up: the block backup is off."),
+    contentsNotes(blocks),
   );
 }
 

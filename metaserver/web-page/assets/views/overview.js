@@ -115,7 +115,7 @@ export async function overview({ root, signal }) {
       div(
         "columns",
         backup?.recovery && restoreCard(backup.recovery, backup.readOnly),
-        backupCard(backup),
+        backupCard(backup, storage.hasBlockPool || storage.live + storage.dead > 0),
         undeleteCard(cluster.undelete),
       ),
     );

@@ -26,6 +26,8 @@ pub(crate) fn of_file(at: Scope<'_, '_>, offset: u64) -> Result<Value, Failure> 
             "bytes": stored.block.length,
             "open": stored.is_being_written(),
             "awaited": at.datanodes.awaits_reports(Instant::now()),
+            "backedUp": stored.backed_up().is_some(),
+            "readFromStore": at.datanodes.is_read_from_store(stored, Instant::now()),
             "replicas": Value::from_iter(replicas),
         })
     });

@@ -1,0 +1,44 @@
+// The part of the backup's card about the contents of files.
+
+import { bytes, count, counted, duration, time } from "../lib/format.js";
+import { note } from "../lib/widgets.js";
+
+/** @import { BlockBackupStatus } from "../lib/types.js" */
+
+/** @param {number} blocks @param {number} size */
+const amount = (blocks, size) => `${counted(blocks, "block")}, ${bytes(size)}`;
+
+/** Why the backup is not up to date although it has the namespace, if that is so.
+ * @param {BlockBackupStatus | undefined} blocks */
+export function contentsDoubt(blocks) {
+  if (!blocks?.enabled) return undefined;
+  if (blocks.problem) return "Failing";
+  if (blocks.counting) return "Checking the blocks";
+  return blocks.synced ? undefined : "Contents are behind";
+}
+
+/** @param {BlockBackupStatus | undefined} blocks @returns {([string, string] | false)[]} */
+export function contentsFacts(blocks) {
+  if (!blocks) return [];
+  const { enabled, location, waitingBlocks, onlyInStore, borrowedBlocks, damagedBlocks } = blocks;
+  const waiting = (blocks.counting ? "at least " : "") + amount(waitingBlocks, blocks.waitingBytes);
+  const verified = blocks.verifiedMs ? time(blocks.verifiedMs) : "not yet";
+  return [
+    (enabled || onlyInStore > 0) && !!location && ["Objects of blocks", location],
+    enabled && ["Waiting for upload", waiting],
+    enabled && waitingBlocks > 0 && ["Longest wait", duration(blocks.lagMs / 1000)],
+    enabled && ["Files being written", count(blocks.openFiles)],
+    enabled && ["Uploaded in this term", amount(blocks.uploadedBlocks, blocks.uploadedBytes)],
+    enabled && ["Objects verified", verified + (blocks.verifying ? " · verifying now" : "")],
+    onlyInStore > 0 && ["Only in the store", counted(onlyInStore, "block")],
+    borrowedBlocks > 0 && ["In another backup or store", counted(borrowedBlocks, "block")],
+    damagedBlocks > 0 && ["Missing or changed", counted(damagedBlocks, "object")],
+  ];
+}
+
+/** @param {BlockBackupStatus | undefined} blocks */
+export const contentsNotes = (blocks) => [
+  blocks?.problem && note(`The store of the blocks has an error: ${blocks.problem.message}`),
+  blocks?.transferProblem && note(`Transfers of blocks fail: ${blocks.transferProblem.message}`),
+  blocks?.drain && note(`${blocks.drain}. Clients cannot write until the drain is cancelled.`),
+];
