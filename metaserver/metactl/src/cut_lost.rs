@@ -8,7 +8,7 @@ use crate::output::Output;
 use crate::progress::Progress;
 use crate::render::{counted, table, visible};
 
-/// Lists the restored files whose unfinished last block is lost. With `cuts`, closes them.
+/// Lists the restored files whose last bytes are lost. With `cuts`, closes them.
 pub async fn run(leader: &Client, cuts: bool, output: Output) -> anyhow::Result<String> {
     let mut ends = leader.lost_ends(cuts).await?;
     if cuts {
@@ -47,11 +47,12 @@ fn show(ends: &LostEnds, are_cut: bool, output: Output) -> anyhow::Result<String
     let list = table(&["KEPT BYTES", "LOST AT LEAST", "BLOCK", "PATH"], &rows);
     let listed = rows.len() as u64;
     let text = match listed + ends.remaining {
-        0 => "No restored file has lost an unfinished last block.\n".to_owned(),
+        0 => "No restored file has a lost end that can be cut.\n".to_owned(),
         _ if are_cut => format!("{list}Cut and closed {}.\n", counted(listed, "file")),
         all => format!(
             "{list}Listed {listed} of {}. Nothing was changed. If the DataNodes of these blocks \
-             are gone for good, pass --yes to close the files without them.\n",
+             are gone for good, pass --yes to close the files without the lost bytes. This \
+             cannot be undone: replicas that return later may be deleted.\n",
             counted(all, "file")
         ),
     };

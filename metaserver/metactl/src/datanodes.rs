@@ -30,7 +30,9 @@ pub(super) enum Command {
     DeadAfter { seconds: u32 },
     /// Closes an open file without its missing last block, so that the other blocks can be read.
     ///
-    /// The file loses the bytes of that block. This cannot be undone.
+    /// The file loses the bytes of that block. This cannot be undone. If the block backup has the
+    /// beginning of the block, the file keeps that beginning. Replicas that return later are then
+    /// deleted, and do not become orphans.
     GiveUpBlock {
         /// The path of the file, as `hdfs fsck` shows it.
         path: String,
@@ -65,8 +67,8 @@ pub(super) async fn run(
         Command::GiveUpBlock { path } => {
             let result = leader.give_up_block(path).await?;
             let text = format!(
-                "The file is closed with {} bytes. It has lost {}, which had at least {} bytes.\n",
-                result.kept_bytes, result.block, result.lost_bytes
+                "The file is closed with {} bytes. It has lost at least {} bytes of {}.\n",
+                result.kept_bytes, result.lost_bytes, result.block
             );
             return output.show(&result, text);
         }

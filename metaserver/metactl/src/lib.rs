@@ -169,12 +169,13 @@ enum Command {
 
 #[derive(Subcommand, Debug)]
 enum Repair {
-    /// Lists the restored files that were being written, and whose last block is lost.
+    /// Lists the restored files whose last bytes were only on DataNodes that are gone.
     ///
-    /// The backup has no object of an unfinished block. Such a file stays open until a DataNode
-    /// with that block returns, or until you cut the block off.
+    /// These files were open for writing, or their last append was not uploaded. Cutting keeps the
+    /// beginning of the last block if the backup has it. Replicas of such a block that return
+    /// later are deleted, and do not become orphans.
     CutLost {
-        /// Close the files without their last block. This cannot be undone, and needs a writable
+        /// Close the files without their lost bytes. This cannot be undone, and needs a writable
         /// cluster.
         #[arg(long)]
         yes: bool,

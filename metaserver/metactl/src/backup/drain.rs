@@ -119,6 +119,7 @@ impl Watch {
         match backup.map(|backup| (backup, backup.blocks.as_ref().map(|blocks| blocks.drain))) {
             Some((_, Some(Some(DrainState::Drained)))) => Step::Drained,
             Some((backup, Some(Some(DrainState::Draining)))) => Step::Wait(remaining(backup)),
+            Some((_, None)) => unknown,
             _ if absent_since.is_some_and(|since| now - since >= CANCELLED_AFTER) => {
                 Step::Cancelled
             }
@@ -179,6 +180,13 @@ mod tests {
         );
         assert_eq!(end(&[(2, runs), (2, None), (2, None), (2, None)]), Some(Step::Cancelled));
         assert_eq!(end(&[(2, None), (2, runs), (2, None)]), None);
+    }
+
+    #[test]
+    fn a_leader_that_does_not_report_on_blocks_has_not_cancelled() {
+        let (since, silent) = (Instant::now(), leader(json!(null)));
+        let mut watch = Watch { term: silent.term, absent_since: Some(since) };
+        assert!(matches!(watch.observe(&silent, since + CANCELLED_AFTER), Step::Wait(_)));
     }
 
     #[test]

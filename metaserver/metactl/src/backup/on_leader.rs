@@ -77,7 +77,9 @@ async fn await_objects(leader: &Client, term: u64) -> anyhow::Result<BlockBackup
 
 /// Whether the verification of the objects has ended, and their store works.
 fn has_ended(blocks: &BlockBackupStatus, waited_s: u64) -> anyhow::Result<bool> {
-    match blocks.problem.as_ref().filter(|_| blocks.enabled || blocks.verifying) {
+    // The verification waits for the uploads that replace missing objects.
+    let of_transfers = blocks.transfer_problem.as_ref().filter(|_| blocks.verifying);
+    match blocks.problem.as_ref().filter(|_| blocks.enabled || blocks.verifying).or(of_transfers) {
         Some(problem) if problem.seconds.min(waited_s) >= TIMEOUT_S => {
             bail!("the objects of blocks were not verified: {}", problem.message)
         }
@@ -101,7 +103,10 @@ fn report(
     }
     let has_verified = blocks.verified_ms.is_some() && blocks.verified_ms != before_ms;
     let objects = match (has_verified, blocks.enabled) {
-        (true, _) => "The objects of blocks were listed, and a sample was read.\n",
+        (true, _) => {
+            "The objects of blocks were listed, and a sample was read. Any that were missing or \
+             changed were uploaded again.\n"
+        }
         (false, true) => "No objects of blocks were checked.\n",
         (false, false) => "",
     };
@@ -146,6 +151,12 @@ mod tests {
         let failing = BlockBackupStatus { problem: Some(problem), ..ended.clone() };
         assert!(!has_ended(&failing, 1).unwrap());
         has_ended(&failing, TIMEOUT_S).unwrap_err();
+        let held_up = BlockBackupStatus {
+            verifying: true,
+            transfer_problem: failing.problem,
+            ..ended.clone()
+        };
+        has_ended(&held_up, TIMEOUT_S).unwrap_err();
         assert!(report(&ended, Some(1), Output::Table).unwrap().contains("a sample was read"));
         let damaged = BlockBackupStatus { damaged_blocks: 1, ..ended };
         report(&damaged, Some(1), Output::Table).unwrap_err();
