@@ -152,7 +152,7 @@ pub struct BlockHealth {
 pub struct BlockRisks {
     /// Missing blocks of files with the replication factor 1.
     pub missing_unreplicated: u64,
-    /// Missing blocks of which no replica is recorded, not even on a dead DataNode.
+    /// Blocks of files of which no replica is recorded, not even on a dead DataNode.
     pub unreported: u64,
     /// Under-replicated blocks with at most one replica in service. They are copied first.
     pub last_replica: u64,

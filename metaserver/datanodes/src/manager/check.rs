@@ -99,7 +99,9 @@ impl Manager {
         if stored.is_some_and(|own| own.replication == 1) && self.findings.missing.contains(id) {
             self.findings.missing_unreplicated.insert(id);
         }
-        if self.findings.missing.contains(id) && state.replicas_of(id).next().is_none() {
+        if (is_only_in_store || self.findings.missing.contains(id))
+            && state.replicas_of(id).next().is_none()
+        {
             self.findings.unreported.insert(id);
         }
     }

@@ -309,3 +309,21 @@ fn a_failed_handshake_asks_for_a_new_token_only_while_the_path_names_the_file() 
     inline::rotate(&server);
     assert!(is_final());
 }
+
+#[test]
+fn a_worker_looks_for_an_object_only_with_the_token_to_read_its_block() {
+    let (server, mut datanode) = with_datanode();
+    let (_, to_write) = closed_file(&server, &mut datanode);
+    let to_read = locations(&mut user(&server, "ann"), "/f", 0, 1).blocks.remove(0);
+    // The block has no object.
+    assert_eq!(checksum(&server, &to_read, None), Some(Status::Error));
+    let [mut other_block, mut other_pool, mut altered, mut empty] =
+        [(); 4].map(|()| to_read.clone());
+    other_block.b.block_id += 1;
+    other_pool.b.pool_id.push('1');
+    altered.block_token.password[0] ^= 1;
+    empty.block_token = TokenProto::default();
+    for refused in [to_write, other_block, other_pool, altered, empty] {
+        assert_eq!(checksum(&server, &refused, None), Some(Status::ErrorAccessToken));
+    }
+}
