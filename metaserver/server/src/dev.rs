@@ -68,6 +68,9 @@ pub struct DevOptions {
     /// Port of the Tablestore emulator.
     #[arg(long, default_value_t = 8087)]
     tablestore_port: u16,
+    /// In a new cluster, back the blocks of DataNodes up to `objects` in the data directory.
+    #[arg(long)]
+    block_backup: bool,
 }
 
 /// Ports that are free.
@@ -124,8 +127,11 @@ pub fn run(options: DevOptions, commit: &'static str) -> anyhow::Result<ExitCode
         .with_context(|| format!("cannot use the data directory {}", dir.display()))?;
     let (log_filter, _flush_guard) = logging::start(&config.log)?;
     let runtime = process::runtime(None)?;
-    let is_temporary = temporary_dir.is_some();
-    let cluster = run_cluster(&dir, ports, emulator, config, commit, log_filter, is_temporary);
+    let intro = introduction(&dir, &ports, temporary_dir.is_some());
+    let objects = options.block_backup.then(|| dir.join("objects"));
+    objects.iter().try_for_each(std::fs::create_dir_all)?;
+    let settings = settings(&ports, objects.as_deref());
+    let cluster = run_cluster(settings, ports, emulator, config, commit, log_filter, intro);
     let result = runtime.block_on(cluster);
     // This closes the databases, so that nothing is written to the directory while it is deleted.
     drop(runtime);
@@ -173,18 +179,14 @@ fn write_config(dir: &Path, ports: &Ports) -> anyhow::Result<Config> {
 }
 
 async fn run_cluster(
-    dir: &Path,
+    settings: Settings,
     ports: Ports,
     emulator: Service,
     config: Config,
     commit: &'static str,
     log_filter: LogFilter,
-    is_temporary: bool,
+    intro: String,
 ) -> anyhow::Result<ExitCode> {
-    let intro = introduction(dir, &ports, is_temporary);
-    let objects = std::path::absolute(dir.join("objects"))?;
-    std::fs::create_dir_all(&objects)?;
-    let settings = settings(&ports, &objects);
     let listener = tokio::net::TcpListener::from_std(ports.tablestore_listener)?;
     tokio::spawn(serve_emulator(listener, Arc::new(emulator)));
 
@@ -203,7 +205,7 @@ async fn run_cluster(
 }
 
 /// The first settings of the cluster. `objects` is the directory for the backup of blocks.
-fn settings(ports: &Ports, objects: &Path) -> Settings {
+fn settings(ports: &Ports, objects: Option<&Path>) -> Settings {
     let emulator = Location::Tablestore(TablestoreLocation {
         endpoint: format!("http://{HOST}:{}", ports.tablestore),
         instance: INSTANCE.to_owned(),
@@ -218,9 +220,13 @@ fn settings(ports: &Ports, objects: &Path) -> Settings {
         audit_log: false,
         ..Settings::default()
     };
-    let directory = Some(DirectoryLocation { path: objects.display().to_string() });
+    let directory = objects.map(|path| DirectoryLocation { path: path.display().to_string() });
     settings.set_backup(Some(BackupSettings {
-        blocks: Some(BlockBackupSettings { enabled: true, directory, ..Default::default() }),
+        blocks: objects.and(Some(BlockBackupSettings {
+            enabled: true,
+            directory,
+            ..Default::default()
+        })),
         ..BackupSettings::new(BackupMode::AsyncUpload, emulator, "dev".into())
     }));
     settings
@@ -309,6 +315,7 @@ mod tests {
     /// Free ports for all but WebHDFS.
     fn options(webhdfs_port: u16) -> DevOptions {
         DevOptions {
+            block_backup: false,
             data_dir: None,
             hdfs_port: 0,
             webhdfs_port,
@@ -331,14 +338,13 @@ mod tests {
     fn a_later_start_changes_only_the_ports_in_the_settings() {
         let ports = [(); 2].map(|()| Ports::choose(&options(0)).unwrap());
         let with_retention = |ports| {
-            let mut settings = settings(ports, Path::new("/objects"));
+            let mut settings = settings(ports, None);
             let retention_hours = 2.0.try_into().ok();
             let backup = BackupSettings { retention_hours, ..settings.backup().unwrap() };
             settings.set_backup(Some(backup));
             settings
         };
-        let moved =
-            with_ports(with_retention(&ports[0]), &settings(&ports[1], Path::new("/objects")));
+        let moved = with_ports(with_retention(&ports[0]), &settings(&ports[1], None));
         assert_eq!(moved, with_retention(&ports[1]));
     }
 
