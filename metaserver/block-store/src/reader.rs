@@ -44,6 +44,8 @@ impl From<StoreError> for ObjectError {
 #[derive(Debug)]
 pub struct Object {
     pub mark: Mark,
+    /// False for a guess in a former store, which may be gone, or have been a typing error.
+    must_answer: bool,
     shelf: Shelf,
     layout: Layout,
 }
@@ -61,11 +63,13 @@ impl Object {
         if marks.first() == mark.as_ref() {
             marks.truncate(1);
         }
-        let mut all = Vec::new();
+        let (mut all, marked) = (Vec::new(), mark.map(|mark| mark.era));
         for mark in marks {
+            let is_last = mark.era as usize + 1 == eras.all.len();
+            let must_answer = is_last || eras.is_own(mark.era) || marked == Some(mark.era);
             let version = Block { generation_stamp: mark.stamp, length: mark.length, ..block };
             for shelf in buckets.shelves(eras, mark.era)? {
-                all.push(Self { mark, layout: shelf.layout(version), shelf });
+                all.push(Self { mark, must_answer, layout: shelf.layout(version), shelf });
             }
         }
         let found = match all.len() {
@@ -77,13 +81,14 @@ impl Object {
         Ok(Arc::new(object))
     }
 
-    /// `None` only if each store has answered.
+    /// `None` only if each store has answered that must.
     async fn first_present(all: &[Self]) -> Result<Option<usize>, StoreError> {
         let mut result = Ok(None);
         for (index, object) in all.iter().enumerate() {
             match object.stored_sums().await {
                 Ok(_) => return Ok(Some(index)),
                 Err(ObjectError::Absent) => {}
+                Err(_) if !object.must_answer => {}
                 Err(ObjectError::Store(error)) => result = result.and(Err(error)),
             }
         }

@@ -173,3 +173,17 @@ async fn concurrent_uploads_share_the_limit() {
     pacer.pass(1 << 30).await;
     assert_eq!(start.elapsed().as_secs(), 10);
 }
+
+#[tokio::test]
+async fn a_former_store_without_the_blocks_mark_may_be_gone() {
+    let mut store = Store::new();
+    let mut typo = store.eras.all[0].clone();
+    typo.place.directory.as_mut().unwrap().path.push('x');
+    store.eras.all.insert(0, typo);
+    let block = Block { id: 1, generation_stamp: 7, length: 1 };
+    for era in [0, 1] {
+        let mark = Some(Mark { is_damaged: true, ..Mark::of(&block, era) });
+        let found = Object::find((&store.buckets, &store.eras), (block, mark), Duration::ZERO);
+        assert_eq!(found.await.unwrap_err() == ObjectError::Absent, era == 1);
+    }
+}

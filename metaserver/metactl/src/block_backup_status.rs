@@ -74,6 +74,7 @@ fn figures(blocks: &BlockBackupStatus) -> String {
         ("Uploaded in this term", if_on(amount(blocks.uploaded_blocks, blocks.uploaded_bytes))),
         ("Blocks whose object is in another backup or store", if_any(blocks.borrowed_blocks)),
         ("Blocks whose object is missing or changed", if_any(blocks.damaged_blocks)),
+        ("Missing or changed objects replaced in this term", if_any(blocks.repaired_blocks)),
         ("Objects", uses_store.then(|| blocks.location.clone())),
         ("Objects verified", if_on(verified)),
         ("Problem of the objects' store", blocks.problem.as_ref().map(describe)),

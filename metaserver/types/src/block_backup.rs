@@ -24,7 +24,7 @@ pub struct BlockBackupStatus {
     pub lag_ms: u64,
     /// Files that are open for writing. The block that a client is writing has no object yet.
     pub open_files: u64,
-    /// Waiting blocks that have an object only in another backup or a former store.
+    /// Blocks that depend on an object in another backup or a former store.
     pub borrowed_blocks: u64,
     /// Blocks whose object is missing or changed, and not replaced yet.
     pub damaged_blocks: u64,
@@ -34,6 +34,8 @@ pub struct BlockBackupStatus {
     pub uploaded_blocks: u64,
     /// Their size.
     pub uploaded_bytes: u64,
+    /// Those of them whose object was missing or changed.
+    pub repaired_blocks: u64,
     /// When the last verification of the objects ended, in ms since the epoch.
     pub verified_ms: Option<i64>,
     /// A verification runs, or was requested.

@@ -52,7 +52,7 @@ impl Datanodes {
     pub fn is_lost_end(&self, block: &FileBlock, now: Instant) -> bool {
         let state = self.state.read();
         block.is_being_written()
-            && !state.awaits_reports(now)
+            && (block.backed_up().is_some() || !state.awaits_reports(now))
             && state.replicas_of(block.block.id).next().is_none()
             && !block.pipeline.iter().flatten().any(|to| state.datanodes.contains_key(&to.datanode))
     }

@@ -20,7 +20,7 @@ use rand::rngs::StdRng;
 use crate::cluster::{Cluster, DEAD_AFTER, SERVERS};
 use crate::datanode::replica;
 use crate::faults::{DATANODES, client, fault, for_seeds, heal};
-use crate::restores::restore;
+use crate::restores::{restore, set_mode};
 
 /// The names of the objects: era, id, stamp and length.
 type Name = (u64, u64, u64, u64);
@@ -349,4 +349,30 @@ fn an_old_check_lets_no_last_replica_be_deleted() {
     cluster.manage(BlockOp::SetSafeMode(false));
     store.run(&mut cluster, 10);
     assert_eq!(cluster.holders(id), [0]);
+}
+
+#[test]
+fn a_drill_finds_an_object_that_is_put_back_and_borrows_it_once_it_is_writable() {
+    let (mut cluster, mut store, id) = with_block();
+    let (rows, objects) = (cluster.rows.clone(), std::mem::take(&mut store.objects));
+    cluster.datanodes.clear();
+    restore(&mut cluster, &rows);
+    cluster.known().doubt_objects(&[id]);
+    store.run(&mut cluster, 40);
+    assert_eq!(cluster.status().missing, 1);
+    store.objects = objects;
+    store.run(&mut cluster, 40);
+    assert_eq!((cluster.status().missing, status(&cluster).borrowed_blocks), (0, 0));
+    set_mode(&mut cluster, BackupMode::Disabled);
+    store.run(&mut cluster, 2);
+    assert_eq!(status(&cluster).borrowed_blocks, 1);
+}
+
+#[test]
+fn a_replaced_object_is_counted() {
+    let (mut cluster, mut store, id) = with_block();
+    store.objects.clear();
+    cluster.known().doubt_objects(&[id]);
+    store.run(&mut cluster, 8);
+    assert_eq!((status(&cluster).repaired_blocks, store.objects.len()), (1, 1));
 }

@@ -10,7 +10,7 @@ use metafs_types::RestoredBlocks;
 use crate::clients::path;
 use crate::cluster::Cluster;
 
-fn set_mode(cluster: &mut Cluster, mode: BackupMode) {
+pub fn set_mode(cluster: &mut Cluster, mode: BackupMode) {
     let location = Location::Directory(DirectoryLocation { path: "/backup".into() });
     let mut backup = BackupSettings::new(mode, location, "demo".into());
     backup.target_time = Some("2h ago".into());

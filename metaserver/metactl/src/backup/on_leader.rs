@@ -24,6 +24,8 @@ pub async fn verify(cluster: &ClusterClient, output: Output) -> anyhow::Result<S
     let (status, leader) = cluster.leader().await?;
     let blocks_before =
         status.backup.as_ref().and_then(|backup| backup.blocks.as_ref()?.verified_ms);
+    let repaired_before =
+        status.backup.as_ref().and_then(|backup| Some(backup.blocks.as_ref()?.repaired_blocks));
     let before = status.backup.and_then(|backup| backup.verification).unwrap_or_default();
     leader.verify_backup().await?;
     let (progress, started) = (Progress::new("waiting for the leader"), Instant::now());
@@ -56,6 +58,13 @@ pub async fn verify(cluster: &ClusterClient, output: Output) -> anyhow::Result<S
         _ => {
             progress.set("the leader verifies the objects of blocks".into());
             let blocks = progress.during(await_objects(&leader, status.term)).await?;
+            let repaired = blocks.repaired_blocks.saturating_sub(repaired_before.unwrap_or(0));
+            if repaired > 0 {
+                eprintln!(
+                    "warning: missing or changed objects that were uploaded again: {repaired}. \
+                     Check the lifecycle rules of the store, and who can write to it."
+                );
+            }
             report(&blocks, blocks_before, output)
         }
     }

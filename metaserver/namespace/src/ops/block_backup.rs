@@ -17,7 +17,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             BlockBackupOp::SetDraining(false) => self.state.drain_started_ms = None,
             BlockBackupOp::SetDraining(true) => {
-                self.state.drain_started_ms.get_or_insert(self.state.time_ms);
+                // A repeated request starts a new drain, which verifies the objects again.
+                let least = self.state.drain_started_ms.map_or(0, |last| last.saturating_add(1));
+                self.state.drain_started_ms = Some(self.state.time_ms.max(least));
             }
             BlockBackupOp::ReleaseFiles(_) if self.state.drain_started_ms.is_none() => {}
             BlockBackupOp::ReleaseFiles(files) => {

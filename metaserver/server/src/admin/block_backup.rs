@@ -91,6 +91,7 @@ pub async fn lost_ends(
             // A later block is on this cluster's own DataNodes, which may only be down.
             let last = last.filter(|(_, last)| {
                 last.block.generation_stamp <= inherited
+                    && !known.is_in_store(last)
                     && (known.is_lost_end(last, Instant::now()) || partial.contains(&last.block.id))
             });
             let Some((offset, last)) = last else { return Ok(None) };

@@ -165,6 +165,11 @@ fn encode_blocks(
     }
     for (name, help, value) in [
         (
+            "metafs_block_backup_repaired_blocks",
+            "Missing or changed objects replaced in this leader's term",
+            blocks.repaired_blocks,
+        ),
+        (
             "metafs_block_backup_uploaded_blocks",
             "Blocks uploaded in this leader's term",
             blocks.uploaded_blocks,

@@ -44,6 +44,8 @@ struct Context {
     is_restored: bool,
     /// The settings have a backup, so the status shows the errors of the store.
     is_reported: bool,
+    /// The cluster is writable and continues no backup, so all objects may be those of another.
+    is_detached: bool,
 }
 
 /// What the manager knows of a block besides its row and its replicas.
@@ -87,6 +89,9 @@ pub(super) struct Backup {
     jobs: u64,
     /// Blocks and bytes.
     uploaded: (u64, u64),
+    repaired: u64,
+    /// When the absent objects were last looked for, in a cluster without verifications.
+    last_search: Option<Instant>,
     proposals: Vec<BlockBackupOp>,
     /// A doubt has ended in this step, and the counts will show the result in the next one.
     has_uncounted_checks: bool,
@@ -124,6 +129,7 @@ impl Backup {
             is_enabled,
             era,
             is_reported,
+            is_detached: mode == BackupMode::Disabled,
             is_restored: mode == BackupMode::Recovery,
         };
         let (was_used, differs) = (self.is_used(), self.context != next);
@@ -154,6 +160,11 @@ impl Backup {
             let found = take(&mut board.found);
             board.found.extend(due.from(0).filter(|id| found.contains(*id)));
             board.wanted.insert_all(&board.found);
+        }
+        let pause = MAX_REST.saturating_mul(board.absent.len().clamp(1, 120) as u32);
+        if !self.context.is_enabled && now >= *self.last_search.get_or_insert(now) + pause {
+            self.last_search = Some(now);
+            board.doubted.insert_all(&board.absent);
         }
         let age = self.store_failures.age(now).max(self.transfer_failures.age(now));
         if self.last_rest.is_none_or(|last| now >= last + (age / 8).clamp(MIN_REST, MAX_REST)) {
@@ -222,6 +233,7 @@ impl Backup {
         board.absent.set(id, !exists);
         board.found.set(id, exists && task == Task::Check);
         if exists && task != Task::Check {
+            self.repaired += u64::from(self.damaged.contains(id));
             self.uploaded = (self.uploaded.0 + 1, self.uploaded.1.saturating_add(block.length));
         }
         self.has_uncounted_checks |= self.doubted.remove(id);
@@ -308,7 +320,10 @@ impl Backup {
         let is_own = object.is_some_and(|mark| eras.is_own(mark.era));
         let waiting = finished.filter(|_| *is_enabled && !is_own);
         self.damaged.set(id, is_damaged && (*is_enabled || (*is_restored && is_absent)));
-        self.borrowed.set(id, waiting.is_some() && object.is_some());
+        let depends = (self.context.is_detached || !is_own)
+            && !is_restored
+            && self.only_in_store.contains(id);
+        self.borrowed.set(id, (waiting.is_some() || depends) && object.is_some());
         match waiting {
             Some(FileBlock { block, .. }) => {
                 let is_fresh = self.changed.contains(id)
@@ -367,6 +382,7 @@ impl Backup {
             only_in_store: self.only_in_store.len(),
             uploaded_blocks: self.uploaded.0,
             uploaded_bytes: self.uploaded.1,
+            repaired_blocks: self.repaired,
             problem: self.store_failures.report(now),
             transfer_problem: self.transfer_failures.report(now),
             ..BlockBackupStatus::default()

@@ -27,7 +27,7 @@ const SAMPLE: usize = 32;
 #[derive(Clone, PartialEq)]
 struct Plan {
     eras: Eras,
-    /// The era of this cluster; `None`: it is restored, and writes nothing.
+    /// The era of this cluster; `None`: it only reads objects.
     open: Option<u32>,
 }
 
@@ -39,13 +39,17 @@ impl Duty for ObjectVerification {
 
     async fn lead(&mut self, member: &Member, term: Term) -> Step {
         let cluster = member.node.cluster_id().unwrap_or_default();
+        let needs_store = needs_store(member);
         let plan = member.node.view(|view| {
             let (eras, uploads) = (view.eras()?, view.uploads_blocks()?);
             let open = eras.open_for(&cluster).filter(|_| uploads);
             let is_restored = view.tablestore_mode()? == BackupMode::Recovery
                 && view.check_readable().is_ok()
                 && !eras.all.is_empty();
-            Ok::<_, RowsError>((open.is_some() || is_restored).then_some(Plan { eras, open }))
+            Ok::<_, RowsError>(
+                (open.is_some() || is_restored || (needs_store && !uploads))
+                    .then_some(Plan { eras, open }),
+            )
         })??;
         let running = self.0.as_ref().filter(|(_, task)| !task.is_finished());
         if plan.as_ref() == running.map(|(plan, _)| plan) {
@@ -72,7 +76,7 @@ fn published(member: &Member) -> MutexGuard<'_, Verification> {
 
 async fn run(member: Member, plan: Plan) {
     loop {
-        let (result, ended) = (verify_if_due(&member, &plan).await, Instant::now());
+        let (result, ended) = (look(&member, &plan).await, Instant::now());
         let Err(error) = result else {
             published(&member).error = None;
             while ended.elapsed() < PAUSE && !published(&member).is_requested {
@@ -82,12 +86,35 @@ async fn run(member: Member, plan: Plan) {
         };
         {
             let mut known = published(&member);
-            known.verified_ms.take_if(|_| error.kind == StoreErrorKind::NoBucket);
+            known
+                .verified_ms
+                .take_if(|_| plan.open.is_some() && error.kind == StoreErrorKind::NoBucket);
             let since = known.error.take().map_or(ended, |(_, since)| since);
             known.error = Some((error, since));
         }
         sleep(ERROR_PAUSE).await;
     }
+}
+
+/// Whether some blocks have no replica.
+fn needs_store(member: &Member) -> bool {
+    member.server.datanodes().backup_report().is_some_and(|report| report.status.only_in_store > 0)
+}
+
+async fn look(member: &Member, plan: &Plan) -> Result<(), StoreError> {
+    verify_if_due(member, plan).await?;
+    if plan.open.is_some() || !needs_store(member) {
+        return Ok(());
+    }
+    // Without uploads, no other request would show that the store is down.
+    let (last, mut result) = (plan.eras.all.len().saturating_sub(1) as u32, Ok(()));
+    for shelf in member.server.block_backup().buckets.shelves(&plan.eras, last)? {
+        match shelf.verified_ms().await {
+            Ok(Some(_)) => return Ok(()),
+            other => result = result.and(other.map(drop)),
+        }
+    }
+    result
 }
 
 async fn verify_if_due(member: &Member, plan: &Plan) -> Result<(), StoreError> {
