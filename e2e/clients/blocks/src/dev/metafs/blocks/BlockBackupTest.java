@@ -60,6 +60,8 @@ public class BlockBackupTest extends ClusterTest {
     log.write(files.get("/log"));
     log.hflush();
     servers.metactl("backup drain");
+    Files.delete(backup.objects(first("/six")).get(0));
+    servers.metactl("backup drain");
     IOException refusal = assertThrows(IOException.class, () -> client.fs.mkdirs(new Path("/d")));
     assertTrue(refusal.getMessage(), refusal.getMessage().contains("drain --cancel"));
     client.abandonFiles();
@@ -76,20 +78,24 @@ public class BlockBackupTest extends ClusterTest {
       assertFalse("the leader serves blocks", worker.getIpAddr().equals(leader));
     }
 
-    for (Node node : nodes) node.start();
+    for (Node node : nodes) {
+      node.start();
+    }
     assertFiles();
     backup.enable();
     cluster.awaitExactReplicas();
     assertEquals(checksums, checksums());
     backup.awaitStored();
-    assertField(backup.status(), "uploadedBlocks", 0);
+    assertEquals(1, backup.objects(first("/six")).size());
   }
 
   @Test
   public void replicasAndObjectsRepairEachOther() throws Exception {
     Node node = cluster.addEmbedded(1).get(0);
     backup.enable();
-    for (String path : List.of("/a", "/b", "/c")) write(path, 1, 5000);
+    for (String path : List.of("/a", "/b", "/c")) {
+      write(path, 1, 5000);
+    }
     backup.awaitStored();
     damage(cluster.replicas(first("/a")).get(0).file());
     eventually(this::assertFiles);
@@ -101,11 +107,15 @@ public class BlockBackupTest extends ClusterTest {
         });
 
     Files.delete(backup.objects(first("/a")).get(0));
+    byte[] intact = Files.readAllBytes(backup.objects(first("/b")).get(0));
     damage(backup.objects(first("/b")).get(0).toFile());
     servers.change("backup verify --on-leader");
-    backup.await("uploadedBlocks", 5);
+    assertEquals(1, backup.objects(first("/a")).size());
+    assertArrayEquals(intact, Files.readAllBytes(backup.objects(first("/b")).get(0)));
     assertTrue(FileUtil.fullyDeleteContents(backup.store));
-    backup.await("uploadedBlocks", 8);
+    for (String path : files.keySet()) {
+      eventually(() -> assertEquals(1, backup.objects(first(path)).size()));
+    }
     backup.awaitStored();
 
     // Until the store is back, the blocks of the append and the truncation have no replica.
@@ -212,7 +222,6 @@ public class BlockBackupTest extends ClusterTest {
     assertTrue(servers.metactl("recovery cut-lost").contains("/log"));
     servers.change("recovery cut-lost --yes");
     client.shell("-rm -skipTrash /lost");
-    backup.await("uploadedBlocks", 2);
     backup.awaitStored();
     assertTrue(FileUtil.fullyDelete(former));
     servers.failOver();
@@ -253,7 +262,9 @@ public class BlockBackupTest extends ClusterTest {
   /** Returns a client with further settings: a name, its value, and so on. */
   private Client with(String... settings) throws IOException {
     Configuration conf = new Configuration(cluster.conf);
-    for (int i = 0; i < settings.length; i += 2) conf.set(settings[i], settings[i + 1]);
+    for (int i = 0; i < settings.length; i += 2) {
+      conf.set(settings[i], settings[i + 1]);
+    }
     return new Client(conf);
   }
 
@@ -274,7 +285,9 @@ public class BlockBackupTest extends ClusterTest {
         }
       }
     }
-    for (var file : files.entrySet()) client.assertContent(file.getKey(), file.getValue());
+    for (var file : files.entrySet()) {
+      client.assertContent(file.getKey(), file.getValue());
+    }
   }
 
   /** Both kinds of checksums, of each file and of its first half. */

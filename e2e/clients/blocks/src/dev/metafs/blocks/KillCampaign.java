@@ -3,6 +3,7 @@ package dev.metafs.blocks;
 import static dev.metafs.blocks.Conditions.eventually;
 import static org.junit.Assert.assertTrue;
 
+import java.io.File;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -13,6 +14,7 @@ import java.util.Random;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.apache.hadoop.fs.FileUtil;
 
 /** Kills servers, DataNodes and clients while files change. No byte may be lost, and no space. */
 final class KillCampaign {
@@ -34,16 +36,21 @@ final class KillCampaign {
   /** Only one writer has a process, because each start of a JVM takes much CPU time. */
   private final Writer victim;
 
+  /** Null if the replicas alone must keep the files. */
+  private final BlockBackup backup;
+
   private KillCampaign(Campaign campaign, Cluster cluster) {
     this.campaign = campaign;
     this.cluster = cluster;
     random = new Random(campaign.number("--seed"));
     victim = new ProcessWriter(cluster.processes, "writer");
+    backup = campaign.number("--backup") == 0 ? null : new BlockBackup(cluster);
   }
 
   public static void main(String[] arguments) {
     String seed = Integer.toUnsignedString(new Random().nextInt());
-    Campaign campaign = new Campaign(arguments, Map.of("--minutes", "10", "--seed", seed));
+    Campaign campaign =
+        new Campaign(arguments, Map.of("--minutes", "10", "--seed", seed, "--backup", "1"));
     campaign.run(
         ClusterTest.QUICK,
         Duration.ofMinutes(10),
@@ -52,6 +59,7 @@ final class KillCampaign {
 
   private String run() throws Exception {
     cluster.addProcesses(4);
+    if (backup != null) backup.enable();
     cluster.servers.change("datanodes dead-after " + DEAD_AFTER_SECONDS);
     for (int i = 0; i < WRITERS; i++) {
       Writer writer = i == 0 ? victim : new EmbeddedWriter(cluster.conf);
@@ -63,6 +71,7 @@ final class KillCampaign {
     int rounds = 0;
     do {
       round();
+      if (backup != null) loseEverything();
       campaign.log("round " + ++rounds + ": " + totals());
     } while (Conditions.secondsSince(start) < campaign.seconds());
     cluster.client.awaitHealthy();
@@ -83,6 +92,7 @@ final class KillCampaign {
                 return null;
               }));
     }
+    if (backup != null) running.add(disturbStore());
     List<Fault> faults = Arrays.asList(Fault.values());
     Collections.shuffle(faults, random);
     for (Fault fault : faults) {
@@ -93,6 +103,42 @@ final class KillCampaign {
     isOver.set(true);
     for (Future<?> task : running) task.get();
     reportUnfinishedReplicas();
+    cluster.awaitExactReplicas();
+    for (Workload workload : workloads) workload.verify();
+  }
+
+  /** Takes the store of the blocks away for a while. In half of the cases it comes back empty. */
+  private Future<?> disturbStore() {
+    int seconds = random.nextInt(20);
+    boolean isEmptied = random.nextBoolean();
+    campaign.log("removing the store for %d s%s".formatted(seconds, isEmptied ? ", emptied" : ""));
+    File away = new File(backup.store + ".away");
+    assertTrue(backup.store.renameTo(away));
+    return Campaign.inBackground(
+        () -> {
+          TimeUnit.SECONDS.sleep(seconds);
+          if (isEmptied) FileUtil.fullyDeleteContents(away);
+          // A write that was under way may have created the directory again.
+          eventually(
+              () -> {
+                FileUtil.fullyDelete(backup.store);
+                assertTrue(away.renameTo(backup.store));
+              });
+          return null;
+        });
+  }
+
+  /** Reads all files from a restored cluster without DataNodes, and then from new DataNodes. */
+  private void loseEverything() throws Exception {
+    campaign.log("draining, and losing all servers and disks");
+    cluster.servers.change("backup drain");
+    backup.loseEverything();
+    backup.restore();
+    for (Workload workload : workloads) workload.verifyContents();
+    for (Node node : cluster.nodes) node.start();
+    backup.enable();
+    cluster.servers.change("datanodes dead-after " + DEAD_AFTER_SECONDS);
+    cluster.awaitReports();
     cluster.awaitExactReplicas();
     for (Workload workload : workloads) workload.verify();
   }

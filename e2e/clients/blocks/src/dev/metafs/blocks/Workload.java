@@ -68,9 +68,13 @@ final class Workload {
 
   /** Compares the files with what the client reads, and with every replica on the disks. */
   void verify() throws Exception {
-    for (var file : files.entrySet()) client.assertContent(file.getKey(), file.getValue());
+    verifyContents();
     // A late copy may still be incomplete.
     eventually(this::verifyReplicas);
+  }
+
+  void verifyContents() throws IOException {
+    for (var file : files.entrySet()) client.assertContent(file.getKey(), file.getValue());
   }
 
   private void verifyReplicas() throws IOException {
