@@ -18,11 +18,14 @@ final class BlockBackup {
   private final Servers servers;
   private final File namespace;
 
-  /** The next settings get these three. */
+  /** The next settings get these. */
   File store;
 
   Long bytesPerSecond;
   String targetTime;
+  int historyHours = 1;
+  /** More fields of "blocks", with commas. */
+  String options = "";
 
   BlockBackup(Cluster cluster) {
     this.cluster = cluster;
@@ -103,16 +106,19 @@ final class BlockBackup {
   }
 
   private String settings(String mode) {
+    boolean takeover = mode.equals("AsyncUpload");
     return """
         backup:
           mode: %s
           prefix: demo
           directory: {path: %s}
-          retentionHours: 1
+          retentionHours: %s
+          replacedBackupRetentionHours: %<s
           takeover: %s
           targetTime: %s
-          blocks: {enabled: true, directory: {path: %s}, maxBytesPerSecond: %s}
+          blocks: {enabled: true, directory: {path: %s}, maxBytesPerSecond: %s, %s}
         """
-        .formatted(mode, namespace, mode.equals("AsyncUpload"), targetTime, store, bytesPerSecond);
+        .formatted(
+            mode, namespace, historyHours, takeover, targetTime, store, bytesPerSecond, options);
   }
 }

@@ -2,7 +2,6 @@ package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Conditions.eventually;
 import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertNotNull;
 import static org.junit.Assert.assertTrue;
 
 import java.io.File;
@@ -29,6 +28,8 @@ final class Cluster {
   final Configuration conf;
   final Client client;
   final List<Node> nodes = new ArrayList<>();
+  /** Whether WARM files need only one replica, and COLD files none. */
+  boolean isTiered;
 
   interface Scenario {
     void run(Cluster cluster) throws Throwable;
@@ -103,17 +104,27 @@ final class Cluster {
         replicas().stream().collect(Collectors.groupingBy(Node.Replica::block));
     for (var files = client.fs.listFiles(new Path("/"), true); files.hasNext(); ) {
       FileStatus file = files.next();
+      int count = neededReplicas(file);
       for (LocatedBlock block : client.blocks(file.getPath().toUri().getPath())) {
-        assertReplicas(file, block, stored.remove(block.getBlock().getBlockName()));
+        List<Node.Replica> found = stored.remove(block.getBlock().getBlockName());
+        assertReplicas(file, block, count, found == null ? List.of() : found);
       }
     }
     assertEquals("replicas that no file needs", Map.of(), stored);
   }
 
-  private static void assertReplicas(FileStatus file, LocatedBlock block, List<Node.Replica> all) {
+  private int neededReplicas(FileStatus file) throws IOException {
+    return switch (isTiered ? client.fs.getStoragePolicy(file.getPath()).getName() : "HOT") {
+      case "COLD" -> 0;
+      case "WARM" -> 1;
+      default -> file.getReplication();
+    };
+  }
+
+  private static void assertReplicas(
+      FileStatus file, LocatedBlock block, int count, List<Node.Replica> all) {
     String message = file.getPath() + " has " + block + ", and the disks have " + all;
-    assertNotNull(message, all);
-    assertEquals(message, file.getReplication(), all.size());
+    assertEquals(message, count, all.size());
     for (Node.Replica replica : all) {
       assertEquals(message, block.getBlock().getGenerationStamp(), replica.stamp());
       assertEquals(message, block.getBlockSize(), replica.file().length());
