@@ -40,15 +40,17 @@ pub async fn run(located: &Located, wide: bool, output: Output) -> anyhow::Resul
                     true => find_contents(&store(prefix)).await.ok().flatten(),
                     false => None,
                 };
-                let owner_is_alive = after.is_some_and(|after| is_alive(&before, &after));
+                let owner_is_alive = after.as_ref().is_some_and(|after| is_alive(&before, after));
+                // The owner may have written more before it stopped.
+                let latest = after.unwrap_or(before);
                 let store = store(prefix);
                 let read =
                     retry(&store, async |retrier, _| Restorable::read(&store, retrier, wide).await);
                 let restorable = read.await.unwrap_or_default();
-                let mut new_rows = table_rows(prefix, &before, owner_is_alive);
+                let mut new_rows = table_rows(prefix, &latest, owner_is_alive);
                 new_rows[0].push(restorable.show());
                 rows.extend(new_rows);
-                let mut table = table_json(prefix, &before, owner_is_alive);
+                let mut table = table_json(prefix, &latest, owner_is_alive);
                 table["window"] = json!(restorable.window);
                 table["gaps"] = json!(restorable.gaps);
                 table["damage"] = json!(restorable.damage);
