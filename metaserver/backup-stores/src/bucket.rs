@@ -12,7 +12,7 @@ use object_store::{PutMode, PutOptions};
 use crate::parts::Parts;
 
 /// The directory under a prefix that has the objects of blocks.
-pub const BLOCKS: &str = "blocks/";
+const BLOCKS: &str = "blocks/";
 
 /// The most directories that a search looks into. A bucket may also hold a data lake.
 pub const MAX_DIRECTORIES: usize = 5_000;
@@ -27,6 +27,11 @@ pub trait Bucket: Objects {
 
     /// Starts to write a large object.
     fn put_parts(&self, name: String) -> Reply<'_, Parts>;
+}
+
+/// The directory of an era of the block backup.
+pub fn era_path(prefix: &str, era: u64) -> String {
+    format!("{prefix}/{BLOCKS}{era:016x}/")
 }
 
 pub fn put_options(if_exists: IfExists) -> PutOptions {

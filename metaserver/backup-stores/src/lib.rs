@@ -26,7 +26,7 @@ use metafs_backup::{
 use metafs_namespace::settings::{Location, TablestoreLocation};
 
 pub use any_store::AnyStore;
-pub use bucket::{BLOCKS, Bucket};
+pub use bucket::{Bucket, era_path};
 use cloud::Cloud;
 use directory::Directory;
 pub use parts::Parts;

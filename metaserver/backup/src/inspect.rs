@@ -3,7 +3,7 @@
 use futures::future::BoxFuture;
 
 use crate::frame::DamagedRow;
-use crate::meta::{Activity, BaseBackup, Chain, Cluster, Meta};
+use crate::meta::{Activity, BaseBackup, BlockObjects, Chain, Cluster, Meta};
 use crate::owner::read_meta;
 use crate::retry::Retrier;
 use crate::store::{Key, OperationError, Store, StoreErrorKind};
@@ -35,6 +35,7 @@ pub struct Contents {
     pub replaced: Vec<(Backup, u64)>,
     /// The target time, as text, of the last cluster that went back and continued the backup.
     pub applied_target: Option<String>,
+    pub blocks: Option<BlockObjects>,
 }
 
 /// Lists the backups under the store's prefix; `None`: there is no table, or it is empty.
@@ -109,6 +110,7 @@ fn outline_of(meta: &Meta) -> Contents {
     Contents {
         owner: meta.owner.cluster.clone(),
         activity: meta.owner.activity,
+        blocks: meta.blocks.clone(),
         heartbeat: (meta.revision, meta.owner.nonce),
         backup: meta.backup().map(|(base, chain)| without_totals(base, chain)),
         replaced: replaced.map(|old| (without_totals(&old.base, &old.chain), old.age_ms)).collect(),

@@ -48,7 +48,7 @@ pub use damage::last_good::{explain as explain_damage, last_good_ms};
 pub use frame::{DamagedRow, Position, Totals};
 pub use inspect::{Backup, Contents, inspect, outline};
 pub use manage::{ManageError, delete_replaced, reinstate};
-pub use meta::{Activity, Cluster, Gap, Owner, Target};
+pub use meta::{Activity, BlockObjects, Cluster, Gap, Horizon, Owner, Target};
 pub use owner::foreign_table;
 pub use pack::{Change, MAX_BLOB, RowTooLarge};
 pub use restore::{FailureKind, RestoreConfig, RestoreOutcome, copy, run_restore};

@@ -7,7 +7,7 @@ use metafs_types::{
     UploadPhase,
 };
 
-use crate::meta::{Findings, Meta};
+use crate::meta::{BlockObjects, Findings, Meta};
 use crate::retry::Outage;
 
 /// A backup with a smaller lag, in ms, counts as synced; see [`UploadStatus::synced`].
@@ -89,6 +89,8 @@ pub struct UploadStatus {
     pub verification: BackupVerification,
     /// The error that prevents a verification, if there is one.
     pub verification_outage: Option<Outage>,
+    /// As this owner has last written it; `None`: it uploads no blocks.
+    pub blocks: Option<BlockObjects>,
 }
 
 impl UploadStatus {
@@ -109,6 +111,7 @@ impl UploadStatus {
     pub(crate) fn set_history(&mut self, meta: &Meta, findings: &Findings) {
         let shown_ms = self.window.map_or(i64::MIN, |window| window.latest_ms);
         self.window = meta.earliest_ms().zip(meta.backup()).map(|(earliest_ms, (_, chain))| {
+            let earliest_ms = meta.with_objects_from(earliest_ms);
             RestoreWindow { earliest_ms, latest_ms: chain.time_ms.max(earliest_ms).max(shown_ms) }
         });
         self.verification.last_success_ms = findings.last_success_ms;

@@ -10,6 +10,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use metafs_format::{Format, form};
 use metafs_namespace::backup::UploadProgress;
+use metafs_namespace::block_backup::Eras;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{oneshot, watch};
 
@@ -32,6 +33,11 @@ pub trait Source: Send + Sync + 'static {
 
     /// While a wrong clock has left the replicated time ahead: the times since its jump, ms.
     fn doubtful_times(&self) -> Option<Range<i64>>;
+
+    /// The eras of the block backup; `None`: the cluster uploads no blocks.
+    fn eras(&self) -> Option<Eras> {
+        None
+    }
 
     /// The present time.
     fn clocks(&self) -> Clocks;

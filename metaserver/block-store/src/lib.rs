@@ -6,9 +6,11 @@
 //! - `layout`: the names and the bytes of objects. Pure.
 //! - [`Buckets`] and [`Shelf`]: the requests to the stores, with timeouts and retries.
 //! - `reader` and `writer`: read and write one object.
+//! - [`garbage`]: deletes the objects that are no longer needed.
 //! - [`ObjectServer`]: reads objects for clients.
 //! - [`Worker`]: does the leader's jobs, within the bandwidth of its `pacer`.
 
+pub mod garbage;
 mod layout;
 mod pacer;
 mod reader;

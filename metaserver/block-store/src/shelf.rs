@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use metafs_backup::objects::{IfExists, Reply};
-use metafs_backup::{OperationError, StoreError, StoreErrorKind};
-use metafs_backup_stores::{BLOCKS, Bucket, Parts, Stores};
+use metafs_backup::{MAX_DELETES, OperationError, StoreError, StoreErrorKind};
+use metafs_backup_stores::{Bucket, Parts, Stores, era_path};
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::settings::BlockPlace;
@@ -24,7 +24,9 @@ const TIMEOUT: Duration = Duration::from_secs(45);
 pub(crate) const SHORT_RETRY_TIME: Duration = Duration::from_secs(1);
 /// The object with the time of the last verification. Its absence shows that a store was emptied.
 const VERIFIED: &str = "verified";
-const PAGE: usize = 1000;
+/// Likewise for the last search for garbage.
+const SEARCHED: &str = "searched";
+pub(crate) const PAGE: usize = 1000;
 /// Limit of the reads from one store at a time, and so of their file descriptors.
 const MAX_READS: usize = 32;
 
@@ -50,12 +52,16 @@ impl Buckets {
     pub fn shelves(&self, eras: &Eras, era: u32) -> Result<Vec<Shelf>, StoreError> {
         let unknown = || StoreErrorKind::Rejected.error(format!("the era {era} is unknown"));
         let name = eras.get(era).ok_or_else(unknown)?.name;
-        let shelf = |place: &BlockPlace| {
-            let (bucket, reads) = self.connect(place)?;
-            let path = format!("{}/{BLOCKS}{name:016x}/", place.prefix);
-            Ok(Shelf { bucket, reads, path, era: name, retry_time: SHORT_RETRY_TIME })
-        };
-        eras.places(era).map(shelf).collect()
+        eras.places(era).map(|place| self.shelf(place, name)).collect()
+    }
+
+    /// Returns the era with this name at one place.
+    ///
+    /// # Errors
+    /// If the place is invalid.
+    pub fn shelf(&self, place: &BlockPlace, era: u64) -> Result<Shelf, StoreError> {
+        let ((bucket, reads), path) = (self.connect(place)?, era_path(&place.prefix, era));
+        Ok(Shelf { bucket, reads, path, era, retry_time: SHORT_RETRY_TIME })
     }
 
     /// Like [`Self::shelves`], for an era that this cluster writes.
@@ -89,7 +95,7 @@ pub struct Shelf {
     reads: Arc<Semaphore>,
     /// Ends with a slash.
     path: String,
-    era: u64,
+    pub(crate) era: u64,
     /// Time in which a request is repeated.
     pub(crate) retry_time: Duration,
 }
@@ -151,10 +157,32 @@ impl Shelf {
         retry(self.retry_time, || once(self.bucket.put_parts(self.whole(name)))).await
     }
 
+    pub(crate) async fn delete(
+        &self,
+        names: impl IntoIterator<Item = String>,
+    ) -> Result<(), StoreError> {
+        let names = Vec::from_iter(names.into_iter().map(|name| self.whole(&name)));
+        for names in names.chunks(MAX_DELETES) {
+            retry(self.retry_time, || once(self.bucket.delete(names.to_vec()))).await?;
+        }
+        Ok(())
+    }
+
+    async fn time_ms(&self, name: &str) -> Result<Option<i64>, StoreError> {
+        Ok(String::from_utf8_lossy(&self.get(name, 0..32).await?).trim().parse().ok())
+    }
+
+    pub async fn searched_ms(&self) -> Result<Option<i64>, StoreError> {
+        self.time_ms(SEARCHED).await
+    }
+
+    pub async fn set_searched_ms(&self, time_ms: i64) -> Result<(), StoreError> {
+        self.put(SEARCHED, format!("{time_ms}\n").into()).await
+    }
+
     /// Reads the time of the last verification, in ms since the epoch.
     pub async fn verified_ms(&self) -> Result<Option<i64>, StoreError> {
-        let text = self.get(VERIFIED, 0..32).await?;
-        Ok(String::from_utf8_lossy(&text).trim().parse().ok())
+        self.time_ms(VERIFIED).await
     }
 
     pub async fn set_verified_ms(&self, time_ms: i64) -> Result<(), StoreError> {

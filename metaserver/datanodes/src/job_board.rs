@@ -1,6 +1,6 @@
 //! What the manager shares with the rest of its server about the block backup.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::time::Instant;
 
@@ -18,10 +18,12 @@ pub enum Lane {
     Fresh,
     /// All other uploads.
     Backlog,
+    /// What must precede the deletion of the replicas of WARM and COLD blocks.
+    Evict,
 }
 
 impl Lane {
-    pub const ALL: [Self; 4] = [Self::Check, Self::Load, Self::Fresh, Self::Backlog];
+    pub const ALL: [Self; 5] = [Self::Check, Self::Load, Self::Fresh, Self::Backlog, Self::Evict];
 }
 
 /// What the manager cannot read from the namespace.
@@ -29,6 +31,8 @@ impl Lane {
 pub struct BackupFacts {
     /// The id of this cluster; `None`: it must not upload, because another one owns the backup.
     pub uploader: Option<String>,
+    /// That other cluster deletes the objects that only this one needs.
+    pub is_fenced: bool,
     /// The next step gets, or earlier ones got, all changes of blocks up to this log index.
     pub index: u64,
 }
@@ -51,10 +55,12 @@ pub struct BackupReport {
 #[derive(Debug, Default)]
 pub(crate) struct JobBoard {
     /// By [`Lane`].
-    pub ready: [VecDeque<Job>; 4],
+    pub ready: [VecDeque<Job>; Lane::ALL.len()],
     pub finished: Vec<(Job, JobResult)>,
     /// Blocks whose replica a client waits for.
     pub wanted: BlockSet,
+    /// WARM and COLD blocks that count as HOT, and when a client last wanted to append to each.
+    pub held: BTreeMap<u64, Instant>,
     /// Blocks whose objects are to be checked.
     pub doubted: BlockSet,
     /// Blocks of which a worker has found no intact object. A read-only namespace cannot record

@@ -15,6 +15,7 @@ use metafs_namespace::access::Access;
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::blocks::{FileBlock, FileBlocks};
 use metafs_namespace::settings::BackupMode;
+use metafs_namespace::tiers::Tier;
 use metafs_namespace::{Caller, ErrorKind, FsError, RowsError};
 
 use crate::{Backend, CommittedView};
@@ -23,6 +24,8 @@ use crate::{Backend, CommittedView};
 const STORAGE: &str = "metafs-store";
 /// How long an append waits for a replica. Hadoop's client without HA does not repeat the call.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(50);
+/// How long it then waits for the other replicas of a WARM or COLD block.
+const COPY_TIMEOUT: Duration = Duration::from_secs(9);
 const LOAD_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Bytes of a block that match their checksums. Each piece but the last ends at a chunk's end.
@@ -64,10 +67,10 @@ pub async fn sums(backend: &dyn Backend, block: &FileBlock, length: u64) -> io::
     store.sums(eras, block, length).await
 }
 
-/// Returns two workers as the DataNodes of a block. `own`: where the client has reached this one.
+/// Returns workers as the DataNodes of a block. `own`: where the client has reached this one.
 ///
-/// Some clients fail for good if their only location fails once. So a single worker has two names.
-pub fn workers(datanodes: &Datanodes, block: u64, own: SocketAddr) -> Vec<Location> {
+/// Some clients fail for good if their only location fails once. So a worker may get several names.
+pub fn workers(datanodes: &Datanodes, block: u64, own: SocketAddr, count: usize) -> Vec<Location> {
     let mut all = datanodes.workers();
     // A client on another machine cannot reach those.
     all.retain(|worker| !worker.ip().is_loopback() || own.ip().to_canonical().is_loopback());
@@ -75,7 +78,7 @@ pub fn workers(datanodes: &Datanodes, block: u64, own: SocketAddr) -> Vec<Locati
         all.push(own);
     }
     let first = (block % all.len() as u64) as usize;
-    (0..2).map(|turn| location(all[(first + turn) % all.len()], turn / all.len())).collect()
+    (0..count).map(|turn| location(all[(first + turn) % all.len()], turn / all.len())).collect()
 }
 
 fn location(worker: SocketAddr, alias: usize) -> Location {
@@ -152,15 +155,36 @@ pub fn hide_lost_end(
 /// If that takes too long. In a read-only cluster it returns at once.
 pub async fn await_replica(backend: &dyn Backend, last: &FileBlock) -> Result<(), FsError> {
     let (datanodes, started, block) = (backend.datanodes(), Instant::now(), last.block);
-    while datanodes.is_read_from_store(last, Instant::now())
-        && !datanodes.has_live_replica(&block, Instant::now())
-        && backend.leader_term().is_some()
-        && backend.applied(|view| {
-            let is_current =
-                view.block_by_id(block.id)?.is_some_and(|now| now.block.block == block);
-            Ok(is_current && !view.is_read_only()?)
-        })?
+    let is_tiering = backend.settings()?.tiers_blocks();
+    let find = |view: &CommittedView<'_>| {
+        let current = view.block_by_id(block.id)?.filter(|now| now.block.block == block);
+        Ok(if view.is_read_only()? { None } else { current })
+    };
+    let mut first_replica = None;
+    while backend.leader_term().is_some()
+        && let Some(stored) = backend.applied(find)?
     {
+        let now = Instant::now();
+        // A block that has just become HOT may still lose the replicas that it has.
+        let may_be_evicted = is_tiering && (stored.block.tier != Tier::Hot || last.mark.is_some());
+        let is_ready = match may_be_evicted.then(|| datanodes.hold(&block, stored.replication, now))
+        {
+            _ if last.is_being_written() || !datanodes.is_in_store(&stored.block) => true,
+            None => {
+                !datanodes.is_read_from_store(last, now) || datanodes.has_live_replica(&block, now)
+            }
+            Some(None) => false,
+            Some(Some(lacking)) => {
+                let waited = first_replica.get_or_insert(now).elapsed();
+                lacking == 0
+                    || stored.block.tier == Tier::Hot
+                    || waited >= COPY_TIMEOUT
+                    || started.elapsed() >= LOAD_TIMEOUT
+            }
+        };
+        if is_ready {
+            break;
+        }
         if started.elapsed() >= LOAD_TIMEOUT {
             let message = format!("{block} is not loaded from the object store yet; retry");
             return Err(FsError::new(ErrorKind::Retriable, message));

@@ -60,6 +60,14 @@ pub fn detail(facts: &Facts<'_>) -> String {
     summary.into_iter().chain(blocks.map(figures)).collect()
 }
 
+/// Users choose the paths, so each is quoted.
+fn trees(blocks: &BlockBackupStatus) -> Option<String> {
+    let named = blocks.tiered_trees.iter().map(|tree| format!("{:?} {}", tree.path, tree.policy));
+    let others = blocks.tiered_tree_count.saturating_sub(named.len() as u64);
+    let all = Vec::from_iter(named.chain((others > 0).then(|| format!("{others} more"))));
+    (!all.is_empty()).then(|| all.join(", "))
+}
+
 fn figures(blocks: &BlockBackupStatus) -> String {
     let if_on = |text: String| blocks.enabled.then_some(text);
     let if_any = |count: u64| (count > 0).then(|| count.to_string());
@@ -69,14 +77,28 @@ fn figures(blocks: &BlockBackupStatus) -> String {
     let drain = blocks.drain.map(|drain| {
         format!("{drain:?}; writes are refused until `metactl backup drain --cancel`")
     });
+    let garbage = (blocks.garbage_objects > 0)
+        .then(|| format!("{} ({})", blocks.garbage_objects, HumanBytes(blocks.garbage_bytes)));
+    let tiering = match blocks.tiering {
+        true => Some("on".to_owned()),
+        false => trees(blocks).map(|_| "off, so WARM and COLD have no effect".to_owned()),
+    };
     let lines = [
         ("Open files, whose last block is not backed up", if_on(blocks.open_files.to_string())),
         ("Uploaded in this term", if_on(amount(blocks.uploaded_blocks, blocks.uploaded_bytes))),
         ("Blocks whose object is in another backup or store", if_any(blocks.borrowed_blocks)),
         ("Blocks whose object is missing or changed", if_any(blocks.damaged_blocks)),
         ("Missing or changed objects replaced in this term", if_any(blocks.repaired_blocks)),
+        ("Tiering", tiering),
+        ("WARM and COLD trees", trees(blocks)),
+        ("Blocks that wait for their eviction", if_any(blocks.evicting_blocks)),
+        ("Blocks that wait for a replica from the store", if_any(blocks.loading_blocks)),
+        ("Separate workers", if_any(blocks.workers)),
         ("Objects", uses_store.then(|| blocks.location.clone())),
         ("Objects verified", if_on(verified)),
+        ("Objects that only a retention keeps", garbage),
+        ("Objects deleted in this term", if_any(blocks.deleted_objects)),
+        ("Problem of deletions", blocks.deletion_problem.as_ref().map(describe)),
         ("Problem of the objects' store", blocks.problem.as_ref().map(describe)),
         ("Problem of transfers", blocks.transfer_problem.as_ref().map(describe)),
         ("Drain", drain),

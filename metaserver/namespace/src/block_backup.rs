@@ -17,7 +17,7 @@ pub struct Era {
     /// Random.
     pub name: u64,
     pub place: BlockPlace,
-    /// The store and the prefix of the backup that it belongs to.
+    /// The backup that it belongs to; see [`crate::settings::Location::identify`].
     pub backup: String,
     /// The id of the cluster that has uploaded into it.
     pub cluster: String,
@@ -78,6 +78,8 @@ pub enum BlockBackupOp {
     SetDraining(bool),
     /// Takes the files with these inode ids from their writers. It does nothing outside a drain.
     ReleaseFiles(Vec<u64>),
+    /// Works off a part of the queue of [`crate::tiers`].
+    ApplyTiers,
 }
 
 /// The eras of a namespace, and what its settings say about them.
@@ -88,7 +90,7 @@ pub struct Eras {
     /// See [`BackupSettings::block_place`].
     pub configured: Option<BlockPlace>,
     /// See [`Era::backup`].
-    pub(crate) backup: String,
+    pub backup: String,
     /// For each era, see [`Self::is_own`].
     own: Vec<bool>,
 }
@@ -96,7 +98,7 @@ pub struct Eras {
 impl Eras {
     pub fn new(all: Vec<Era>, settings: Option<&BackupSettings>) -> Self {
         let configured = settings.and_then(BackupSettings::block_place);
-        let name = |own: &BackupSettings| Some(format!("{}/{}", own.location().ok()?, own.prefix));
+        let name = |own: &BackupSettings| Some(own.location().ok()?.identify(&own.prefix));
         let backup = settings.and_then(name).unwrap_or_default();
         let is_own =
             |era: &Era| era.backup == backup && configured.iter().any(|at| at.is_same(&era.place));
@@ -125,6 +127,20 @@ impl Eras {
         let recorded = self.get(era).map(|era| &era.place);
         let differs = |place: &&BlockPlace| !self.configured.iter().any(|at| at.is_same(place));
         self.configured.iter().chain(recorded.filter(differs))
+    }
+
+    /// Whether the namespace needs the object of a `version` in the era with this name, now or
+    /// later. `block` is the row with its id.
+    pub fn needs(&self, era: u64, version: &Block, block: Option<&FileBlock>) -> bool {
+        let Some(block) = block else { return false };
+        let is_here = |mark: &Mark| self.get(mark.era).is_some_and(|its| its.name == era);
+        let is_named =
+            |mark: Mark| (mark.stamp, mark.length) == (version.generation_stamp, version.length);
+        let is_in_last = |mark: &Mark| mark.era as usize + 1 == self.all.len();
+        let is_copied = block.backed_up().filter(is_in_last).is_some_and(|mark| !is_here(&mark));
+        // The mark of the present version may be on its way, or a restore has missed it.
+        let may_be_marked = block.block.is_same_version(version) && !is_copied;
+        block.mark.filter(is_here).is_some_and(is_named) || may_be_marked
     }
 
     /// A block up to this stamp may have an object whose mark a restore has missed. 0: none may.

@@ -101,3 +101,6 @@ pub const UNDELETE: Feature = Feature { format: Format::V4, name: "undelete" };
 
 /// The settings, rows and operations of [`crate::block_backup`].
 pub const BLOCK_BACKUP: Feature = Feature { format: Format::V5, name: "backup.blocks" };
+
+/// The rows and rules of [`crate::tiers`].
+pub const TIERS: Feature = Feature { format: Format::V5, name: "The storage policy WARM or COLD" };

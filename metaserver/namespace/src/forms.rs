@@ -14,8 +14,8 @@ use crate::differences::Differences;
 use crate::features::{
     ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_BACKUP, BLOCK_FLOOR,
     DIFFERENCES, EMPTY_TRASH, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE,
-    ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP, STORAGE_POLICY, TOKENS, TRASH_CHECKPOINTS,
-    TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
+    ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP, STORAGE_POLICY, TIERS, TOKENS,
+    TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -26,6 +26,7 @@ use crate::settings::{
 };
 use crate::state::{Lease, State};
 use crate::storage_type::StoredTypeQuotas;
+use crate::tiers::{Tier, TierTotals};
 use crate::time_jumps::TimeJumps;
 use crate::token_keys::Keys;
 use crate::tokens::StoredToken;
@@ -65,7 +66,7 @@ form!(DatanodeSettings);
 form!(Deletion);
 form!(Dentry);
 form!(Differences);
-form!(FileBlock { 1 => mark since BLOCK_BACKUP });
+form!(FileBlock { 1 => mark since BLOCK_BACKUP, 2 => tier since TIERS });
 form!(Era { 1 => place });
 form!(Jump);
 form!(KeptTotals);
@@ -77,6 +78,8 @@ form!(RestoreState);
 form!(S3Location { 1 => kms_key_id since KMS_KEY });
 form!(StoredToken);
 form!(StoredTypeQuotas);
+form!(Tier);
+form!(TierTotals);
 form!(TimeJumps);
 form!(UndeleteSettings);
 form!(UploadProgress { 1 => behind_since_ms since BACKUP_LAG });
@@ -164,6 +167,7 @@ impl Form for Mutation {
     #[inline]
     fn needs(&self) -> Option<Feature> {
         match self {
+            Self::SetStoragePolicy { policy, .. } if Tier::of(*policy) != Tier::Hot => Some(TIERS),
             Self::SetStoragePolicy { .. } => Some(STORAGE_POLICY),
             Self::AppendNewBlock { .. } => Some(APPEND_NEW_BLOCK),
             Self::SetTypeQuota { .. } => Some(TYPE_QUOTA),

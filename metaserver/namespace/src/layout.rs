@@ -19,6 +19,11 @@ impl Layout {
         Self::Inline { replication: file.replication }
     }
 
+    pub fn replication(self) -> u16 {
+        let (Self::Inline { replication } | Self::Replicated { replication, .. }) = self;
+        replication
+    }
+
     pub fn is_inline(self) -> bool {
         matches!(self, Self::Inline { .. })
     }

@@ -57,6 +57,7 @@ pub mod subtree;
 pub mod survey;
 #[cfg(test)]
 mod test_inodes;
+pub mod tiers;
 pub mod time_jumps;
 pub mod token_keys;
 pub mod tokens;

@@ -30,6 +30,26 @@ pub struct BlockBackupStatus {
     pub damaged_blocks: u64,
     /// Blocks without a good replica on a live DataNode, which clients read from the store.
     pub only_in_store: u64,
+    /// Those of them that wait for a replica from the store.
+    pub loading_blocks: u64,
+    /// Whether objects stand in for the replicas of WARM and COLD files.
+    pub tiering: bool,
+    /// The oldest trees whose own policy is WARM or COLD, also without `tiering`.
+    pub tiered_trees: Vec<TieredTree>,
+    /// The number of all such trees.
+    pub tiered_tree_count: u64,
+    /// Stored blocks that still have more replicas than their policy keeps.
+    pub evicting_blocks: u64,
+    /// Objects that no file needed at the last search, and that a retention still keeps.
+    pub garbage_objects: u64,
+    /// The size of their blocks.
+    pub garbage_bytes: u64,
+    /// Objects that were deleted in this leader's term.
+    pub deleted_objects: u64,
+    /// Why objects that are no longer needed cannot be found or deleted.
+    pub deletion_problem: Option<ProblemReport>,
+    /// Separate workers that answer.
+    pub workers: u64,
     /// Blocks that were uploaded in this leader's term.
     pub uploaded_blocks: u64,
     /// Their size.
@@ -46,6 +66,15 @@ pub struct BlockBackupStatus {
     pub transfer_problem: Option<ProblemReport>,
     /// Set from the start of a drain until it is cancelled. Clients cannot write meanwhile.
     pub drain: Option<DrainState>,
+}
+
+/// A file or a directory with a storage policy of its own.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TieredTree {
+    /// A very long one is cut off.
+    pub path: String,
+    /// `WARM` or `COLD`.
+    pub policy: String,
 }
 
 /// How far a drain is.

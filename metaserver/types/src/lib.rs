@@ -32,7 +32,7 @@ pub use backup::{
     Progress, RecoveryState, RecoveryStatus, RestoreWindow, SettingDifference, StoredBackup,
     UploadPhase, UploadStatus,
 };
-pub use block_backup::{BlockBackupStatus, DrainState};
+pub use block_backup::{BlockBackupStatus, DrainState, TieredTree};
 pub use continuation::Continuation;
 pub use datanodes::{
     AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus, Orphan, Orphans, SafeMode,

@@ -81,8 +81,8 @@ pub(crate) async fn run(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
         }
         Op::GetStoragePolicy => {
             let find = |view: &CommittedView<'_>| view.storage_policy(&call.caller, &call.path);
-            call.backend().query(Freshness::Linearizable, find).await?;
-            Ok(Outcome::json(json::storage_policy()))
+            let id = call.backend().query(Freshness::Linearizable, find).await?;
+            Ok(Outcome::json(json::storage_policy(id)))
         }
         Op::GetEcPolicy => {
             let check = |view: &CommittedView<'_>| {

@@ -38,6 +38,7 @@ pub fn settings(blocks: BlockBackup, identity: Identity) -> BlockBackupSettings 
         azure: blocks.azure.map(|store| stores::azure(store, identity)),
         directory: None,
         max_bytes_per_second: blocks.max_bytes_per_second,
+        ..Default::default()
     }
 }
 

@@ -5,6 +5,7 @@
 //! A *chain* is a journal without gaps. It consists of *runs*: the batches of one epoch each. A
 //! backup is a base backup with its chain, from the start of the base backup on.
 
+mod blocks;
 mod chain;
 mod findings;
 mod gaps;
@@ -14,12 +15,14 @@ mod safeguards;
 use std::time::Duration;
 
 use metafs_format::{Feature, Format, FormatTooLow, form};
+use metafs_namespace::features::BLOCK_BACKUP;
 use serde::{Deserialize, Serialize};
 
 use crate::damage::parity::PARITY;
 use crate::frame::{DamagedRow, Position, TAG_DATA, decode, encode};
 use crate::store::{Area, Key, Row};
 
+pub use blocks::{BlockObjects, Horizon};
 pub use chain::{BaseBackup, Chain, Cluster, Run, Span};
 pub use findings::{Findings, FoundDamage};
 use gaps::GAPS;
@@ -101,6 +104,8 @@ pub struct Meta {
     /// The first parity that was written. Each later base backup has one too.
     #[serde(skip)]
     pub first_parity: Option<Key>,
+    #[serde(skip)]
+    pub blocks: Option<BlockObjects>,
 }
 
 form!(Meta {
@@ -109,6 +114,7 @@ form!(Meta {
     3 => safeguards since SAFEGUARDS,
     4 => gaps since GAPS,
     5 => first_parity since PARITY,
+    6 => blocks since BLOCK_BACKUP,
 } from_format_1 meta_of_format_1);
 
 /// Format 1 lacks `replaced` and `superseded`.
@@ -166,6 +172,7 @@ impl Meta {
                 superseded: false,
                 gaps: Vec::new(),
                 first_parity: None,
+                blocks: None,
                 format: Format::default(),
                 history: BackupHistory::default(),
                 safeguards: Safeguards::default(),

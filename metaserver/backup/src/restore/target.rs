@@ -63,7 +63,9 @@ pub async fn choose(
     }
     let resolved = resolved.map(|time_ms| meta.check_no_gap(time_ms?));
     status.send_modify(|status| {
-        status.window = Some(window);
+        // An earlier time is still restored, as the way around damage. Its losses are counted.
+        let earliest_ms = meta.with_objects_from(window.earliest_ms).min(window.latest_ms);
+        status.window = Some(RestoreWindow { earliest_ms, ..window });
         status.refused_target = resolved.clone().and_then(Result::err);
     });
     let (time_ms, point) = match resolved {

@@ -6,10 +6,11 @@ use metafs_namespace::backup::UploadProgress;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::meta::Meta;
+use crate::status::Moment;
 use crate::traits::ReplicaError;
 
 use super::SessionEnd;
-use super::session::Session;
+use super::session::{JournalEnd, Session};
 
 /// Writes a heartbeat at each interval, together with the end of the journal.
 pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
@@ -20,7 +21,13 @@ pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
     loop {
         tick.tick().await;
         let since = last.elapsed();
+        let JournalEnd { index, time_ms, .. } = *session.journal_end.borrow();
+        let blocks = session.status.borrow().blocks.clone();
         let age = |meta: &mut Meta| {
+            if let Some(mut blocks) = blocks.clone() {
+                blocks.advance(since, Moment { index, time_ms }, meta.history_of(session.chain));
+                meta.blocks = Some(blocks);
+            }
             meta.age_replaced(&known.replaced, since);
             meta.history.age(&known.history.periods, since);
         };

@@ -70,6 +70,8 @@ pub struct UploadConfig {
     pub copy_of: Option<Plan>,
     /// How far back a restore can go; `None`: as last stated for this backup. It needs format 4.
     pub history: Option<Duration>,
+    /// How long objects of blocks outlast their blocks; `None`: as last stated for this backup.
+    pub object_retention: Option<Duration>,
     /// Time between two verifications; `None`: only on request.
     pub verify_interval: Option<Duration>,
     /// True requests a verification. The upload resets it once the status shows that one runs.
@@ -115,6 +117,7 @@ impl UploadConfig {
             restored_to: None,
             copy_of: None,
             history: None,
+            object_retention: None,
             verify_interval: None,
             verify_requested: watch::Sender::default(),
             scratch: std::env::temp_dir(),
@@ -254,6 +257,7 @@ async fn upload(
                 status.epoch = 0;
                 status.backfill = None;
                 status.window = None;
+                status.blocks = None;
                 (status.verification.running_percent, status.verification_outage) = (None, None);
             });
             let pause = match end {

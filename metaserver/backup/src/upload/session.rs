@@ -109,7 +109,7 @@ impl Session<'_> {
     pub async fn update(&self, change: impl Fn(&mut Meta)) -> Result<Meta, OwnershipError> {
         let journal_end = *self.journal_end.borrow();
         let (epoch, applied) = (self.ownership.epoch(), self.status.borrow().applied);
-        let trusted_ms = self.trusted_ms();
+        let (trusted_ms, eras) = (self.trusted_ms(), self.source.eras());
         let meta = self
             .ownership
             .update(|meta| {
@@ -134,6 +134,11 @@ impl Session<'_> {
                 change(meta);
                 // The change may have completed the first backup of this cluster.
                 self.record_own_state(meta);
+                if let Some(eras) = &eras {
+                    let blocks = meta.blocks.get_or_insert_default();
+                    blocks.include(eras, self.config.object_retention);
+                    blocks.follow(self.chain, self.ownership.nonce() as u64);
+                }
                 if !meta.format.has(HISTORY) {
                     meta.history = BackupHistory::default();
                 }
@@ -144,6 +149,7 @@ impl Session<'_> {
             status.checkpointed.index = journal_end.index;
             status.checkpointed.time_ms = journal_end.time_ms;
             status.set_history(&meta, &self.findings.lock());
+            status.blocks = meta.blocks.clone().filter(|_| eras.is_some());
         });
         self.meta.send_replace(meta.clone());
         Ok(meta)

@@ -229,7 +229,7 @@ pub fn export<'a>(
     })
 }
 
-/// The times that [`export`] and a restore accept.
+/// The times that [`export`] and a restore accept, as far as their files still have objects.
 ///
 /// # Errors
 /// If there is no backup, or its metadata cannot be read.
@@ -237,7 +237,13 @@ pub fn window<'a>(
     store: &'a dyn Store,
     retrier: &'a Retrier,
 ) -> BoxFuture<'a, Result<RestoreWindow, ReadError>> {
-    Box::pin(async move { Ok(open(store, retrier).await?.1) })
+    Box::pin(async move {
+        let (meta, window) = open(store, retrier).await?;
+        Ok(RestoreWindow {
+            earliest_ms: meta.with_objects_from(window.earliest_ms).min(window.latest_ms),
+            ..window
+        })
+    })
 }
 
 /// The times in the [`window`] at which nothing was backed up.

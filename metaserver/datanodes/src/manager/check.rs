@@ -29,7 +29,10 @@ impl Manager {
         let origin = rules::origin(&round.pool, &round.jumps, id, &holders);
         self.findings.forget(id);
         self.first_reports.observe(id, stored, &holders, round.now);
-        self.reserves.record(state, round, id, stored, &holders);
+        let tiered = stored.and_then(|own| self.backup.tiered_replicas(state, &own.block));
+        let reduced =
+            stored.zip(tiered).map(|(own, replication)| StoredBlock { replication, ..own.clone() });
+        self.reserves.record(state, round, id, stored.filter(|_| tiered.is_none()), &holders);
         self.copies.settle(state, id, stored, &holders);
         let is_written_off = self.write_offs.blocks.remove(id);
         let (block, awaits_report) = (stored.map(|own| &own.block), self.first_reports.is_due(id));
@@ -41,9 +44,13 @@ impl Manager {
         if let Some(forecast) = &mut self.forecast {
             forecast.record(id, rules::fate(block, origin, &holders), is_only_in_store);
         }
-        let needed = stored.filter(|StoredBlock { block, .. }| {
-            !is_written_off || block.is_being_written() || !rules::is_ruined(&block.block, &holders)
-        });
+        let needed = reduced.as_ref().or(stored).filter(|_| tiered != Some(0)).filter(
+            |StoredBlock { block, .. }| {
+                !is_written_off
+                    || block.is_being_written()
+                    || !rules::is_ruined(&block.block, &holders)
+            },
+        );
         if self.topology.check(state, round, id, needed, &holders) {
             self.postpone(state, id, &holders);
         }
@@ -79,11 +86,14 @@ impl Manager {
             (_, Some(stored)) if stored.block.is_being_written() => {
                 self.findings.missing.set(id, is_unreadable(stored));
             }
-            (_, Some(stored)) => self.check_committed(state, round, stored, &holders, may_copy),
+            (_, Some(_)) if tiered == Some(0) => {}
+            (_, Some(stored)) => {
+                self.check_committed(state, round, (stored, tiered), &holders, may_copy)
+            }
         }
         if is_only_in_store {
             self.findings.missing.set(id, self.backup.fails_unreported(id));
-            self.findings.under_replicated.insert(id);
+            self.findings.under_replicated.set(id, tiered != Some(0));
         }
         if is_written_off && self.findings.missing.remove(id) {
             self.findings.corrupt.remove(id);
@@ -132,11 +142,11 @@ impl Manager {
         &mut self,
         state: &mut State,
         round: &Round,
-        stored: &StoredBlock,
+        (stored, tiered): (&StoredBlock, Option<u16>),
         holders: &[Holder],
         may_copy: bool,
     ) {
-        let (block, replication) = (&stored.block.block, stored.replication);
+        let (block, replication) = (&stored.block.block, tiered.unwrap_or(stored.replication));
         let id = block.id;
         let health = rules::health(block, replication, holders, round.has_racks);
         self.findings.corrupt.set(id, health.corrupt > 0);
@@ -157,6 +167,10 @@ impl Manager {
                 }
             }
         }
+        if tiered.is_some() && !needs_room {
+            // Its eviction decides which replicas go.
+            return;
+        }
         let Surplus { delete, keep, is_postponed } =
             rules::surplus(block, replication, holders, needs_room);
         if is_postponed || !(round.may_command || delete.is_empty()) {
@@ -170,14 +184,9 @@ impl Manager {
         }
     }
 
-    /// Asks the DataNodes of a block for the reports that make its replicas safe.
     fn postpone(&mut self, state: &mut State, id: u64, holders: &[Holder]) {
         self.findings.postponed.insert(id);
-        for holder in holders.iter().filter(|holder| !holder.standing.is_verified) {
-            if let Some(orders) = state.orders(holder) {
-                orders.needs_report = true;
-            }
-        }
+        deletions::request_reports(state, holders);
     }
 }
 

@@ -40,6 +40,28 @@ pub(super) fn order(
     true
 }
 
+/// Ends the orders for these replicas that were not sent yet.
+pub(super) fn withdraw(state: &mut State, holders: &[Holder]) {
+    for holder in holders {
+        let id = holder.replica.block;
+        if let Some(orders) = state.orders(holder)
+            && orders.deletions.get(&id).is_some_and(|order| order.times_sent == 0)
+        {
+            orders.deletions.remove(&id);
+            state.leadership.iter_mut().for_each(|own| own.changed.insert(id));
+        }
+    }
+}
+
+/// Asks the DataNodes of a block for the reports that make its replicas safe.
+pub(super) fn request_reports(state: &mut State, holders: &[Holder]) {
+    for holder in holders.iter().filter(|holder| !holder.standing.is_verified) {
+        if let Some(orders) = state.orders(holder) {
+            orders.needs_report = true;
+        }
+    }
+}
+
 /// Repeats the orders that are not confirmed in time, and ends those that cannot be sent. Returns
 /// the blocks of the latter.
 pub(super) fn expire(state: &mut State, now: Instant) -> Vec<u64> {

@@ -212,7 +212,7 @@ impl Manager {
         self.recoveries.may_give_up = view.format().has(GIVE_UP_BLOCK);
         let is_changed = self.backup.observe(view, &changes)?;
         self.census.is_due |= is_changed;
-        let due = self.backup.collect(&mut self.datanodes.state.write(), is_changed, now);
+        let due = self.backup.collect(&mut self.datanodes.state.write(), &round, is_changed);
         let queue = if due.len() <= STEP as u64 { &mut self.urgent } else { &mut self.backlog };
         queue.blocks.insert_all(&due);
         self.collect_events(view, changes, &round)?;

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Instant;
 
-use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_types::block_jobs::{Job, JobResult, Task};
 
 use super::Datanodes;
@@ -75,6 +75,24 @@ impl Datanodes {
     /// Lets the replica of a block be loaded before all others.
     pub fn request_load(&self, id: u64) {
         self.with_board(|board| board.wanted.insert(id));
+    }
+
+    /// Stops the eviction of a block for an append, and lets it get its replicas back.
+    ///
+    /// Returns how many of them it still lacks; `None`: it has none, or one is being deleted.
+    pub fn hold(&self, block: &Block, replication: u16, now: Instant) -> Option<usize> {
+        let mut state = self.state.write();
+        let own = state.leadership.as_mut()?;
+        if own.board.held.insert(block.id, now).is_none() {
+            own.changed.insert(block.id);
+        }
+        let mut holders = state.holders(block.id, now);
+        holders.retain(|holder| holder.standing.is_live);
+        let good = holders.iter().filter(|holder| holder.is_good(block)).count();
+        let possible = state.in_service(now).filter(|datanode| !datanode.is_stale(now)).count();
+        let is_usable =
+            good > 0 && !holders.iter().any(|own| own.is_deleting && !own.standing.is_stale);
+        is_usable.then(|| possible.min(replication.into()).saturating_sub(good))
     }
 
     /// Lets the objects of blocks be checked.

@@ -1,10 +1,11 @@
 //! Decides which replicas are read, copied, recovered and deleted. Pure.
 //!
-//! A replica is deleted for one of three reasons only:
+//! A replica is deleted for one of four reasons only:
 //!
 //! - Its block was removed from the namespace: [`origin`].
 //! - Other replicas of its block are known to be safe: [`surplus`].
 //! - It is bad, and in the way of one from an intact object: [`objects::obstacle`].
+//! - Its file is WARM or COLD, and an intact object stands in for it: [`objects::evictable`].
 
 pub(crate) mod objects;
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use metafs_namespace::blocks::{Block, FileBlock};
 
-use super::{Condition, Holder};
+use super::{Condition, Holder, Surplus, surplus};
 use crate::job_board::JobBoard;
 
 /// Whether the store has the whole block, or may have it and was not asked yet.
@@ -59,4 +59,24 @@ pub(crate) fn obstacle<'a>(
     }
     let answering = holders.iter().filter(|h| h.standing.is_in_service() && !h.standing.is_stale);
     answering.min_by_key(|holder| (holder.replica.generation_stamp, holder.lot))
+}
+
+/// Chooses the replicas to delete of a block that keeps so many beside its intact object.
+///
+/// `last_stamp`: see [`obstacle`].
+pub(crate) fn evictable<'a>(
+    block: &Block,
+    kept: u16,
+    holders: &'a [Holder],
+    last_stamp: u64,
+) -> Surplus<'a> {
+    if holders.iter().any(|holder| holder.replica.generation_stamp > last_stamp) {
+        return Surplus { is_postponed: true, ..Surplus::default() };
+    }
+    if kept > 0 {
+        return surplus(block, kept, holders, false);
+    }
+    let present = holders.iter().filter(|holder| holder.standing.is_live && !holder.is_deleting);
+    let (silent, delete): (Vec<_>, _) = present.partition(|holder| holder.standing.is_stale);
+    Surplus { delete, keep: Vec::new(), is_postponed: !silent.is_empty() }
 }

@@ -46,7 +46,8 @@ fn name(cluster: &Cluster, id: u64, mark: Mark) -> Name {
 }
 
 fn inform(cluster: &mut Cluster) {
-    let facts = BackupFacts { uploader: Some("cluster".into()), index: cluster.index };
+    let facts =
+        BackupFacts { uploader: Some("cluster".into()), is_fenced: false, index: cluster.index };
     cluster.servers[cluster.leader].manager.as_mut().unwrap().set_backup_facts(facts);
 }
 

@@ -20,7 +20,7 @@ use crate::block_store::{self, Pieces};
 
 /// The replicas of a block that have not failed yet.
 struct Replicas {
-    block: Block,
+    stored: FileBlock,
     left: VecDeque<Location>,
     failure: String,
 }
@@ -28,11 +28,17 @@ struct Replicas {
 impl Replicas {
     fn of(connector: &Connector, block: &FileBlock) -> Self {
         let left = crate::locate(connector.datanodes(), block, Instant::now()).into();
-        Self { block: block.block, left, failure: "no live DataNode has it".to_owned() }
+        Self { stored: block.clone(), left, failure: "no live DataNode has it".to_owned() }
     }
 
     fn first(&self) -> Result<&Location, FsError> {
-        self.left.front().ok_or_else(|| unobtainable(&self.block, &self.failure))
+        self.left.front().ok_or_else(|| unobtainable(&self.stored.block, &self.failure))
+    }
+
+    /// Whether the object takes their place. They may have been evicted since they were located.
+    fn yield_to_object(&self, connector: &Connector) -> bool {
+        connector.datanodes().is_read_from_store(&self.stored, Instant::now())
+            || (self.left.is_empty() && self.stored.tiered_replicas().is_some())
     }
 
     fn fail(&mut self, failure: String) {
@@ -103,6 +109,14 @@ impl Reader {
             if let Some((replicas, part)) = &mut self.current
                 && !part.range.is_empty()
             {
+                if part.open.is_none() && replicas.yield_to_object(&self.connector) {
+                    let (block, rest) = (part.block, std::mem::take(&mut part.range));
+                    let pieces =
+                        block_store::read(&*self.connector.backend, &replicas.stored, rest);
+                    self.object =
+                        Some((block, pieces.map_err(|error| unobtainable(&block, error))?));
+                    continue;
+                }
                 let (from, was_open) = (replicas.first()?, part.open.is_some());
                 match step(from, part.read(&self.connector, from)).await {
                     Ok(bytes) => return Ok(Some(bytes)),
@@ -115,16 +129,6 @@ impl Reader {
             let Some((offset, stored)) = self.blocks.next() else { return Ok(None) };
             let within = |position: u64| position.saturating_sub(offset).min(stored.block.length);
             let range = within(self.range.start)..within(self.range.end);
-            let backend = &*self.connector.backend;
-            if !range.is_empty() && backend.datanodes().is_read_from_store(&stored, Instant::now())
-            {
-                let pieces = block_store::read(backend, &stored, range);
-                self.object = Some((
-                    stored.block,
-                    pieces.map_err(|error| unobtainable(&stored.block, error))?,
-                ));
-                continue;
-            }
             let part = Part { block: stored.block, range, open: None };
             self.current = Some((Replicas::of(&self.connector, &stored), part));
         }
@@ -149,13 +153,13 @@ async fn block_checksum(
     connector: &Connector,
     block: &FileBlock,
 ) -> Result<OpBlockChecksumResponseProto, FsError> {
-    if connector.datanodes().is_read_from_store(block, Instant::now()) {
-        let sums = block_store::sums(&*connector.backend, block, block.block.length).await;
-        let sums = sums.map_err(|error| unobtainable(&block.block, error))?;
-        return Ok(sums.answer(block.block.length, Default::default()));
-    }
     let mut replicas = Replicas::of(connector, block);
     loop {
+        if replicas.yield_to_object(connector) {
+            let sums = block_store::sums(&*connector.backend, block, block.block.length).await;
+            let sums = sums.map_err(|error| unobtainable(&block.block, error))?;
+            return Ok(sums.answer(block.block.length, Default::default()));
+        }
         let from = replicas.first()?;
         let ask =
             async { connector.connect(from, block.block, Mode::Read).await?.checksum().await };

@@ -67,6 +67,7 @@ pub mod tests {
             activity: Activity::Uploading,
             heartbeat: (1, 1),
             applied_target: None,
+            blocks: None,
             backup: of.map(backup),
             replaced: replaced.iter().map(|id| (backup(id), 7_200_000)).collect(),
         }

@@ -57,6 +57,21 @@ pub struct Located {
     /// The prefix that the user has named.
     pub prefix: Option<String>,
     cluster_prefix: Option<String>,
+    pub credentials: Option<PathBuf>,
+    /// How the user wants to authenticate, if the options say it.
+    pub identity: Option<Identity>,
+}
+
+impl Located {
+    /// The prefix for a command on one backup.
+    pub fn one_prefix(&self) -> anyhow::Result<&str> {
+        let prefix = self.prefix.as_deref().or(self.cluster_prefix.as_deref());
+        prefix.context("pass --prefix; `metactl backup list` shows the prefixes")
+    }
+
+    pub fn open(&self) -> anyhow::Result<AnyStore> {
+        Ok(self.stores.open(self.one_prefix()?))
+    }
 }
 
 impl StoreOptions {
@@ -75,7 +90,7 @@ impl StoreOptions {
             (location, None, Some(prefix))
         };
         ensure!(in_url.is_none() || self.prefix.is_none(), "--store has a prefix: omit --prefix");
-        let needs_keys = self.apply_to(&mut location)?;
+        let (needs_keys, identity) = (self.apply_to(&mut location)?, self.identity());
         location.check().map_err(Error::msg)?;
         let prefix = self.prefix.or(in_url);
         if let Some(prefix) = &prefix {
@@ -87,17 +102,23 @@ impl StoreOptions {
             credentials.is_some() || !needs_keys,
             "pass --credentials with a directory that has the keys for {location}; see --help"
         );
-        let stores = Stores::connect(&location, credentials)?;
-        Ok(Located { location, stores, prefix, cluster_prefix })
+        let stores = Stores::connect(&location, credentials.clone())?;
+        Ok(Located { location, stores, prefix, cluster_prefix, credentials, identity })
     }
 
     /// Finds one backup.
-    pub async fn open(mut self, connection: &ConnectionOptions) -> anyhow::Result<AnyStore> {
+    pub async fn locate_one(mut self, connection: &ConnectionOptions) -> anyhow::Result<Located> {
         self.split_directory(|_| true)?;
-        let Located { stores, prefix, cluster_prefix, .. } = self.locate(connection).await?;
-        let prefix = prefix.or(cluster_prefix);
-        let prefix = prefix.context("pass --prefix; `metactl backup list` shows the prefixes")?;
-        Ok(stores.open(&prefix))
+        self.locate(connection).await
+    }
+
+    pub async fn open(self, connection: &ConnectionOptions) -> anyhow::Result<AnyStore> {
+        self.locate_one(connection).await?.open()
+    }
+
+    fn identity(&self) -> Option<Identity> {
+        let with_keys = self.credentials.as_ref().map(|_| Identity::Keys);
+        self.pod_identity.then_some(Identity::Pod).or(with_keys)
     }
 
     /// Takes the last name of a directory that `is_backup` for the prefix.
@@ -138,11 +159,7 @@ impl StoreOptions {
             Location::Azure(azure) => (&mut azure.endpoint, &mut azure.identity),
         };
         *endpoint = self.endpoint.clone().or(endpoint.take());
-        if self.pod_identity {
-            *identity = Identity::Pod;
-        } else if self.credentials.is_some() {
-            *identity = Identity::Keys;
-        }
+        *identity = self.identity().unwrap_or(*identity);
         Ok(*identity == Identity::Keys)
     }
 }

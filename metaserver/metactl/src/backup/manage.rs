@@ -8,6 +8,8 @@ use metafs_backup::{Contents, Retrier, delete_replaced, reinstate};
 use metafs_backup_stores::AnyStore;
 
 use super::contents::{await_heartbeat, has_owner, is_alive, read_outline};
+use super::locate::Located;
+use super::objects;
 use super::retry::retry;
 use crate::progress::Progress;
 
@@ -22,8 +24,12 @@ pub struct BackupSelector {
 }
 
 /// Runs `metactl backup delete`.
-pub async fn delete(store: &AnyStore, selector: &BackupSelector) -> anyhow::Result<String> {
-    let id = &selector.cluster_id;
+pub async fn delete(
+    located: &Located,
+    selector: &BackupSelector,
+    with_blocks: bool,
+) -> anyhow::Result<String> {
+    let (store, id) = (&located.open()?, &selector.cluster_id);
     let left = retry(store, async |retrier, _| retrier.retry(|| store.partly_deleted()).await);
     if let Some(other) = left.await?.filter(|other| other != id) {
         bail!(
@@ -45,7 +51,12 @@ pub async fn delete(store: &AnyStore, selector: &BackupSelector) -> anyhow::Resu
                 .await??;
         }
         Deletion::Table => {
+            objects::confirm(contents.blocks.as_ref(), with_blocks)?;
             check_owner_is_gone(store, &contents, selector).await?;
+            // They go first, because only the backup knows where they are.
+            if let Some(blocks) = &contents.blocks {
+                objects::delete(located, blocks).await?;
+            }
             retry(store, async |retrier, progress| {
                 let deleted = count_deleted(retrier, progress);
                 retrier.retry(|| store.destroy(&deleted)).await;
@@ -56,7 +67,7 @@ pub async fn delete(store: &AnyStore, selector: &BackupSelector) -> anyhow::Resu
     Ok(format!("deleted the backup of cluster {id}\n"))
 }
 
-fn count_deleted(retrier: &Retrier, progress: &Progress) -> impl Fn(u64) + Sync {
+pub fn count_deleted(retrier: &Retrier, progress: &Progress) -> impl Fn(u64) + Sync {
     let total = AtomicU64::new(0);
     move |count| {
         retrier.record_success();

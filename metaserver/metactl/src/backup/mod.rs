@@ -7,6 +7,7 @@ mod drain;
 mod list;
 mod locate;
 mod manage;
+mod objects;
 mod on_leader;
 mod read;
 mod restorable;
@@ -62,8 +63,14 @@ enum Action {
         #[arg(long)]
         cancel: bool,
     },
-    /// Deletes the backup of a namespace permanently. The objects of the block backup stay.
-    Delete(BackupSelector),
+    /// Deletes a backup permanently.
+    Delete {
+        #[command(flatten)]
+        selector: BackupSelector,
+        /// Delete the contents of files too. A backup that has any is not deleted without this.
+        #[arg(long)]
+        with_blocks: bool,
+    },
     /// Puts a replaced backup back, so that it can be restored. The current backup is kept in its
     /// place.
     Reinstate(BackupSelector),
@@ -113,10 +120,9 @@ pub async fn run(
                 drain::run(cluster).await?
             })
         }
-        Action::Delete(selector) => {
-            let deleted = manage::delete(&store.open(&connection).await?, &selector).await?;
-            eprintln!("note: objects of a block backup, under PREFIX/blocks, are not deleted");
-            output.confirm(deleted)
+        Action::Delete { selector, with_blocks } => {
+            let located = store.locate_one(&connection).await?;
+            output.confirm(manage::delete(&located, &selector, with_blocks).await?)
         }
         Action::Reinstate(selector) => {
             output.confirm(manage::put_back(&store.open(&connection).await?, &selector).await?)

@@ -11,6 +11,7 @@ use super::kinds::{Kind, Scope};
 use crate::blocks::FileBlock;
 use crate::error::RowsError;
 use crate::inode::{Dentry, Inode};
+use crate::tiers::{Section, TierTotals};
 use crate::{keys, undelete};
 
 /// Where a row comes from.
@@ -145,6 +146,13 @@ pub(super) fn block(row: &Input<'_>) -> Decoded {
 pub(super) fn kept(row: &Input<'_>) -> Decoded {
     row.id()?;
     undelete::check_row(row.format, row.key, row.value).map(|()| Row::Raw)
+}
+
+pub(super) fn tier(row: &Input<'_>) -> Decoded {
+    if row.key == Section::Totals.prefix() {
+        return by_name::<TierTotals>(row);
+    }
+    row.ensure(row.rest.len() == 2 * size_of::<u64>(), "key length").map(|()| Row::Raw)
 }
 
 pub(super) fn cut_back(row: &Input<'_>) -> Decoded {

@@ -12,7 +12,7 @@ use crate::block_backup::Era;
 use crate::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool};
 use crate::features::{
-    BLOCK_BACKUP, BLOCK_FLOOR, CUT_BACK, ROLLING_UPGRADE, SETTINGS_IN_BACKUP, UNDELETE,
+    BLOCK_BACKUP, BLOCK_FLOOR, CUT_BACK, ROLLING_UPGRADE, SETTINGS_IN_BACKUP, TIERS, UNDELETE,
 };
 use crate::settings::Settings;
 use crate::state::Lease;
@@ -85,6 +85,8 @@ kinds! {
         BLOCK_OWNER = 0x0B, "block owner", Backup(decode::by_id::<BlockOwner>);
         /// id of a deletion -> its record; see [`crate::undelete`].
         KEPT = 0x0C, "kept", Backup(decode::kept), since UNDELETE;
+        /// (section, id) -> see [`crate::tiers`].
+        TIER = 0x0D, "tier", Backup(decode::tier), since TIERS;
     }
     meta {
         /// Key of [`crate::state::State`].

@@ -155,8 +155,7 @@ fn values_keep_their_bytes() {
         ),
         (encode(&FileBlock::committed(block)).unwrap(), "018180808004e907ac020000"),
         (
-            encode(&FileBlock { mark: None, block, pipeline: Some(vec![target]), recovery })
-                .unwrap(),
+            encode(&FileBlock { recovery, ..FileBlock::written(block, vec![target]) }).unwrap(),
             "018180808004e907ac0201010164017301010901",
         ),
         (encode(&pool).unwrap(), "0107016301708080808004e807010304"),

@@ -110,6 +110,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         changed.storage_policy = policy;
         let delta = Delta::of(changed).plus(Delta::of(inode).negated());
         self.add_usage(&ids(resolved.ancestors()), delta)?;
+        if policy != inode.storage_policy {
+            self.list_tree(inode, policy)?;
+            self.queue_tiers(inode.id)?;
+        }
         Ok(Reply::Done)
     }
 

@@ -15,6 +15,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             BlockBackupOp::SetMarks(marks) => {
                 marks.iter().try_for_each(|(block, mark)| self.set_mark(block, *mark))?;
             }
+            BlockBackupOp::ApplyTiers => self.apply_tiers()?,
             BlockBackupOp::SetDraining(false) => self.state.drain_started_ms = None,
             BlockBackupOp::SetDraining(true) => {
                 // A repeated request starts a new drain, which verifies the objects again.
@@ -90,20 +91,5 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return Ok(());
         }
         self.set_block(file, index, &FileBlock { mark: Some(mark), ..stored })
-    }
-
-    /// Returns the mark for the next state of a block. An append or a truncation leaves the bytes
-    /// before it as they are, so the object still has those.
-    pub(super) fn next_mark(
-        &mut self,
-        file: u64,
-        index: u32,
-        next: &FileBlock,
-    ) -> Result<Option<Mark>, RowsError> {
-        let mark = match next.mark {
-            None => self.block(file, index)?.mark,
-            given => given,
-        };
-        Ok(mark.map(|mark| Mark { valid: mark.valid.min(next.block.length), ..mark }))
     }
 }

@@ -10,6 +10,7 @@ use metafs_format::Format;
 
 use super::{fail, ids};
 use crate::batch::Batch;
+use crate::block_backup::Mark;
 use crate::blocks::{AddedBlock, Block, BlockOwner, FileBlock, MAX_BLOCKS, Target};
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::features::{CUT_BACK, SHORTER_COMMIT};
@@ -17,6 +18,7 @@ use crate::inode::{FileBody, Inode};
 use crate::keys;
 use crate::reply::Reply;
 use crate::rows::Rows;
+use crate::tiers::Tier;
 use crate::usage::{Delta, verify_quota, verify_total};
 
 /// A file that a client writes.
@@ -115,7 +117,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
     }
 
-    /// Replaces an existing block. It keeps its mark, unless `block` has one.
+    /// Replaces an existing block. It keeps its tier, and its mark unless `block` has one.
     pub(super) fn set_block(
         &mut self,
         id: u64,
@@ -123,9 +125,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         block: &FileBlock,
     ) -> Result<(), RowsError> {
         self.block_changes.blocks.push(block.block.id);
-        let value = match self.next_mark(id, index, block)? {
-            mark if mark == block.mark => keys::encode(block)?,
-            mark => keys::encode(&FileBlock { mark, ..block.clone() })?,
+        let FileBlock { mark, tier, .. } = self.block(id, index)?;
+        // An append or a truncation leaves the bytes before it as they are, so the object has those.
+        let cut = |mark: Mark| Mark { valid: mark.valid.min(block.block.length), ..mark };
+        let value = match block.mark.or(mark).map(cut) {
+            mark if (mark, tier) == (block.mark, block.tier) => keys::encode(block)?,
+            mark => keys::encode(&FileBlock { mark, tier, ..block.clone() })?,
         };
         self.overlay.set_raw(&keys::block(id, index), Some(value))
     }
@@ -247,7 +252,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.replace_last(&file, last)?;
         }
         let block = self.next_block(pool)?;
-        let value = keys::encode(&FileBlock::written(block, pipeline.to_vec()))?;
+        let tier =
+            Tier::of_chain(file.ancestors.iter().chain([&file.inode]).rev()).unwrap_or_default();
+        let value =
+            keys::encode(&FileBlock { tier, ..FileBlock::written(block, pipeline.to_vec()) })?;
         self.overlay.set_known_raw(&keys::block(id, count), None, Some(value));
         let owner = keys::encode(&BlockOwner { file: id, index: count })?;
         self.overlay.new_raw(&keys::block_owner(block.id), owner);
@@ -552,6 +560,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.overlay.set_known_raw(&keys::block_owner(block.id), Some(from), Some(to));
             self.block_changes.blocks.push(block.id);
         }
+        self.queue_tiers(target)?;
         let emptied = self.overlay.edit(source.id)?;
         emptied.set_blocks(0, 0)?;
         Ok(Arc::new(emptied.clone()))

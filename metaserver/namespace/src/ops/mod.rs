@@ -30,6 +30,7 @@ mod restore;
 mod roles;
 mod safe_mode;
 mod subtree_checks;
+mod tiers;
 mod tokens;
 mod truncate;
 mod undelete;
@@ -303,6 +304,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.overlay.set_known_raw(&key, Some(value), None);
             }
         }
+        self.list_tree(inode, 0)?;
         self.overlay.set_inode(inode.id, None)?;
         Ok(bytes)
     }

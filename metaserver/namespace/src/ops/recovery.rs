@@ -46,7 +46,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             block: Block { length: block.length.saturating_sub(bytes), ..block },
             pipeline: Some(Vec::new()),
             recovery: Some(Recovery { stamp: None, truncates: true }),
-            mark: None,
+            ..FileBlock::committed(block)
         };
         self.open_file(RECOVERY_HOLDER, id, true)?;
         self.set_block(id, index, &truncated)

@@ -161,6 +161,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.touch_directory(source.parent, -1, now)?;
         self.touch_directory(parent.id, 1, now.max(source.mtime))?;
         let moved = self.link_at(source.id, parent.id, to.name())?;
+        self.queue_moved((above_from, source), (above_to, &moved))?;
         if !same_directory {
             self.mark_moved(parent, &moved)?;
         }

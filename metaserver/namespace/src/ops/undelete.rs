@@ -114,6 +114,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.touch_directory(parent.id, 1, self.now())?;
         let moved = self.link_at(inode.id, parent.id, to.name())?;
         self.mark_moved(parent, &moved)?;
+        self.queue_tiers(moved.id)?;
         self.entry_added(&above, moved.id, &[])
     }
 }

@@ -1,8 +1,13 @@
 //! The replicated settings of the block backup, which copies the contents of files to a store.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
-use super::{AzureLocation, BackupSettings, DirectoryLocation, GcsLocation, Location, S3Location};
+use super::{
+    AzureLocation, BackupMode, BackupSettings, DirectoryLocation, GcsLocation, Hours, Location,
+    S3Location, Settings,
+};
 
 /// The lowest limit of the bandwidth, in bytes a second. DataNodes drop slower readers.
 pub const MIN_BANDWIDTH: u64 = 256 << 10;
@@ -19,6 +24,57 @@ pub struct BlockBackupSettings {
     pub directory: Option<DirectoryLocation>,
     /// The limit for all uploads of the cluster together; `None`: there is none.
     pub max_bytes_per_second: Option<u64>,
+    /// Whether stored blocks of WARM files keep only one replica, and those of COLD files none.
+    #[serde(default)]
+    pub tiering: bool,
+    /// The least time from a change of policy to the deletion of replicas. `None`: 300.
+    pub eviction_delay_seconds: Option<u32>,
+    /// The least time for which an object outlasts its block. `None`: as last stated, or 24.
+    pub retention_hours: Option<Hours>,
+    /// The location of objects that the cluster may leave although they are the only copies.
+    pub leave_store: Option<String>,
+}
+
+impl BlockBackupSettings {
+    /// `None`: the settings do not state it.
+    pub fn retention(&self) -> Option<Duration> {
+        Some(self.retention_hours?.period().unwrap_or_default())
+    }
+
+    pub fn eviction_delay(&self) -> Duration {
+        Duration::from_secs(self.eviction_delay_seconds.unwrap_or(300).into())
+    }
+}
+
+impl Settings {
+    pub fn blocks(&self) -> Option<&BlockBackupSettings> {
+        self.backup.as_ref()?.blocks.as_ref()
+    }
+
+    /// Whether the objects of WARM and COLD blocks stand in for replicas.
+    pub fn tiers_blocks(&self) -> bool {
+        self.blocks().is_some_and(|blocks| blocks.tiering)
+            && self.backup_mode() != Some(BackupMode::Disabled)
+    }
+
+    /// The backup and the place of the objects that these settings keep up.
+    fn kept_objects(&self) -> Option<(String, BlockPlace)> {
+        let backup = self
+            .backup
+            .as_ref()
+            .filter(|own| own.includes_blocks() && own.mode != BackupMode::Disabled)?;
+        Some((backup.location().ok()?.identify(&backup.prefix), backup.block_place()?))
+    }
+
+    /// The location of the objects that the `next` settings give up without a confirmation.
+    pub fn store_left_by(&self, next: &Self) -> Option<String> {
+        let (backup, place) = self.kept_objects()?;
+        let stays =
+            next.kept_objects().is_some_and(|next| next.0 == backup && next.1.is_same(&place));
+        let confirms =
+            |all: &Self| all.blocks().is_some_and(|own| own.leave_store == Some(place.to_string()));
+        (!(stays || confirms(self) || confirms(next))).then(|| place.to_string())
+    }
 }
 
 /// An object store, and the prefix under which it has eras of blocks.
@@ -58,17 +114,12 @@ impl BlockPlace {
 
     /// Whether both have the same objects. How a server authenticates does not matter.
     pub fn is_same(&self, other: &Self) -> bool {
-        self.to_string() == other.to_string() && self.endpoint() == other.endpoint()
+        self.identity() == other.identity()
     }
 
-    fn endpoint(&self) -> Option<&str> {
-        let endpoint = match self {
-            Self { s3: Some(at), .. } => &at.endpoint,
-            Self { gcs: Some(at), .. } => &at.endpoint,
-            Self { azure: Some(at), .. } => &at.endpoint,
-            _ => &None,
-        };
-        Some(endpoint.as_ref()?.trim_end_matches('/'))
+    /// See [`Location::identify`].
+    pub fn identity(&self) -> Option<String> {
+        Some(self.stores().next()?.identify(&self.prefix))
     }
 }
 
@@ -101,6 +152,9 @@ impl BackupSettings {
                 "backup.blocks.maxBytesPerSecond is {limit}: it must be at least {MIN_BANDWIDTH}. \
                  Remove it for no limit"
             ));
+        }
+        if blocks.tiering && !blocks.enabled {
+            return Err("backup.blocks.tiering needs backup.blocks.enabled".into());
         }
         match self.block_place() {
             Some(place) => place.location().map(drop),

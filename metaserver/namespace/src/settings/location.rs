@@ -151,6 +151,23 @@ impl Location {
     }
 }
 
+impl Location {
+    /// Tells the backup under a prefix from its copies, also in a bucket of the same name.
+    pub fn identify(&self, prefix: &str) -> String {
+        let endpoint = match self {
+            Self::Tablestore(at) => Some(&at.endpoint),
+            Self::S3(at) => at.endpoint.as_ref(),
+            Self::Gcs(at) => at.endpoint.as_ref(),
+            Self::Azure(at) => at.endpoint.as_ref(),
+            Self::Directory(_) => None,
+        };
+        match endpoint {
+            Some(endpoint) => format!("{self}/{prefix} at {}", endpoint.trim_end_matches('/')),
+            None => format!("{self}/{prefix}"),
+        }
+    }
+}
+
 impl std::fmt::Display for Location {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

@@ -7,7 +7,9 @@ use bytes::Bytes;
 use super::View;
 use crate::block_backup::Eras;
 use crate::block_ids::Jump;
-use crate::blocks::{BlockOwner, BlockPool, FileBlock, FileBlocks, RECOVERY_HOLDER, StoredBlock};
+use crate::blocks::{
+    Block, BlockOwner, BlockPool, FileBlock, FileBlocks, RECOVERY_HOLDER, StoredBlock,
+};
 use crate::caller::Caller;
 use crate::error::{Failure, RowsError};
 use crate::inode::Inode;
@@ -48,6 +50,21 @@ impl<R: Rows + ?Sized> View<'_, R> {
     pub fn eras(&self) -> Result<Eras, RowsError> {
         let all = read_row(self.rows, keys::ERAS_KEY)?.unwrap_or_default();
         Ok(Eras::new(all, self.settings().as_ref().and_then(|own| own.backup.as_ref())))
+    }
+
+    /// Returns those `objects` of the era with this name that no block needs; see [`Eras::needs`].
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn unneeded_objects(&self, era: u64, objects: Vec<Block>) -> Result<Vec<Block>, RowsError> {
+        let (eras, mut unneeded) = (self.eras()?, Vec::new());
+        // An incomplete namespace lacks blocks that were not removed.
+        let is_complete = !self.is_importing() && self.check_readable().is_ok();
+        for object in objects.into_iter().filter(|_| is_complete) {
+            let block = self.block_by_id(object.id)?.map(|stored| stored.block);
+            unneeded.extend((!eras.needs(era, &object, block.as_ref())).then_some(object));
+        }
+        Ok(unneeded)
     }
 
     /// Whether every finished block should get an object.

@@ -8,6 +8,7 @@ mod inodes;
 mod kept;
 mod listable;
 mod listing;
+mod tiers;
 
 use std::borrow::Cow;
 use std::ops::{Bound, ControlFlow};

@@ -133,10 +133,7 @@ fn open_files_show_the_pipeline_and_the_recorded_length() {
         let pipeline = Some(pipeline("d"));
         assert_eq!(
             file.last,
-            Some((
-                100,
-                FileBlock { block: block(2, 1002, 40), pipeline, recovery: None, mark: None }
-            ))
+            Some((100, FileBlock { pipeline, ..FileBlock::committed(block(2, 1002, 40)) }))
         );
         assert_eq!(fs.status("/f").unwrap().length, 140);
     }

@@ -1,12 +1,13 @@
 //! Converts between types of the namespace and Hadoop's messages.
 
 use metafs_frontend::erasure_coding;
-use metafs_frontend::storage_policy::{HOT, HOT_ID, consumed, is_stored};
+use metafs_frontend::storage_policy::{HOT_ID, consumed, is_stored, storage_types};
 use metafs_namespace::Format;
 use metafs_namespace::acl::{AclEntry, AclScope, AclType};
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{AclStatus, ContentSummary, FileStatus};
 use metafs_namespace::storage_type::StorageType;
+use metafs_namespace::tiers::Tier;
 use metafs_namespace::xattr::{XAttr, XAttrName, XAttrNamespace};
 
 use crate::proto::hdfs::acl_entry_proto::{AclEntryScopeProto as Scope, AclEntryTypeProto as Type};
@@ -131,17 +132,16 @@ fn type_quotas(summary: &ContentSummary) -> Option<StorageTypeQuotaInfosProto> {
         .then(|| StorageTypeQuotaInfosProto { type_quota_info: StorageType::ALL.map(info).into() })
 }
 
-/// Returns the only storage policy.
-pub(super) fn hot_storage_policy() -> BlockStoragePolicyProto {
-    let types = |types: &[StorageTypeProto]| StorageTypesProto {
-        storage_types: types.iter().map(|kind| i32::from(*kind)).collect(),
-    };
+pub(super) fn storage_policy(tier: Tier) -> BlockStoragePolicyProto {
+    let number = |kind: &StorageType| i32::from(storage_type(*kind));
+    let [creation_policy, for_creation, for_replication] = storage_types(tier)
+        .map(|all| StorageTypesProto { storage_types: all.iter().map(number).collect() });
     BlockStoragePolicyProto {
-        policy_id: HOT_ID.into(),
-        name: HOT.to_owned(),
-        creation_policy: types(&[StorageTypeProto::Disk]),
-        creation_fallback_policy: Some(types(&[])),
-        replication_fallback_policy: Some(types(&[StorageTypeProto::Archive])),
+        policy_id: tier.policy().into(),
+        name: tier.name().to_owned(),
+        creation_policy,
+        creation_fallback_policy: Some(for_creation),
+        replication_fallback_policy: Some(for_replication),
     }
 }
 

@@ -11,6 +11,7 @@ use metafs_namespace::blocks::{Block, FileBlocks};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation};
 use metafs_namespace::features::APPEND_NEW_BLOCK;
 use metafs_namespace::reply::{FileEnd, FileStatus};
+use metafs_namespace::tiers::Tier;
 use metafs_namespace::{ErrorKind, FsError, Reply, path};
 
 use super::blocks::{self, opened_inode};
@@ -52,9 +53,10 @@ pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     if let Some(policy) = ec_policy_name.filter(|name| !name.is_empty()) {
         erasure_coding::check_name(&policy)?;
     }
-    if let Some(policy) = policy.filter(|name| !name.is_empty()) {
-        storage_policy::check_name(&policy)?;
-    }
+    let find = |name: String| {
+        call.backend().applied(|view| Ok(storage_policy::find(&name, view.format())?))
+    };
+    let tier = policy.filter(|name| !name.is_empty()).map(find).transpose()?;
     if create_flag & CREATE == 0 {
         call.read_active(|view, caller| require_existing(view, caller, &path)).await?;
     }
@@ -69,7 +71,12 @@ pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     };
     let file = NewFile { path, options, start: Start::Open { holder } };
     let route = Route::Direct(call.retry_id());
-    let status = file.create(call.backend(), &*call.caller()?, route).await?;
+    let mut status = file.create(call.backend(), &*call.caller()?, route).await?;
+    if let Some(tier) = tier.filter(|tier| *tier != Tier::of(status.storage_policy)) {
+        let (path, policy) = (format!("/.reserved/.inodes/{}", status.inode), tier.policy());
+        call.write(Mutation::SetStoragePolicy { path, policy }).await?;
+        status.storage_policy = policy;
+    }
     encode(&CreateResponseProto { fs: Some(convert::status(status)) })
 }
 
@@ -81,8 +88,8 @@ pub(super) async fn append(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.set_audit_path(&path);
     call.set_audit_status(&path);
     mover::prepare_append(&call.server.backend, &*call.caller()?, &path).await?;
-    check_last_block(call, &path, &holder).await?;
     let new_block = flag.unwrap_or(0) & NEW_BLOCK != 0;
+    check_last_block(call, &path, &holder, new_block).await?;
     let mutation =
         if new_block && call.backend().applied(|view| Ok(view.format()))?.has(APPEND_NEW_BLOCK) {
             Mutation::AppendNewBlock { path, holder }
@@ -100,7 +107,12 @@ pub(super) async fn append(call: &mut Call<'_>, request: &[u8]) -> CallResult {
 }
 
 /// Refuses an append if no live DataNode has the finished last block of the file.
-async fn check_last_block(call: &Call<'_>, path: &str, holder: &str) -> Result<(), RpcError> {
+async fn check_last_block(
+    call: &Call<'_>,
+    path: &str,
+    holder: &str,
+    new_block: bool,
+) -> Result<(), RpcError> {
     let end = call
         .read_active(|view, caller| match view.file_status(caller, path)? {
             // Without the permission, the mutation returns the right error.
@@ -116,9 +128,10 @@ async fn check_last_block(call: &Call<'_>, path: &str, holder: &str) -> Result<(
         return Ok(());
     }
     let (datanodes, block) = (call.backend().datanodes(), last.block);
-    if datanodes.is_in_store(&last) {
+    if datanodes.is_in_store(&last) || last.tier != Tier::Hot {
+        let stays = last.backed_up().is_some() && (new_block || block.length == file.block_size);
         // The mutation has the right error for a cluster that is read-only.
-        if call.backend().applied(|view| Ok(view.is_read_only()?))? {
+        if stays || call.backend().applied(|view| Ok(view.is_read_only()?))? {
             return Ok(());
         }
         Box::pin(metafs_frontend::block_store::await_replica(call.backend(), &last)).await?;

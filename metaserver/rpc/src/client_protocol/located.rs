@@ -6,6 +6,7 @@ use std::time::Instant;
 use metafs_datanodes::{Datanodes, Location};
 use metafs_frontend::{Backend, CommittedView, Role, block_store};
 use metafs_namespace::blocks::{Block, FileBlock, FileBlocks};
+use metafs_namespace::tiers::Tier;
 use metafs_namespace::{ErrorKind, FsError, RowsError};
 
 use crate::call::Call;
@@ -23,6 +24,7 @@ pub(super) struct Locator<'a> {
     /// Where the client has reached this server.
     server: SocketAddr,
     now: Instant,
+    is_tiering: bool,
 }
 
 impl<'a> Locator<'a> {
@@ -31,12 +33,19 @@ impl<'a> Locator<'a> {
         let pool = view.block_pool()?.map(|pool| pool.pool_id).unwrap_or_default();
         let (datanodes, client) = (call.backend().datanodes(), call.client_ip());
         let (backend, server) = (call.backend(), call.context.local);
-        Ok(Self { backend, datanodes, pool, client, server, now: Instant::now() })
+        let is_tiering = view.settings().is_some_and(|all| all.tiers_blocks());
+        Ok(Self { backend, is_tiering, datanodes, pool, client, server, now: Instant::now() })
     }
 
     pub(super) fn blocks(&self, file: &FileBlocks) -> LocatedBlocksProto {
-        let FileBlocks { length, under_construction, blocks, last, .. } = file;
-        let located = |(offset, block): &(u64, FileBlock)| self.block(*offset, block);
+        let FileBlocks { layout, length, under_construction, blocks, last } = file;
+        let located = |(offset, block): &(u64, FileBlock)| match self.is_tiering
+            && block.tier != Tier::Hot
+            && block.is_finished()
+        {
+            true => self.tiered_block(*offset, block, layout.replication()),
+            false => self.block(*offset, block),
+        };
         LocatedBlocksProto {
             file_length: *length,
             under_construction: *under_construction,
@@ -48,12 +57,28 @@ impl<'a> Locator<'a> {
         }
     }
 
+    /// Names workers after the replicas of a WARM or COLD block, because these may be deleted while a
+    /// client reads. `hadoop fs -setrep -w` waits for as many locations as the `replication`.
+    fn tiered_block(&self, offset: u64, block: &FileBlock, replication: u16) -> LocatedBlockProto {
+        let is_stored = block.backed_up().is_some() && self.datanodes.is_in_store(block);
+        let mut locations = self.datanodes.locations(&block.block, self.now);
+        let has_replica = !self.datanodes.is_read_from_store(block, self.now);
+        locations.retain(|replica| has_replica && !replica.is_corrupt);
+        if locations.is_empty() && !is_stored {
+            return self.block(offset, block);
+        }
+        self.datanodes.sort_for(self.client, &mut locations);
+        let count = usize::from(replication.max(2)).saturating_sub(locations.len()).max(1);
+        locations.extend(block_store::workers(self.datanodes, block.block.id, self.server, count));
+        self.block_at(offset, block.block, locations)
+    }
+
     /// Returns a block with its finalized replicas, or with its pipeline while it is being written.
     pub(super) fn block(&self, offset: u64, block: &FileBlock) -> LocatedBlockProto {
         if self.datanodes.is_read_from_store(block, self.now) {
             // Only the leader learns whether a block without a mark has an object.
             let is_known = block.backed_up().is_some() || self.backend.leader_term().is_some();
-            let mut workers = block_store::workers(self.datanodes, block.block.id, self.server);
+            let mut workers = block_store::workers(self.datanodes, block.block.id, self.server, 2);
             workers.retain(|_| is_known);
             if self.datanodes.has_live_replica(&block.block, self.now) {
                 // A DataNode whose heartbeats are late may still serve it.

@@ -6,6 +6,7 @@ use std::time::Instant;
 use metafs_frontend::{CommittedView, Freshness, counts, erasure_coding};
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{FileStatus, Listing};
+use metafs_namespace::tiers::Tier;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, RowsError, path};
 
 use super::located::{Locator, check_locations};
@@ -405,8 +406,8 @@ pub(super) async fn storage_policy(call: &mut Call<'_>, request: &[u8]) -> CallR
     let GetStoragePolicyRequestProto { path: src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
-    call.read(|view, caller| view.storage_policy(caller, &src)).await?;
-    encode(&GetStoragePolicyResponseProto { storage_policy: convert::hot_storage_policy() })
+    let tier = Tier::of(call.read(|view, caller| view.storage_policy(caller, &src)).await?);
+    encode(&GetStoragePolicyResponseProto { storage_policy: convert::storage_policy(tier) })
 }
 
 /// Returns no policy.

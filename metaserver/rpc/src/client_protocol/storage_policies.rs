@@ -16,7 +16,7 @@ pub(super) async fn unset(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     change(call, &src, None).await
 }
 
-/// Only checks the request, which is like that of [`unset`]. All replicas satisfy HOT.
+/// Only checks the request, which is like that of [`unset`]. Policies apply by themselves.
 pub(super) async fn satisfy(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let UnsetStoragePolicyRequestProto { src } = decode(request)?;
     let src = path::normalize(src)?;

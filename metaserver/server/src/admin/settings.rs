@@ -5,14 +5,14 @@ use std::time::Duration;
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{RawQuery, State};
-use metafs_admin_api::{Done, ErrorCode};
+use metafs_admin_api::{BlockBackupStatus, Done, ErrorCode};
 use metafs_namespace::backup::read_restored_settings;
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Op, Settings};
 use tokio::time::{Instant, timeout_at};
 
 use super::{AdminError, AdminState, parse};
-use crate::backup::{check_target_time, prepare_opening};
+use crate::backup::{backup_status, check_target_time, prepare_opening};
 
 /// How long the answer waits for a resumed restore. It is below the timeout of `metactl`.
 const RESTORE_WAIT: Duration = Duration::from_secs(3);
@@ -45,12 +45,41 @@ pub fn check(settings: &Settings) -> Result<(), AdminError> {
     settings.check().map_err(|error| AdminError::new(ErrorCode::BadRequest, error.message))
 }
 
+/// Refuses to end the uploads to a store that has the only copy of some blocks, or may have.
+fn check_leaving(
+    location: &str,
+    blocks: &BlockBackupStatus,
+    is_counted: bool,
+) -> Result<(), String> {
+    let cause = match blocks {
+        BlockBackupStatus { enabled: false, .. } => return Ok(()),
+        BlockBackupStatus { tiering: true, .. } => "tiering is on",
+        BlockBackupStatus { only_in_store: 1.., .. } => "it has the only copy of some blocks",
+        BlockBackupStatus { counting: true, .. } if !is_counted => {
+            "the leader has not checked all blocks yet"
+        }
+        _ => return Ok(()),
+    };
+    Err(format!(
+        "these settings end the block backup in {location}, but {cause}. With tiering off, wait until \
+         no block is only in the store. To leave the store anyway, first set backup.blocks.leaveStore \
+         to {location}"
+    ))
+}
+
 /// `PUT /v1/settings`.
 pub async fn put(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Done>, AdminError> {
     let settings: Settings = parse(&body)?;
     check(&settings)?;
     let node = admin.node()?;
     let conflict = |message| AdminError::new(ErrorCode::Conflict, message);
+    if let Some(location) = node.settings().and_then(|present| present.store_left_by(&settings)) {
+        node.read().await?;
+        let blocks = backup_status(&admin.server, node).and_then(|status| status.blocks);
+        let is_counted =
+            admin.server.datanodes().backup_report().is_some_and(|own| own.checked.is_some());
+        check_leaving(&location, &blocks.unwrap_or_default(), is_counted).map_err(conflict)?;
+    }
     let (deadline, mut resumption) = (Instant::now() + RESTORE_WAIT, None);
     if let Some(present) = node.settings()
         && matches!(node.view(|view| view.restore_state()), Ok(Ok(Some(_))))

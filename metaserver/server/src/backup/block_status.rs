@@ -2,7 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use metafs_admin_api::{BlockBackupStatus, DrainState, ProblemReport};
+use metafs_admin_api::{BlockBackupStatus, DrainState, ProblemReport, TieredTree};
+use metafs_backup::StoreError;
 use metafs_datanodes::BackupReport;
 use metafs_frontend::CommittedView;
 use metafs_namespace::RowsError;
@@ -11,11 +12,15 @@ use metafs_namespace::settings::BackupMode;
 
 use crate::replica::Replica;
 use crate::state::ServerState;
-use crate::state::block_backup::Verification;
+use crate::state::block_backup::{GarbageReport, Verification};
 use crate::state::block_ids::leader_term;
 
 /// Younger blocks may lack an object in a backup that is synced.
 const SYNCED: Duration = Duration::from_secs(5);
+
+/// Limits of the named trees, and of the characters of each path.
+const MAX_TREES: usize = 20;
+const MAX_PATH: usize = 300;
 
 /// What the namespace says.
 #[derive(Default)]
@@ -26,10 +31,21 @@ struct Recorded {
     has_datanodes: bool,
     open_files: u64,
     drain_started_ms: Option<i64>,
+    is_tiering: bool,
+    trees: Vec<TieredTree>,
+    tree_count: u64,
 }
 
 fn read(view: &CommittedView<'_>) -> Result<Recorded, RowsError> {
+    let (trees, tree_count) = view.tiered_trees(MAX_TREES)?;
+    let trees = trees.iter().map(|(path, tier)| TieredTree {
+        path: format!("{path:.MAX_PATH$}"),
+        policy: tier.name().into(),
+    });
     Ok(Recorded {
+        trees: trees.collect(),
+        tree_count,
+        is_tiering: view.settings().is_some_and(|all| all.tiers_blocks()),
         eras: view.eras()?,
         is_enabled: view.uploads_blocks()?,
         is_restored: view.tablestore_mode()? == BackupMode::Recovery,
@@ -57,7 +73,23 @@ pub(super) fn block_status(server: &ServerState, node: &Replica) -> Option<Block
             false => DrainState::Draining,
         });
     let report = server.datanodes().backup_report();
-    Some(BlockBackupStatus { drain, ..combine(&recorded, report, verification, Instant::now()) })
+    let GarbageReport { counts, error, .. } = shared.garbage.lock().clone();
+    Some(BlockBackupStatus {
+        drain,
+        garbage_objects: counts.objects,
+        garbage_bytes: counts.bytes,
+        deleted_objects: counts.deleted,
+        deletion_problem: error.map(|error| describe(error, Instant::now())),
+        ..combine(&recorded, report, verification, Instant::now())
+    })
+}
+
+fn describe((error, since): (StoreError, Instant), now: Instant) -> ProblemReport {
+    ProblemReport {
+        kind: error.kind.problem(),
+        message: error.message,
+        seconds: now.duration_since(since).as_secs(),
+    }
 }
 
 fn combine(
@@ -78,11 +110,7 @@ fn combine(
     let keeps_up = checked.is_some_and(|(_, time)| lag.max(now.duration_since(time)) < SYNCED)
         && report.as_ref().is_some_and(|report| !report.has_backlog);
     let counts = report.map(|report| report.status).unwrap_or_default();
-    let own_problem = verification.error.map(|(error, since)| ProblemReport {
-        kind: error.kind.problem(),
-        message: error.message,
-        seconds: now.duration_since(since).as_secs(),
-    });
+    let own_problem = verification.error.map(|error| describe(error, now));
     BlockBackupStatus {
         enabled: *is_enabled,
         location: place.map(ToString::to_string).unwrap_or_default(),
@@ -90,6 +118,9 @@ fn combine(
         counting,
         lag_ms: u64::try_from(lag.as_millis()).unwrap_or(u64::MAX),
         open_files: recorded.open_files,
+        tiering: recorded.is_tiering,
+        tiered_trees: recorded.trees.clone(),
+        tiered_tree_count: recorded.tree_count,
         verified_ms: verification.verified_ms,
         verifying: is_watched && (verification.is_requested || verification.is_running),
         problem: counts.problem.into_iter().chain(own_problem).max_by_key(|own| own.seconds),

@@ -146,6 +146,27 @@ fn encode_blocks(
             blocks.only_in_store as f64,
         ),
         (
+            "metafs_block_backup_loading_blocks",
+            "Blocks that wait for a replica from the store",
+            blocks.loading_blocks as f64,
+        ),
+        (
+            "metafs_block_backup_evicting_blocks",
+            "WARM and COLD blocks that still have too many replicas",
+            blocks.evicting_blocks as f64,
+        ),
+        (
+            "metafs_block_backup_garbage_objects",
+            "Objects that no file needs, and that a retention keeps",
+            blocks.garbage_objects as f64,
+        ),
+        (
+            "metafs_block_backup_garbage_bytes",
+            "Size of the objects that no file needs",
+            blocks.garbage_bytes as f64,
+        ),
+        ("metafs_block_backup_workers", "Separate workers that answer", blocks.workers as f64),
+        (
             "metafs_block_backup_verified_timestamp_seconds",
             "When the last verification of the objects ended; 0: not yet",
             blocks.verified_ms.unwrap_or(0) as f64 / 1000.0,
@@ -164,6 +185,11 @@ fn encode_blocks(
         encode_metric(encoder, name, help, &ConstGauge::new(value))?;
     }
     for (name, help, value) in [
+        (
+            "metafs_block_backup_deleted_objects",
+            "Objects deleted in this leader's term",
+            blocks.deleted_objects,
+        ),
         (
             "metafs_block_backup_repaired_blocks",
             "Missing or changed objects replaced in this leader's term",

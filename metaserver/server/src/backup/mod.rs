@@ -272,6 +272,7 @@ async fn run_task(
                 restored_to: restore::restored_target(&replica.node),
                 copy_of: restore::restored_plan(&replica.node).filter(Plan::is_copy),
                 history: backup.retention(),
+                object_retention: backup.blocks.as_ref().and_then(|blocks| blocks.retention()),
                 verify_interval: backup.verify_interval(),
                 verify_requested: live.verify_requested.clone(),
                 scratch: replica.server.config().data_dir.clone(),

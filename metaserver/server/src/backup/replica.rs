@@ -9,6 +9,7 @@ use metafs_backup::{
     ChangeLogCoverage, Clocks, ReplicaError, Snapshot, SnapshotRead, Source, Totals,
 };
 use metafs_namespace::backup::{self, UploadProgress};
+use metafs_namespace::block_backup::Eras;
 use metafs_namespace::{Format, Op, Rows, RowsError, View, keys};
 use metafs_store::SnapshotRows;
 use tokio::sync::watch;
@@ -54,6 +55,10 @@ impl Source for LeaderReplica {
 
     fn format(&self) -> Format {
         self.node.format()
+    }
+
+    fn eras(&self) -> Option<Eras> {
+        self.node.view(|view| view.uploads_blocks().ok()?.then(|| view.eras().ok())?).ok()?
     }
 
     fn doubtful_times(&self) -> Option<Range<i64>> {

@@ -78,8 +78,13 @@ fn update_registry(server: &ServerState, node: &Replica) -> Result<(), RowsError
 fn backup_facts(server: &ServerState, node: &Replica) -> BackupFacts {
     use UploadPhase::{BackupExists, Fenced, WaitingForOwner};
     let phase = server.backup().upload().map(|upload| upload.phase);
-    let is_foreign = matches!(phase, Some(BackupExists | Fenced | WaitingForOwner));
-    BackupFacts { uploader: node.cluster_id().filter(|_| !is_foreign), index: node.applied_index() }
+    let is_fenced = matches!(phase, Some(BackupExists | Fenced));
+    let is_foreign = is_fenced || phase == Some(WaitingForOwner);
+    BackupFacts {
+        uploader: node.cluster_id().filter(|_| !is_foreign),
+        is_fenced,
+        index: node.applied_index(),
+    }
 }
 
 /// Jumps before a client needs it. That also raises the state id, without which running DataNodes

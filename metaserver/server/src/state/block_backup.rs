@@ -26,6 +26,7 @@ pub(crate) struct BlockBackup {
     /// Notified after each step of the block manager, which may have made jobs.
     pub planned: Notify,
     pub verification: Mutex<Verification>,
+    pub garbage: Mutex<GarbageReport>,
     /// The term in which a drain has become complete, and the start of that drain.
     pub drained: Mutex<Option<(u64, i64)>>,
 }
@@ -43,6 +44,16 @@ pub(crate) struct Verification {
     pub error: Option<(StoreError, Instant)>,
 }
 
+/// What the leader knows about the objects that no file needs.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct GarbageReport {
+    /// A search is requested.
+    pub is_requested: bool,
+    pub counts: metafs_block_store::garbage::Counts,
+    /// With the time of the first one.
+    pub error: Option<(StoreError, Instant)>,
+}
+
 impl BlockBackup {
     pub fn new(credentials: Option<PathBuf>) -> Self {
         let buckets = Arc::new(Buckets::new(credentials));
@@ -53,6 +64,7 @@ impl BlockBackup {
             backend: OnceLock::new(),
             planned: Notify::new(),
             verification: Mutex::default(),
+            garbage: Mutex::default(),
             drained: Mutex::default(),
         }
     }

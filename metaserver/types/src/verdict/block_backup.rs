@@ -43,6 +43,10 @@ fn check_errors(blocks: &BlockBackupStatus, found: &mut Found) {
         let reason = if is_gone { Reason::BackupUnusable } else { Reason::BackupFailing };
         found.add(reason, format!("The block backup has an error: {message}"));
     }
+    if let Some(problem) = lasting(blocks.deletion_problem.as_ref()) {
+        let text = format!("Objects that no file needs are not deleted: {}", problem.message);
+        found.add(Reason::ObjectsNotDeleted, text);
+    }
     // Single transfers fail in many ways whenever a DataNode restarts.
     if let Some(ProblemReport { message, seconds: MIN_OUTAGE_SECONDS.., .. }) =
         &blocks.transfer_problem

@@ -111,5 +111,6 @@ reasons! {
     Notice VerificationPending "not-verified" "The backup has not been verified yet.",
     Notice Changing "" "The operator is applying a change.",
     Notice OrphanedBlocks "unknown-blocks" "A restore has left blocks without files.",
+    Notice ObjectsNotDeleted "block-backup" "Space in the store of the blocks is not freed.",
     Notice NotReported "" "A server runs an older version, which reports fewer problems.",
 }

@@ -46,6 +46,8 @@
  *   waitingBlocks: number, waitingBytes: number, lagMs: number, openFiles: number,
  *   borrowedBlocks: number, damagedBlocks: number, onlyInStore: number, uploadedBlocks: number,
  *   uploadedBytes: number, verifiedMs: number | null, verifying: boolean, drain: string | null,
+ *   loadingBlocks: number, evictingBlocks: number, tiering: boolean, tieredTreeCount: number,
+ *   garbageObjects: number, garbageBytes: number, workers: number,
  *   problem: {message: string} | null,
  *   transferProblem: {message: string} | null}} BlockBackupStatus */
 

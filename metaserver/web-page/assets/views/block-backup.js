@@ -21,6 +21,8 @@ export function contentsDoubt(blocks) {
 export function contentsFacts(blocks) {
   if (!blocks) return [];
   const { enabled, location, waitingBlocks, onlyInStore, borrowedBlocks, damagedBlocks } = blocks;
+  const { loadingBlocks, evictingBlocks, garbageObjects, tiering, tieredTreeCount: trees } = blocks;
+  const state = tiering ? "on" : "off";
   const waiting = (blocks.counting ? "at least " : "") + amount(waitingBlocks, blocks.waitingBytes);
   const verified = blocks.verifiedMs ? time(blocks.verifiedMs) : "not yet";
   return [
@@ -31,6 +33,11 @@ export function contentsFacts(blocks) {
     enabled && ["Uploaded in this term", amount(blocks.uploadedBlocks, blocks.uploadedBytes)],
     enabled && ["Objects verified", verified + (blocks.verifying ? " · verifying now" : "")],
     onlyInStore > 0 && ["Only in the store", counted(onlyInStore, "block")],
+    loadingBlocks > 0 && ["Waiting for a replica", counted(loadingBlocks, "block")],
+    (tiering || trees > 0) && ["WARM and COLD", `${counted(trees, "tree")}, tiering is ${state}`],
+    evictingBlocks > 0 && ["Waiting for eviction", counted(evictingBlocks, "block")],
+    garbageObjects > 0 && ["Kept only for restores", amount(garbageObjects, blocks.garbageBytes)],
+    blocks.workers > 0 && ["Separate workers", count(blocks.workers)],
     borrowedBlocks > 0 && ["In another backup or store", counted(borrowedBlocks, "block")],
     damagedBlocks > 0 && ["Missing or changed", counted(damagedBlocks, "object")],
   ];

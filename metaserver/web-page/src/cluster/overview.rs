@@ -77,6 +77,10 @@ async fn gather(
         // They can name the groups of all users, which only administrators may see.
         restore.settings_differences = None;
     }
+    if let Some(blocks) = backup.as_mut().and_then(|backup| backup.blocks.as_mut()) {
+        // The visitor may have no right to know these paths.
+        blocks.tiered_trees.clear();
+    }
     Ok(json!({
         "name": host.settings().ok().map(|settings| settings.nameservice.clone()),
         "server": own.own.name,

@@ -167,6 +167,8 @@ impl Fsck {
     }
 
     fn check_block<'a>(&'a self, stored: &'a FileBlock, replication: u16) -> CheckedBlock<'a> {
+        let tiered = stored.tiered_replicas().filter(|_| self.settings.tiers_blocks());
+        let replication = tiered.unwrap_or(replication);
         let health = self.backend.datanodes().health(&stored.block, replication, Instant::now());
         let is_in_progress = stored.is_being_written()
             && !self.backend.datanodes().is_recent_block_missing(stored.block.id);

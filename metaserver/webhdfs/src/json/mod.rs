@@ -13,6 +13,7 @@ use metafs_namespace::Settings;
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{AclStatus, ContentSummary, FileStatus, Listing};
 use metafs_namespace::storage_type::StorageType;
+use metafs_namespace::tiers::Tier;
 use metafs_namespace::xattr::{XAttr, XAttrName};
 use serde::ser::{SerializeMap, SerializeSeq};
 use serde::{Serialize, Serializer};
@@ -342,35 +343,45 @@ pub(crate) fn fs_status(space: Space) -> Vec<u8> {
     single("FsStatus", &Status { capacity, used, remaining })
 }
 
-/// The only storage policy, which is the default of HDFS.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct StoragePolicy {
     copy_on_create_file: bool,
-    creation_fallbacks: [&'static str; 0],
+    creation_fallbacks: Vec<&'static str>,
     id: u8,
     name: &'static str,
-    replication_fallbacks: [&'static str; 1],
-    storage_types: [&'static str; 1],
+    replication_fallbacks: Vec<&'static str>,
+    storage_types: Vec<&'static str>,
 }
 
-const HOT: StoragePolicy = StoragePolicy {
-    copy_on_create_file: false,
-    creation_fallbacks: [],
-    id: storage_policy::HOT_ID,
-    name: storage_policy::HOT,
-    replication_fallbacks: ["ARCHIVE"],
-    storage_types: ["DISK"],
-};
+impl From<Tier> for StoragePolicy {
+    fn from(tier: Tier) -> Self {
+        let [storage_types, creation_fallbacks, replication_fallbacks] =
+            storage_policy::storage_types(tier)
+                .map(|all| all.iter().map(|kind| kind.name()).collect());
+        let (id, name) = (tier.policy(), tier.name());
+        Self {
+            copy_on_create_file: false,
+            creation_fallbacks,
+            id,
+            name,
+            replication_fallbacks,
+            storage_types,
+        }
+    }
+}
 
 /// GETSTORAGEPOLICY.
-pub(crate) fn storage_policy() -> Vec<u8> {
-    single("BlockStoragePolicy", &HOT)
+pub(crate) fn storage_policy(id: u8) -> Vec<u8> {
+    single("BlockStoragePolicy", &StoragePolicy::from(Tier::of(id)))
 }
 
 /// GETALLSTORAGEPOLICY.
 pub(crate) fn storage_policies() -> Vec<u8> {
-    single("BlockStoragePolicies", &Single("BlockStoragePolicy", &[HOT]))
+    single(
+        "BlockStoragePolicies",
+        &Single("BlockStoragePolicy", &Tier::ALL.map(StoragePolicy::from)),
+    )
 }
 
 /// GETECPOLICIES. There are none.

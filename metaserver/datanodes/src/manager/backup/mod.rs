@@ -3,34 +3,31 @@
 //! The check of a block puts it into the queue of a [`Lane`]. When its turn comes, `orders` makes
 //! a job for a worker. A block has at most one job at a time, and is checked again after it.
 
+mod evictions;
 mod failures;
+mod gate;
 mod orders;
+mod results;
 mod waiting;
 
-use std::mem::take;
 use std::time::{Duration, Instant};
 
 use metafs_namespace::block_backup::{BlockBackupOp, Eras, Mark};
-use metafs_namespace::blocks::{Block, BlockChanges, FileBlock};
+use metafs_namespace::blocks::{BlockChanges, FileBlock};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::BackupMode;
+use metafs_namespace::tiers::Tier;
 use metafs_namespace::{Rows, RowsError, View};
-use metafs_types::block_jobs::{Job, JobResult, Task};
-use metafs_types::{BlockBackupStatus, Problem};
+use metafs_types::BlockBackupStatus;
 
+use self::evictions::Evictions;
 use self::failures::Failures;
 use self::waiting::Waiting;
 use super::round::Round;
 use crate::block_set::{BlockQueue, BlockSet};
-use crate::job_board::{BackupFacts, BackupReport, JobBoard, Lane};
+use crate::job_board::{BackupFacts, BackupReport, Lane};
 use crate::rules::{Holder, objects};
 use crate::state::State;
-
-/// Limit of marks in one command.
-const MAX_MARKS: usize = 1000;
-/// The pause before a job is repeated. It grows with the age of the failures.
-const MIN_REST: Duration = Duration::from_secs(1);
-const MAX_REST: Duration = Duration::from_secs(30);
 
 /// What is the same for all blocks. After a change, all of them are checked.
 #[derive(Debug, Default, PartialEq)]
@@ -46,6 +43,8 @@ struct Context {
     is_reported: bool,
     /// The cluster is writable and continues no backup, so all objects may be those of another.
     is_detached: bool,
+    /// Objects stand in for the replicas of WARM and COLD blocks.
+    is_tiering: bool,
 }
 
 /// What the manager knows of a block besides its row and its replicas.
@@ -70,11 +69,15 @@ pub(super) struct Backup {
     borrowed: BlockSet,
     damaged: BlockSet,
     pub only_in_store: BlockSet,
+    /// Those of `only_in_store` that should have a replica.
+    loading: BlockSet,
+    evictions: Evictions,
+    eviction_delay: Duration,
     doubted: BlockSet,
     /// Blocks without a mark and without a replica, whose objects are still to be looked for.
     unprobed: BlockSet,
     /// By [`Lane`].
-    queues: [BlockQueue; 4],
+    queues: [BlockQueue; Lane::ALL.len()],
     /// Blocks that have a job, or are in one of the next two fields.
     busy: BlockSet,
     /// Blocks whose marks the next view will have.
@@ -121,7 +124,9 @@ impl Backup {
     ) -> Result<bool, RowsError> {
         let (eras, mode) = (view.eras()?, view.tablestore_mode()?);
         let is_enabled = view.uploads_blocks()?;
-        let is_reported = view.settings().is_some_and(|all| all.backup_mode().is_some());
+        let settings = view.settings().unwrap_or_default();
+        let is_reported = settings.backup_mode().is_some();
+        self.eviction_delay = settings.blocks().map(|own| own.eviction_delay()).unwrap_or_default();
         let uploader = self.facts.uploader.as_ref().filter(|_| is_enabled);
         let era = uploader.and_then(|cluster| eras.open_for(cluster));
         let next = Context {
@@ -129,7 +134,8 @@ impl Backup {
             is_enabled,
             era,
             is_reported,
-            is_detached: mode == BackupMode::Disabled,
+            is_detached: mode == BackupMode::Disabled || self.facts.is_fenced,
+            is_tiering: settings.tiers_blocks() && !self.facts.is_fenced,
             is_restored: mode == BackupMode::Recovery,
         };
         let (was_used, differs) = (self.is_used(), self.context != next);
@@ -141,108 +147,18 @@ impl Backup {
             self.waiting = Waiting::default();
         }
         let starts_again = (differs || changes.overflowed) && (was_used || self.is_used());
-        self.checked.take_if(|_| starts_again);
+        self.evictions.restart(&changes.blocks);
+        if starts_again {
+            self.checked = None;
+            self.evictions.restart_all();
+        }
         Ok(starts_again)
     }
 
-    /// Takes the results of jobs and the doubts from the board. Returns the blocks to check.
-    pub fn collect(&mut self, state: &mut State, is_changed: bool, now: Instant) -> BlockSet {
-        state.inherited_stamp = self.context.eras.inherited_stamp();
-        let mut due = take(&mut self.marked);
-        let Some(board) = state.leadership.as_mut().map(|own| &mut own.board) else { return due };
-        if is_changed {
-            // The settings may name another store now.
-            board.found = BlockSet::default();
-            board.doubted.insert_all(&board.absent);
-        }
-        if !self.context.is_restored {
-            // A check allows the deletion of a bad replica only in the step after its result.
-            let found = take(&mut board.found);
-            board.found.extend(due.from(0).filter(|id| found.contains(*id)));
-            board.wanted.insert_all(&board.found);
-        }
-        let pause = MAX_REST.saturating_mul(board.absent.len().clamp(1, 120) as u32);
-        if !self.context.is_enabled && now >= *self.last_search.get_or_insert(now) + pause {
-            self.last_search = Some(now);
-            board.doubted.insert_all(&board.absent);
-        }
-        let age = self.store_failures.age(now).max(self.transfer_failures.age(now));
-        if self.last_rest.is_none_or(|last| now >= last + (age / 8).clamp(MIN_REST, MAX_REST)) {
-            self.last_rest = Some(now);
-            due.insert_all(&take(&mut self.resting[1]));
-            self.resting.reverse();
-            self.open_era();
-        }
-        self.busy.remove_all(&due);
-        self.has_uncounted_checks = false;
-        let mut marks = Vec::new();
-        for (job, result) in take(&mut board.finished) {
-            marks.extend(self.finish(board, job, result, now));
-        }
-        if !self.context.is_restored {
-            let commands = marks.chunks(MAX_MARKS).map(<[_]>::to_vec);
-            self.proposals.extend(commands.map(BlockBackupOp::SetMarks));
-        }
-        let doubted = take(&mut board.doubted);
-        self.doubted.insert_all(&doubted);
-        due.insert_all(&doubted);
-        board.report.iter_mut().for_each(|report| report.has_doubts |= !doubted.is_empty());
-        due
-    }
-
-    fn open_era(&mut self) {
-        if let Context { is_enabled: true, era: None, .. } = self.context
-            && let Some(cluster) = self.facts.uploader.clone()
-        {
-            self.proposals.push(BlockBackupOp::OpenEra { name: rand::random(), cluster });
-        }
-    }
-
-    /// Records the result of a job. Returns the new mark of its block, if it has one.
-    fn finish(
-        &mut self,
-        board: &mut JobBoard,
-        Job { block, mark, task }: Job,
-        result: JobResult,
-        now: Instant,
-    ) -> Option<(Block, Mark)> {
-        let id = block.id;
-        match &result {
-            JobResult::StoreFailed(kind, why) => {
-                self.store_failures.insert(id, *kind, why.clone(), now)
-            }
-            JobResult::TransferFailed(why) => {
-                self.transfer_failures.insert(id, Problem::Unreachable, why.clone(), now);
-            }
-            _ => self.forget_failures(id),
-        }
-        let next = match result {
-            JobResult::Stored(stored) => Some(stored),
-            JobResult::Absent => mark
-                .filter(|mark| mark.valid == block.length)
-                .map(|mark| Mark { is_damaged: true, ..mark }),
-            _ => {
-                self.resting[0].insert(id);
-                return None;
-            }
-        };
-        let exists = result != JobResult::Absent;
-        if !exists && next.is_some() && !board.absent.contains(id) {
-            tracing::warn!(%block, "the object of a block is missing or damaged");
-        }
-        board.absent.set(id, !exists);
-        board.found.set(id, exists && task == Task::Check);
-        if exists && task != Task::Check {
-            self.repaired += u64::from(self.damaged.contains(id));
-            self.uploaded = (self.uploaded.0 + 1, self.uploaded.1.saturating_add(block.length));
-        }
-        self.has_uncounted_checks |= self.doubted.remove(id);
-        if !exists && !self.context.is_restored && next.is_some() && next != mark {
-            // A replica, or an object in an earlier era, may still have the block.
-            self.doubted.insert(id);
-        }
-        self.marked.insert(id);
-        next.filter(|_| next != mark).map(|next| (block, next))
+    /// Lets a block that has no job be checked again after a pause.
+    fn rest(&mut self, id: u64) {
+        self.busy.insert(id);
+        self.resting[0].insert(id);
     }
 
     fn forget_failures(&mut self, id: u64) {
@@ -253,8 +169,16 @@ impl Backup {
     /// Whether a block needs a check although its replicas are sound.
     pub fn concerns(&self, block: &FileBlock) -> bool {
         let is_own = |mark: Mark| self.context.eras.is_own(mark.era);
-        let sets = [&self.waiting.blocks, &self.borrowed, &self.damaged, &self.doubted];
+        let sets = [
+            &self.waiting.blocks,
+            &self.borrowed,
+            &self.damaged,
+            &self.doubted,
+            &self.only_in_store,
+            &self.evictions.blocks,
+        ];
         (self.context.is_enabled && !block.backed_up().is_some_and(is_own))
+            || (block.tier != Tier::Hot && self.context.is_tiering)
             || sets.iter().any(|set| !set.is_empty() && set.contains(block.block.id))
     }
 
@@ -301,13 +225,18 @@ impl Backup {
         let is_partial =
             |block: &FileBlock| block.backed_up().is_none() && block.backed_up_part().is_some();
         board.partial.set(id, lacks_replica && is_absent && block.is_some_and(is_partial));
+        let is_cold = block.and_then(|block| self.tiered_replicas(state, block)) == Some(0);
+        self.loading.set(id, lacks_replica && is_in_store && !is_cold);
+        let is_postponed = self.evict(state, round, id, block, holders);
         let lane = block.and_then(|block| self.lane(round, block, holders));
         match lane {
             None => self.forget_failures(id),
             Some(_) if self.busy.contains(id) => {}
             Some(lane) => self.queues[lane as usize].blocks.insert(id),
         }
-        (lacks_replica && !is_absent) || (lane.is_none() && self.waiting.blocks.contains(id))
+        is_postponed
+            || (lacks_replica && !is_absent && !is_cold)
+            || (lane.is_none() && self.waiting.blocks.contains(id))
     }
 
     fn count(&mut self, id: u64, block: Option<&FileBlock>, is_absent: bool, now: Instant) {
@@ -345,12 +274,12 @@ impl Backup {
             Some(upload)
         } else if self.doubted.contains(id) || self.unprobed.contains(id) {
             Some(Lane::Check)
-        } else if self.only_in_store.contains(id) && round.may_command && !round.awaits_reports {
+        } else if self.loading.contains(id) && round.may_command && !round.awaits_reports {
             Some(Lane::Load)
         } else if self.can_upload(block, holders) {
             Some(upload)
         } else {
-            None
+            self.evictions.due.contains(id).then_some(Lane::Evict)
         }
     }
 
@@ -380,6 +309,8 @@ impl Backup {
             borrowed_blocks: self.borrowed.len(),
             damaged_blocks: self.damaged.len(),
             only_in_store: self.only_in_store.len(),
+            loading_blocks: self.loading.len(),
+            evicting_blocks: self.evictions.blocks.len(),
             uploaded_blocks: self.uploaded.0,
             uploaded_bytes: self.uploaded.1,
             repaired_blocks: self.repaired,

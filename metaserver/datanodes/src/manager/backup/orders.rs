@@ -47,7 +47,8 @@ impl Backup {
             post(self, id)?;
         }
         for (lane, mut ready) in ready.into_iter().enumerate() {
-            let mut turns = 0..STEP;
+            let is_held_up = lane == Lane::Evict as usize && self.evictions.is_congested();
+            let mut turns = 0..if is_held_up { 0 } else { STEP };
             while ready < READY_BYTES
                 && turns.next().is_some()
                 && let Some(id) = self.queues[lane].take(1).pop()
@@ -74,12 +75,13 @@ impl Backup {
         }
         let Some(lane) = self.lane(round, block, &holders) else {
             // Its DataNode may have become stale, and no event tells of its return.
-            self.busy.insert(id);
-            self.resting[0].insert(id);
+            self.rest(id);
             return None;
         };
         let task = match lane {
             Lane::Check => Task::Check,
+            Lane::Evict if block.mark.map(|mark| mark.era) == self.context.era => Task::Check,
+            Lane::Evict => self.copy_into_era(state, round, block, &holders)?,
             Lane::Load => load(state, round, block, &holders, self.rng())
                 .or_else(|| self.upload(state, round, block, &holders))?,
             Lane::Fresh | Lane::Backlog => self.upload(state, round, block, &holders)?,
@@ -104,7 +106,17 @@ impl Backup {
         block: &FileBlock,
         holders: &[Holder],
     ) -> Option<Task> {
-        let era = self.context.era.filter(|_| self.can_upload(block, holders))?;
+        self.can_upload(block, holders).then(|| self.copy_into_era(state, round, block, holders))?
+    }
+
+    fn copy_into_era(
+        &self,
+        state: &State,
+        round: &Round,
+        block: &FileBlock,
+        holders: &[Holder],
+    ) -> Option<Task> {
+        let era = self.context.era?;
         let source = objects::sources(&block.block, holders).choose(&mut self.rng());
         let source = source.and_then(|holder| state.locate(holder, round.now)).map(target);
         Some(Task::Upload { era, source })

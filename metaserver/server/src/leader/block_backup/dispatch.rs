@@ -18,8 +18,17 @@ use super::INTERVAL;
 use crate::leader::runner::{Duty, Member, Step, Term};
 
 /// A worker gets one batch at a time for each of these. That limits its memory.
-const SLOTS: [Lane; 7] =
-    [Lane::Check, Lane::Load, Lane::Load, Lane::Fresh, Lane::Fresh, Lane::Backlog, Lane::Backlog];
+const SLOTS: [Lane; 9] = [
+    Lane::Check,
+    Lane::Load,
+    Lane::Load,
+    Lane::Fresh,
+    Lane::Fresh,
+    Lane::Backlog,
+    Lane::Backlog,
+    Lane::Evict,
+    Lane::Evict,
+];
 /// The time between two questions whether a worker is there, and the pause after a failed batch.
 const PAUSE: Duration = Duration::from_secs(1);
 /// A worker that has been silent for so long loses its jobs.

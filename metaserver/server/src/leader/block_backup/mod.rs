@@ -2,11 +2,15 @@
 
 mod dispatch;
 mod drain;
+mod garbage;
 mod sweep;
+mod tiers;
 mod verification;
 
 pub(super) use dispatch::Dispatch;
 pub(super) use drain::Drain;
+pub(super) use garbage::Garbage;
+pub(super) use tiers::Tiers;
 pub(super) use verification::ObjectVerification;
 
 /// The pause between the steps of these tasks.

@@ -54,7 +54,7 @@ async fn read_marks(
     let mut next = Some(BlockOwner { file: 0, index: 0 });
     while let Some(from) = next {
         let blocks;
-        (blocks, next) = read(member, move |view| view.scan_blocks(from, STEP)).await?;
+        (blocks, next) = read(member, move |view, _| view.scan_blocks(from, STEP)).await?;
         for stored in blocks {
             let (id, Some(mark)) = (stored.block.block.id, stored.block.backed_up()) else {
                 continue;
@@ -82,7 +82,7 @@ async fn tick_off(
         loop {
             let (mut versions, next) = shelf.list(&directory, after).await?;
             versions.retain(|version| unseen.lock().contains(version.id));
-            let seen = read(member, move |view| with_mark(view, &versions)).await?;
+            let seen = read(member, move |view, _| with_mark(view, &versions)).await?;
             unseen.lock().remove_all(&seen);
             if next.is_none() {
                 return Ok(());
@@ -105,13 +105,14 @@ fn with_mark(view: &View<'_, dyn Rows + '_>, versions: &[Block]) -> Result<Block
     Ok(found)
 }
 
-/// Runs a query on a snapshot, so that the state machine is not blocked.
-async fn read<T: Send + 'static>(
+/// Runs a query on a snapshot and its log index, so that the state machine is not blocked.
+pub(super) async fn read<T: Send + 'static>(
     member: &Member,
-    query: impl FnOnce(&View<'_, dyn Rows + '_>) -> Result<T, RowsError> + Send + 'static,
+    query: impl FnOnce(&View<'_, dyn Rows + '_>, u64) -> Result<T, RowsError> + Send + 'static,
 ) -> Result<T, StoreError> {
     let node = member.node.clone();
-    let run = move || node.with_snapshot(|rows| query(&View::new(rows as &dyn Rows)?));
+    let run =
+        move || node.with_snapshot(|rows| query(&View::new(rows as &dyn Rows)?, rows.applied()));
     let failed =
         |cause: String| StoreErrorKind::Server.error(format!("cannot read marks: {cause}"));
     let result =

@@ -210,7 +210,7 @@ public class ProtocolsTest {
     client.setStoragePolicy(top, "HOT");
     assertEquals("HOT", client.getStoragePolicy(top).getName());
     client.unsetStoragePolicy(top);
-    Exception error = assertThrows(Exception.class, () -> client.setStoragePolicy(top, "COLD"));
-    assertTrue(error.toString(), error.getMessage().contains("COLD is not supported"));
+    Exception error = assertThrows(Exception.class, () -> client.setStoragePolicy(top, "ALL_SSD"));
+    assertTrue(error.toString(), error.getMessage().contains("ALL_SSD is not supported"));
   }
 }

@@ -1,0 +1,120 @@
+//! What the metadata row knows of the block backup: its objects, and which states still need them.
+//!
+//! The [`Horizon`] moves only with the owner's heartbeat. So it stands still for a fenced owner,
+//! and no clock can move it.
+
+use std::time::Duration;
+
+use metafs_format::form;
+use metafs_namespace::block_backup::Eras;
+use metafs_namespace::settings::BlockPlace;
+use serde::{Deserialize, Serialize};
+
+use super::{Meta, millis};
+use crate::status::Moment;
+
+/// How long objects outlast their blocks if no owner has stated it.
+const DEFAULT_KEEP_MS: u64 = 24 * 3_600_000;
+/// The horizon takes so many steps in the time of the retention.
+const STEPS: u64 = 24;
+/// Limits of the lists, which each heartbeat writes.
+const MAX_STEPS: usize = 64;
+const MAX_ERAS: usize = 256;
+
+/// No restore needs the objects of a state before this one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Horizon {
+    /// Random, and new for each journal. Log indexes of two lineages cannot be compared.
+    pub lineage: u64,
+    /// A log index.
+    pub index: u64,
+}
+
+/// A state that the horizon has not reached yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct HorizonStep {
+    index: u64,
+    time_ms: i64,
+    /// Only the time in which the owner writes counts.
+    age_ms: u64,
+}
+
+/// The objects of blocks that belong to a backup.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BlockObjects {
+    /// Tells the backup from its copies, which do not own the objects.
+    pub backup: String,
+    pub place: BlockPlace,
+    /// The names of the eras of all its owners, also of those that the namespace does not list.
+    pub eras: Vec<u64>,
+    /// The last stated retention.
+    keep_ms: Option<u64>,
+    /// The journal that the next two fields are about.
+    chain: u64,
+    pub horizon: Horizon,
+    /// The oldest first.
+    steps: Vec<HorizonStep>,
+    /// An earlier state may lack objects.
+    pub from_ms: i64,
+}
+
+form!(BlockObjects { 1 => place });
+
+impl BlockObjects {
+    /// Records the eras and the stated retention of an owner that uploads blocks.
+    pub fn include(&mut self, eras: &Eras, keep: Option<Duration>) {
+        let place = eras.configured.clone().unwrap_or_default();
+        if self.backup != eras.backup || !self.place.is_same(&place) {
+            self.eras.clear();
+        }
+        (self.backup, self.place) = (eras.backup.clone(), place);
+        self.keep_ms = keep.map(millis).or(self.keep_ms);
+        for (_, era) in (0..).zip(&eras.all).filter(|(at, _)| eras.is_own(*at)) {
+            self.eras.retain(|name| *name != era.name);
+            self.eras.push(era.name);
+        }
+        self.eras.drain(..self.eras.len().saturating_sub(MAX_ERAS));
+    }
+
+    /// Starts a lineage, unless the owner continues the journal of the present one.
+    pub fn follow(&mut self, chain: u64, lineage: u64) {
+        if self.chain != chain {
+            (self.chain, self.horizon, self.steps) =
+                (chain, Horizon { lineage, index: 0 }, Vec::new());
+        }
+    }
+
+    /// Lets time pass. The journal reaches to `end`, and a restore can go back by `history_ms`.
+    /// `None`: restores may need any state for now.
+    pub fn advance(&mut self, more: Duration, end: Moment, history_ms: Option<u64>) {
+        let keep_ms = self.keep_ms.unwrap_or(DEFAULT_KEEP_MS).max(history_ms.unwrap_or(0));
+        for step in &mut self.steps {
+            step.age_ms = step.age_ms.saturating_add(millis(more));
+        }
+        if self.steps.last().is_none_or(|last| last.age_ms >= keep_ms / STEPS) {
+            self.steps.truncate(MAX_STEPS - 1);
+            self.steps.push(HorizonStep { index: end.index, time_ms: end.time_ms, age_ms: 0 });
+        }
+        let is_over = |step: &&HorizonStep| history_ms.is_some() && step.age_ms >= keep_ms;
+        let passed = self.steps.iter().take_while(is_over).count();
+        for step in self.steps.drain(..passed) {
+            (self.horizon.index, self.from_ms) = (self.horizon.index.max(step.index), step.time_ms);
+        }
+    }
+}
+
+impl Meta {
+    /// How far back restores go in the journal `chain`; `None`: they may read something else.
+    pub fn history_of(&self, chain: u64) -> Option<u64> {
+        let is_alone = self.replaced.is_empty()
+            && self.base.as_ref().is_some_and(|base| base.chain == chain)
+            && self.history.periods.iter().all(|period| period.chain.id == chain);
+        // The way around damage is a restore to an earlier time.
+        (is_alone && self.history.findings.damage.is_none()).then_some(self.history.retention_ms)
+    }
+
+    /// The first time from `time_ms` on whose files still have their objects.
+    pub fn with_objects_from(&self, time_ms: i64) -> i64 {
+        self.blocks.as_ref().map_or(time_ms, |blocks| blocks.from_ms.max(time_ms))
+    }
+}

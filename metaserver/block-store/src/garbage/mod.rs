@@ -1,0 +1,153 @@
+//! Finds the objects that no block needs, and deletes them when no restore can need them either.
+//!
+//! A *search* lists the store, so it also finds late uploads and those of other histories. It
+//! records the garbage in a `list` beside each directory. A later pass deletes what the
+//! [`Horizon`] has reached, if the namespace still does not need it.
+
+mod list;
+
+use std::collections::BTreeMap;
+
+use futures::future::BoxFuture;
+use futures::{StreamExt as _, stream};
+use metafs_backup::{Horizon, StoreError};
+use metafs_namespace::blocks::Block;
+use parking_lot::Mutex;
+
+use self::list::List;
+use crate::shelf::{PAGE, Shelf};
+
+/// Directories that a pass works on at a time.
+const CONCURRENCY: usize = 4;
+/// Limit of entries that stay in memory because the store has not taken their lists.
+const MAX_UNSAVED: usize = 1_000_000;
+
+/// The namespace of the backup's owner.
+pub trait Namespace: Sync {
+    /// Returns the objects of an era that a state does not need, and the log index of that state.
+    /// It must contain all that was acknowledged before the call.
+    fn unneeded(
+        &self,
+        era: u64,
+        objects: Vec<Block>,
+    ) -> BoxFuture<'_, Result<(Vec<Block>, u64), StoreError>>;
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counts {
+    /// The garbage that waits for the horizon.
+    pub objects: u64,
+    pub bytes: u64,
+    /// Another pass deletes something when the horizon has reached this index.
+    pub next_index: Option<u64>,
+    /// By all passes.
+    pub deleted: u64,
+}
+
+#[derive(Debug, Default)]
+pub struct Collector {
+    counts: Mutex<Counts>,
+    /// By lineage and directory. So a store that is too full for a list still gets space back.
+    unsaved: Mutex<BTreeMap<(u64, String), List>>,
+}
+
+impl Collector {
+    /// The result of the last pass.
+    pub fn counts(&self) -> Counts {
+        *self.counts.lock()
+    }
+
+    /// Deletes the listed garbage that the horizon has reached. If it `searches`, it lists anew.
+    ///
+    /// # Errors
+    /// The first one. It still works on the other directories.
+    pub async fn pass(
+        &self,
+        shelves: &[Shelf],
+        namespace: &dyn Namespace,
+        horizon: Horizon,
+        searches: bool,
+    ) -> Result<(), StoreError> {
+        let deleted = self.counts().deleted;
+        *self.counts.lock() = Counts { deleted, ..Counts::default() };
+        self.unsaved.lock().retain(|(lineage, _), _| *lineage == horizon.lineage);
+        let mut result = Ok(());
+        for shelf in shelves {
+            let pass = &Pass { collector: self, shelf, namespace, horizon, searches };
+            let directories = stream::iter(shelf.directories().await?);
+            let mut results =
+                directories.map(|directory| pass.run(directory)).buffer_unordered(CONCURRENCY);
+            while let Some(next) = results.next().await {
+                result = result.and(next);
+            }
+        }
+        result
+    }
+}
+
+/// A pass over one era.
+struct Pass<'a> {
+    collector: &'a Collector,
+    shelf: &'a Shelf,
+    namespace: &'a dyn Namespace,
+    horizon: Horizon,
+    searches: bool,
+}
+
+impl Pass<'_> {
+    async fn run(&self, directory: String) -> Result<(), StoreError> {
+        let name = format!("garbage-{}", directory.rsplit('/').nth(1).unwrap_or_default());
+        let bytes = self.shelf.get(&name, 0..list::MAX_BYTES).await?;
+        let saved = List::decode(&bytes, self.horizon);
+        let key = (self.horizon.lineage, directory);
+        let unsaved = self.collector.unsaved.lock().get(&key).cloned();
+        let former = unsaved.as_ref().unwrap_or(&saved);
+        let next = self.delete(&key.1, former).await;
+        self.count(next.as_ref().unwrap_or(former));
+        let next = next?;
+        let result = match next.len() {
+            0 if !bytes.is_empty() => self.shelf.delete([name]).await,
+            _ if next == saved => Ok(()),
+            _ => self.shelf.put(&name, next.encode(self.horizon)).await,
+        };
+        let mut unsaved = self.collector.unsaved.lock();
+        unsaved.remove(&key);
+        if result.is_err() && unsaved.values().map(List::len).sum::<usize>() < MAX_UNSAVED {
+            unsaved.insert(key, next);
+        }
+        result
+    }
+
+    /// Returns the garbage that remains.
+    async fn delete(&self, directory: &str, former: &List) -> Result<List, StoreError> {
+        let (mut next, mut after, mut listed) = (List::default(), None, former.entries());
+        loop {
+            let objects;
+            (objects, after) = match self.searches {
+                true => self.shelf.list(directory, after).await?,
+                false => (listed.by_ref().take(PAGE).map(|(object, _)| object).collect(), None),
+            };
+            let has_more = if self.searches { after.is_some() } else { objects.len() == PAGE };
+            if !objects.is_empty() {
+                let (unneeded, index) = self.namespace.unneeded(self.shelf.era, objects).await?;
+                let due = next.sort_in(former, unneeded, index, self.horizon);
+                let names =
+                    Vec::from_iter(due.iter().map(|object| self.shelf.layout(*object).name));
+                self.shelf.delete(names).await?;
+                self.collector.counts.lock().deleted += due.len() as u64;
+            }
+            if !has_more {
+                return Ok(next);
+            }
+        }
+    }
+
+    fn count(&self, list: &List) {
+        let mut counts = self.collector.counts.lock();
+        for (object, index) in list.entries() {
+            counts.objects += 1;
+            counts.bytes = counts.bytes.saturating_add(object.length);
+            counts.next_index = Some(counts.next_index.map_or(index, |known| known.min(index)));
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! Deletes the replicas for which the object of a WARM or COLD block stands in.
+//!
+//! A block goes through these stages:
+//!
+//! 1. It waits for the readers that know only its replicas.
+//! 2. It gets an object in this cluster's era, in which no former owner deletes anything.
+//! 3. It waits until the backup has its row, so that a restore finds the object.
+//! 4. A worker reads the whole object.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use metafs_namespace::block_backup::Mark;
+use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::tiers::Tier;
+
+use super::Backup;
+use super::gate::Gate;
+use crate::block_set::BlockSet;
+use crate::manager::deletions;
+use crate::manager::round::Round;
+use crate::rules::{Holder, Surplus, objects};
+use crate::state::State;
+
+/// For so long after it was read, an object lets replicas be deleted.
+const TRUSTED_FOR: Duration = Duration::from_secs(30);
+/// With so many objects that were read, workers wait for the DataNodes.
+const MAX_READ: usize = 2000;
+
+#[derive(Debug, Default)]
+pub(super) struct Evictions {
+    /// Blocks with more replicas than they keep.
+    pub blocks: BlockSet,
+    /// Those of them that need a job, for stage 2 or 4.
+    pub due: BlockSet,
+    readers: Gate<Instant>,
+    journal: Gate<u64>,
+    read: BTreeMap<u64, (Mark, Instant)>,
+}
+
+impl Evictions {
+    /// Returns the blocks whose wait has ended.
+    pub fn advance(&mut self, round: &Round, delay: Duration) -> BlockSet {
+        let Round { now, progress, .. } = *round;
+        self.read.retain(|_, (_, time)| now < *time + TRUSTED_FOR);
+        let mut due =
+            self.readers.advance(now, |since| now >= since + delay || round.is_short_of_space);
+        due.insert_all(
+            &self.journal.advance(progress.applied, |index| progress.is_backed_up(index)),
+        );
+        due
+    }
+
+    /// Lets blocks wait for the backup again, because their rows have changed.
+    pub fn restart(&mut self, ids: &[u64]) {
+        ids.iter().filter(|_| !self.blocks.is_empty()).for_each(|id| self.journal.forget(*id));
+    }
+
+    pub fn restart_all(&mut self) {
+        (self.journal, self.read, self.due) = Default::default();
+    }
+
+    pub fn record_read(&mut self, id: u64, mark: Mark, now: Instant) {
+        if self.blocks.contains(id) {
+            self.read.insert(id, (mark, now));
+        }
+    }
+
+    pub fn is_congested(&self) -> bool {
+        self.read.len() >= MAX_READ
+    }
+}
+
+impl Backup {
+    /// The replicas that a block keeps because of its tier; `None`: as its file asks for.
+    pub fn tiered_replicas(&self, state: &State, block: &FileBlock) -> Option<u16> {
+        let replicas = block.tiered_replicas().filter(|_| self.context.is_tiering)?;
+        let (board, id) = (&state.leadership.as_ref()?.board, block.block.id);
+        (!board.absent.contains(id) && !board.held.contains_key(&id)).then_some(replicas)
+    }
+
+    /// Takes a block as far as it can go. Returns whether it must be checked again without an event.
+    pub(super) fn evict(
+        &mut self,
+        state: &mut State,
+        round: &Round,
+        id: u64,
+        block: Option<&FileBlock>,
+        holders: &[Holder],
+    ) -> bool {
+        let kept = block.and_then(|block| self.tiered_replicas(state, block));
+        let live = holders.iter().filter(|holder| holder.standing.is_live).count();
+        let own = &mut self.evictions;
+        own.due.remove(id);
+        let Some((block, kept)) = block.zip(kept).filter(|(_, kept)| live > usize::from(*kept))
+        else {
+            if own.blocks.remove(id) && block.is_some() {
+                deletions::withdraw(state, holders);
+            }
+            own.read.remove(&id);
+            own.journal.forget(id);
+            own.readers.forget(id);
+            let is_tiered =
+                self.context.is_tiering && block.is_some_and(|block| block.tier != Tier::Hot);
+            if is_tiered && self.waiting.is_fresh(id) {
+                // The locations of a new block name a worker from the start.
+                own.readers.exempt(id);
+            }
+            return false;
+        };
+        own.blocks.insert(id);
+        if !own.readers.admits(id) {
+            return false;
+        }
+        // What has damaged one object, such as a lifecycle rule, may take the next one too.
+        let may_evict = round.may_command && !round.awaits_reports && self.damaged.is_empty();
+        let Some(era) = self.context.era.filter(|_| may_evict) else { return true };
+        let Surplus { delete, keep, is_postponed } =
+            objects::evictable(&block.block, kept, holders, round.pool.last_generation_stamp);
+        if is_postponed {
+            deletions::request_reports(state, holders);
+        }
+        let is_inherited = block.mark.is_none_or(|mark| mark.era != era);
+        if delete.is_empty() || !(is_inherited || own.journal.admits(id)) {
+            return is_postponed;
+        }
+        let is_read = own.read.get(&id).is_some_and(|(mark, _)| Some(*mark) == block.mark);
+        if is_inherited || !is_read {
+            own.due.insert(id);
+            return false;
+        }
+        let keep = Vec::from_iter(keep.iter().map(|holder| holder.storage));
+        let mut order =
+            |holder| deletions::order(state, holder, Some((block.block, keep.clone())), round.now);
+        if delete.into_iter().all(&mut order) {
+            own.read.remove(&id);
+        } else if !self.busy.contains(id) {
+            self.rest(id);
+        }
+        is_postponed
+    }
+}

@@ -1,0 +1,143 @@
+//! Decides when the store is searched for garbage, and when that is deleted.
+
+use std::time::{Duration, Instant};
+
+use futures::future::BoxFuture;
+use metafs_backup::{BlockObjects, StoreError, StoreErrorKind};
+use metafs_block_store::garbage::{Collector, Namespace};
+use metafs_namespace::blocks::Block;
+use parking_lot::MutexGuard;
+use tokio::time::sleep;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::sweep;
+use crate::leader::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
+use crate::state::block_backup::GarbageReport;
+use crate::state::now_ms;
+
+/// The longest time between two searches.
+const DAY: Duration = Duration::from_secs(24 * 3600);
+/// The pause after a failure is as long as the failures have lasted, because listings cost money.
+const MIN_PAUSE: Duration = Duration::from_secs(5);
+const MAX_PAUSE: Duration = Duration::from_secs(3600);
+
+#[derive(Default)]
+pub(in crate::leader) struct Garbage(Option<AbortOnDropHandle<()>>);
+
+impl Duty for Garbage {
+    const NAME: &'static str = "the deletion of objects";
+
+    async fn lead(&mut self, member: &Member, _: Term) -> Step {
+        if !member.node.view(|view| view.uploads_blocks())?? {
+            return self.follow(member).await;
+        }
+        self.0.get_or_insert_with(|| AbortOnDropHandle::new(tokio::spawn(run(member.clone()))));
+        Ok(IDLE_PAUSE)
+    }
+
+    async fn follow(&mut self, member: &Member) -> Step {
+        (self.0, *published(member)) = Default::default();
+        Ok(IDLE_PAUSE)
+    }
+}
+
+fn published(member: &Member) -> MutexGuard<'_, GarbageReport> {
+    member.server.block_backup().garbage.lock()
+}
+
+/// The objects that this server may delete from now.
+fn owned(member: &Member) -> Option<BlockObjects> {
+    let blocks = member.server.backup().upload()?.blocks?;
+    let eras = member.node.view(|view| view.eras()).ok()?.ok()?;
+    let is_current = eras.backup == blocks.backup && eras.configured?.is_same(&blocks.place);
+    (is_current && member.standing().ok()?.may_destroy()).then_some(blocks)
+}
+
+async fn run(member: Member) {
+    let (mut schedule, mut not_before) = (Schedule::default(), Instant::now());
+    loop {
+        sleep(IDLE_PAUSE).await;
+        let Some(blocks) = owned(&member).filter(|blocks| !blocks.eras.is_empty()) else {
+            continue;
+        };
+        let is_requested = std::mem::take(&mut published(&member).is_requested);
+        if !is_requested && Instant::now() < not_before {
+            continue;
+        }
+        schedule.must_search |= is_requested;
+        let (result, now) = (schedule.step(&member, &blocks).await, Instant::now());
+        let mut report = published(&member);
+        let since = report.error.take().map_or(now, |(_, since)| since);
+        (report.counts, not_before) = (schedule.collector.counts(), now);
+        if let Err(error) = result {
+            tracing::warn!(%error, "cannot free space in the store of the blocks");
+            not_before += (now - since).clamp(MIN_PAUSE, MAX_PAUSE);
+            report.error = Some((error, since));
+        }
+    }
+}
+
+#[derive(Default)]
+struct Schedule {
+    collector: Collector,
+    must_search: bool,
+    /// The lineage of the last pass, if that has succeeded, and the time of the last search.
+    last: Option<(u64, i64)>,
+}
+
+impl Schedule {
+    async fn step(&mut self, member: &Member, blocks: &BlockObjects) -> Result<(), StoreError> {
+        let (buckets, horizon) = (&member.server.block_backup().buckets, blocks.horizon);
+        let shelves = blocks.eras.iter().map(|era| buckets.shelf(&blocks.place, *era));
+        let shelves = shelves.collect::<Result<Vec<_>, _>>()?;
+        let Some(newest) = shelves.last() else { return Ok(()) };
+        let last = self.last.take().filter(|(lineage, _)| *lineage == horizon.lineage);
+        let mut searched_ms = match last {
+            Some((_, time_ms)) => time_ms,
+            None => newest.searched_ms().await?.unwrap_or(0),
+        };
+        let interval = member.node.settings().and_then(|all| all.backup()?.verify_interval());
+        let age = Duration::from_millis(now_ms().abs_diff(searched_ms));
+        self.must_search |= age >= interval.unwrap_or(DAY).min(DAY);
+        let is_reached =
+            self.collector.counts().next_index.is_some_and(|next| next <= horizon.index);
+        if self.must_search || is_reached || last.is_none() {
+            let owner = Owner { member, blocks };
+            self.collector.pass(&shelves, &owner, horizon, self.must_search).await?;
+        }
+        if self.must_search {
+            searched_ms = now_ms();
+            newest.set_searched_ms(searched_ms).await?;
+        }
+        (self.must_search, self.last) = (false, Some((horizon.lineage, searched_ms)));
+        Ok(())
+    }
+}
+
+/// The namespace, as long as this server leads and its cluster owns the objects.
+struct Owner<'a> {
+    member: &'a Member,
+    blocks: &'a BlockObjects,
+}
+
+impl Namespace for Owner<'_> {
+    fn unneeded(
+        &self,
+        era: u64,
+        objects: Vec<Block>,
+    ) -> BoxFuture<'_, Result<(Vec<Block>, u64), StoreError>> {
+        Box::pin(async move {
+            let is_same = |now: BlockObjects| {
+                now.horizon.lineage == self.blocks.horizon.lineage && now.eras.contains(&era)
+            };
+            // To a former leader, the objects of all later blocks would look like garbage.
+            if self.member.node.read().await.is_err() || !owned(self.member).is_some_and(is_same) {
+                return Err(StoreErrorKind::Server.error("the search for garbage was interrupted"));
+            }
+            let unneeded = sweep::read(self.member, move |view, index| {
+                Ok((view.unneeded_objects(era, objects)?, index))
+            });
+            unneeded.await
+        })
+    }
+}

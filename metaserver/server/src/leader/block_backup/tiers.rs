@@ -1,0 +1,26 @@
+//! Works off the queue of trees whose storage policy has changed; see [`metafs_namespace::tiers`].
+
+use std::time::Instant;
+
+use metafs_namespace::Op;
+use metafs_namespace::block_backup::BlockBackupOp;
+use metafs_namespace::command::BlockOp;
+
+use crate::leader::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
+
+pub(in crate::leader) struct Tiers;
+
+impl Duty for Tiers {
+    const NAME: &'static str = "the changes of storage policies";
+
+    async fn lead(&mut self, Member { server, node }: &Member, _: Term) -> Step {
+        let (totals, is_read_only) = node.view(|view| (view.tier_totals(), view.is_read_only()))?;
+        if is_read_only? || totals?.queued == 0 {
+            return Ok(IDLE_PAUSE);
+        }
+        let start = Instant::now();
+        server.propose(Op::Blocks(BlockOp::Backup(BlockBackupOp::ApplyTiers))).await?.reply?;
+        // Clients keep three quarters of the state machine's time.
+        Ok(3 * start.elapsed())
+    }
+}
