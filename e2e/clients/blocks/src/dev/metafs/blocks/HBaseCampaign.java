@@ -4,7 +4,9 @@ import static dev.metafs.blocks.Conditions.eventually;
 import static org.junit.Assert.assertArrayEquals;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertNotNull;
+import static org.junit.Assert.assertTrue;
 
+import java.io.File;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -12,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Future;
 import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.FileUtil;
 import org.apache.hadoop.hbase.HBaseConfiguration;
 import org.apache.hadoop.hbase.TableName;
 import org.apache.hadoop.hbase.client.ColumnFamilyDescriptorBuilder;
@@ -24,7 +27,10 @@ import org.apache.hadoop.hbase.client.TableDescriptorBuilder;
 import org.apache.hadoop.hbase.master.HMaster;
 import org.apache.hadoop.hbase.util.Bytes;
 
-/** Kills the leader, a DataNode and a standalone HBase under load. No acknowledged row is lost. */
+/**
+ * Kills the leader, a DataNode and a standalone HBase under load, and loses all disks at the end.
+ * No acknowledged row is lost.
+ */
 final class HBaseCampaign {
   private static final TableName TABLE = TableName.valueOf("rows");
   private static final byte[] COLUMN = Bytes.toBytes("c");
@@ -54,15 +60,17 @@ final class HBaseCampaign {
 
   private String run() throws Exception {
     cluster.addProcesses(4);
+    BlockBackup backup = new BlockBackup(cluster);
+    backup.enable();
     Configuration conf = configure();
     startHBase();
+    int rounds = 0;
     try (Connection connection = ConnectionFactory.createConnection(conf)) {
       var table = TableDescriptorBuilder.newBuilder(TABLE);
       table.setColumnFamily(ColumnFamilyDescriptorBuilder.of(COLUMN));
       eventually(() -> connection.getAdmin().createTable(table.build()));
       Future<?> load = Campaign.inBackground(() -> load(connection.getTable(TABLE)));
       long start = System.nanoTime();
-      int rounds = 0;
       do {
         round(rounds++, load);
         verify(connection.getTable(TABLE));
@@ -70,8 +78,13 @@ final class HBaseCampaign {
       isOver = true;
       load.get();
       verify(connection.getTable(TABLE));
-      return "HBase was killed " + rounds + " times, " + acknowledged + " acknowledged rows";
     }
+    loseEverything(backup);
+    try (Connection connection = ConnectionFactory.createConnection(conf)) {
+      eventually(() -> assertTrue(connection.getAdmin().isTableAvailable(TABLE)));
+      verify(connection.getTable(TABLE));
+    }
+    return rounds + " rounds and a restore, " + acknowledged + " acknowledged rows";
   }
 
   /** Kills all three at once. In every second round, HBase first has to survive the other two. */
@@ -89,6 +102,25 @@ final class HBaseCampaign {
     awaitRows(load);
     cluster.servers.start(leader);
     node.start();
+  }
+
+  /** HBase is killed, so its last rows are only in its open log, which the drain must store. */
+  private void loseEverything(BlockBackup backup) throws Exception {
+    campaign.log("killing HBase, draining, and losing all servers and disks");
+    cluster.processes.kill("hbase");
+    cluster.servers.change("backup drain");
+    backup.loseEverything();
+    assertTrue("ZooKeeper's data", FileUtil.fullyDelete(localDirectory()));
+    backup.restore();
+    // HBase writes when it starts.
+    for (Node node : cluster.nodes) node.start();
+    backup.enable();
+    cluster.awaitReports();
+    startHBase();
+  }
+
+  private File localDirectory() {
+    return new File(cluster.processes.directory, "hbase");
   }
 
   private void awaitRows(Future<?> load) throws Exception {
@@ -133,7 +165,7 @@ final class HBaseCampaign {
   private Configuration configure() throws IOException {
     Configuration site = new Configuration(false);
     site.set("hbase.rootdir", cluster.client.fs.getUri() + "/hbase");
-    site.set("hbase.tmp.dir", cluster.processes.directory + "/hbase");
+    site.set("hbase.tmp.dir", localDirectory().getPath());
     for (String role : List.of("master", "regionserver")) {
       site.set("hbase." + role + ".info.port", "-1");
       site.set("hbase." + role + ".ipc.address", "127.0.0.1");
