@@ -97,6 +97,17 @@
         </dependency>
       </dependencies>
     </profile>
+    <!-- Hadoop's client for S3, with the SDK of AWS. -->
+    <profile>
+      <id>s3a</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.hadoop</groupId>
+          <artifactId>hadoop-aws</artifactId>
+          <version>${hadoop.version}</version>
+        </dependency>
+      </dependencies>
+    </profile>
     <!-- HBase, with the Hadoop client that it was built for. -->
     <profile>
       <id>hbase</id>

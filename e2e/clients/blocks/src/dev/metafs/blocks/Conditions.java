@@ -19,6 +19,10 @@ final class Conditions {
 
   /** Returns when the assertion holds. Throws its last error after the timeout. */
   static void eventually(Assertion assertion) throws Exception {
+    eventually(INTERVAL_MS, assertion);
+  }
+
+  static void eventually(int intervalMs, Assertion assertion) throws Exception {
     long start = System.nanoTime();
     while (true) {
       try {
@@ -27,7 +31,7 @@ final class Conditions {
       } catch (AssertionError | IOException error) {
         if (secondsSince(start) > TIMEOUT.toSeconds()) throw error;
       }
-      Thread.sleep(INTERVAL_MS);
+      Thread.sleep(intervalMs);
     }
   }
 

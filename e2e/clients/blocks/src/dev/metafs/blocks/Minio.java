@@ -1,0 +1,79 @@
+package dev.metafs.blocks;
+
+import static dev.metafs.blocks.Conditions.eventually;
+
+import java.io.File;
+import java.io.IOException;
+import java.net.URI;
+import java.util.List;
+import java.util.Map;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.FileSystem;
+
+/** A MinIO with the access key that the servers of metafs-cluster have, and two clients for it. */
+final class Minio {
+  private static final String KEY_ID = "testid";
+  private static final String SECRET = "testsecret";
+
+  final int port;
+  final String endpoint;
+  private final Processes processes;
+
+  Minio(Processes processes) throws Exception {
+    this.processes = processes;
+    port = processes.basePort + 1;
+    String address = "127.0.0.1:" + port;
+    endpoint = "http://" + address;
+    Map<String, String> environment =
+        Map.of(
+            "MINIO_ROOT_USER", KEY_ID,
+            "MINIO_ROOT_PASSWORD", SECRET,
+            "MINIO_UPDATE", "off",
+            "MINIO_BROWSER", "off",
+            "MINIO_CI_CD", "on");
+    processes.startDaemon(
+        "minio", command("minio", environment, "server", "--address", address, "minio"));
+    eventually(() -> URI.create(endpoint + "/minio/health/cluster").toURL().openStream().close());
+  }
+
+  void createBucket(String name) throws Exception {
+    rclone("mkdir", ":s3:" + name);
+  }
+
+  void copy(File directory, String bucket) throws Exception {
+    rclone("copy", directory.getPath(), ":s3:" + bucket);
+  }
+
+  /** Returns Hadoop's S3A with its default tuning. */
+  static FileSystem s3a(String endpoint, String bucket) throws IOException {
+    Configuration conf = new Configuration();
+    Map.of(
+            "endpoint", endpoint,
+            "endpoint.region", "us-east-1",
+            "path.style.access", "true",
+            "aws.credentials.provider", "org.apache.hadoop.fs.s3a.SimpleAWSCredentialsProvider",
+            "access.key", KEY_ID,
+            "secret.key", SECRET)
+        .forEach((name, value) -> conf.set("fs.s3a." + name, value));
+    return FileSystem.newInstance(URI.create("s3a://" + bucket), conf);
+  }
+
+  private void rclone(String... arguments) throws Exception {
+    Map<String, String> environment =
+        Map.of(
+            "RCLONE_S3_PROVIDER", "Minio",
+            "RCLONE_S3_ENDPOINT", endpoint,
+            "RCLONE_S3_ACCESS_KEY_ID", KEY_ID,
+            "RCLONE_S3_SECRET_ACCESS_KEY", SECRET);
+    processes.run(command("rclone", environment, arguments));
+  }
+
+  private ProcessBuilder command(String name, Map<String, String> variables, String... arguments) {
+    ProcessBuilder command = new ProcessBuilder(System.getProperty("blocks." + name));
+    command.command().addAll(List.of(arguments));
+    command.environment().clear();
+    command.environment().putAll(variables);
+    command.environment().put("HOME", processes.directory.getPath());
+    return command;
+  }
+}
