@@ -196,7 +196,8 @@ pub async fn await_replica(backend: &dyn Backend, last: &FileBlock) -> Result<()
 }
 
 /// Waits before a truncation inside a block whose object has no mark yet. The object's name has the
-/// present length, so it could not be found afterwards.
+/// present length, so it could not be found afterwards. It also waits for a WARM or COLD block,
+/// because clients cannot open the file from the truncation until a DataNode has cut the block.
 ///
 /// # Errors
 /// Like [`await_replica`].
@@ -212,7 +213,9 @@ pub async fn prepare_truncate(
         Ok(view.inode_blocks(inode.id, length, 1)?.and_then(|mut file| file.blocks.pop()))
     });
     match cut.flatten() {
-        Some((start, block)) if start < length && block.backed_up().is_none() => {
+        Some((start, block))
+            if start < length && (block.backed_up().is_none() || block.tier != Tier::Hot) =>
+        {
             await_replica(backend, &block).await
         }
         _ => Ok(()),

@@ -30,8 +30,6 @@ impl Manager {
         self.findings.forget(id);
         self.first_reports.observe(id, stored, &holders, round.now);
         let tiered = stored.and_then(|own| self.backup.tiered_replicas(state, &own.block));
-        let reduced =
-            stored.zip(tiered).map(|(own, replication)| StoredBlock { replication, ..own.clone() });
         self.reserves.record(state, round, id, stored.filter(|_| tiered.is_none()), &holders);
         self.copies.settle(state, id, stored, &holders);
         let is_written_off = self.write_offs.blocks.remove(id);
@@ -44,7 +42,10 @@ impl Manager {
         if let Some(forecast) = &mut self.forecast {
             forecast.record(id, rules::fate(block, origin, &holders), is_only_in_store);
         }
-        let needed = reduced.as_ref().or(stored).filter(|_| tiered != Some(0)).filter(
+        // Only its eviction may take the last replica of a COLD block.
+        let is_evicted = tiered == Some(0) && !self.backup.is_evicting(id);
+        let reduced = tiered.and(stored).map(|own| StoredBlock { replication: 1, ..own.clone() });
+        let needed = reduced.as_ref().or(stored).filter(|_| !is_evicted).filter(
             |StoredBlock { block, .. }| {
                 !is_written_off
                     || block.is_being_written()

@@ -83,12 +83,17 @@ fn table_json(prefix: &str, contents: &Contents, owner_is_alive: bool) -> Value 
         value
     };
     let replaced = replaced.iter().map(|(old, ms)| json!({ "backup": describe(old), "ageMs": ms }));
+    let eras = contents
+        .blocks
+        .iter()
+        .flat_map(|blocks| blocks.eras.iter().map(|era| format!("{}/{era:016x}", blocks.place)));
     json!({
         "prefix": prefix,
         "tablePrefix": prefix,
         "owner": { "clusterId": owner.id, "name": owner.name, "alive": owner_is_alive },
         "backup": backup.as_ref().map(describe),
         "replaced": Vec::from_iter(replaced),
+        "blockDirectories": Vec::from_iter(eras),
     })
 }
 

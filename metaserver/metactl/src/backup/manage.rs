@@ -45,13 +45,14 @@ pub async fn delete(
         return Ok(format!("completed the interrupted deletion of {store}\n"));
     }
     let contents = read_outline(store).await?;
-    match deletion(&contents, id)? {
+    let deletion = deletion(&contents, id)?;
+    objects::confirm(contents.blocks.as_ref(), with_blocks)?;
+    match deletion {
         Deletion::ReplacedBackup => {
             retry(store, async |retrier, _| delete_replaced(store.rows(), retrier, id).await)
                 .await??;
         }
         Deletion::Table => {
-            objects::confirm(contents.blocks.as_ref(), with_blocks)?;
             check_owner_is_gone(store, &contents, selector).await?;
             // They go first, because only the backup knows where they are.
             if let Some(blocks) = &contents.blocks {

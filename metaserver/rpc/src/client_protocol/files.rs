@@ -9,7 +9,7 @@ use metafs_hadoop_client::token::Mode;
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, FileBlocks};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation};
-use metafs_namespace::features::APPEND_NEW_BLOCK;
+use metafs_namespace::features::{APPEND_NEW_BLOCK, TIERS};
 use metafs_namespace::reply::{FileEnd, FileStatus};
 use metafs_namespace::tiers::Tier;
 use metafs_namespace::{ErrorKind, FsError, Reply, path};
@@ -72,12 +72,31 @@ pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let file = NewFile { path, options, start: Start::Open { holder } };
     let route = Route::Direct(call.retry_id());
     let mut status = file.create(call.backend(), &*call.caller()?, route).await?;
-    if let Some(tier) = tier.filter(|tier| *tier != Tier::of(status.storage_policy)) {
-        let (path, policy) = (format!("/.reserved/.inodes/{}", status.inode), tier.policy());
-        call.write(Mutation::SetStoragePolicy { path, policy }).await?;
-        status.storage_policy = policy;
+    if let Some(tier) = tier {
+        set_first_policy(call, &mut status, tier).await?;
     }
     encode(&CreateResponseProto { fs: Some(convert::status(status)) })
+}
+
+/// Gives a new file the policy of its request. Its owner needs no permission to write for that.
+async fn set_first_policy(
+    call: &Call<'_>,
+    file: &mut FileStatus,
+    tier: Tier,
+) -> Result<(), RpcError> {
+    let (backend, settings, user) = (call.backend(), call.settings()?, &call.caller()?.user);
+    let may_set = backend.applied(|view| {
+        // The status may come from the retry cache.
+        let is_own = view.rows().inode(file.inode)?.is_some_and(|now| *now.owner == **user);
+        Ok(is_own && view.format().has(TIERS))
+    })?;
+    if may_set {
+        let (path, policy) = (format!("/.reserved/.inodes/{}", file.inode), tier.policy());
+        let set = Mutation::SetStoragePolicy { path, policy };
+        backend.mutate(settings.caller(&settings.superuser), set, None).await?;
+        file.storage_policy = policy;
+    }
+    Ok(())
 }
 
 /// Opens a file for append. Returns the block that the client continues, unless the last one is

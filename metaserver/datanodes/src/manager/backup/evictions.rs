@@ -33,6 +33,8 @@ pub(super) struct Evictions {
     pub blocks: BlockSet,
     /// Those of them that need a job, for stage 2 or 4.
     pub due: BlockSet,
+    /// New blocks that wait for their upload, and have been located without a worker.
+    fresh_and_hot: BlockSet,
     readers: Gate<Instant>,
     journal: Gate<u64>,
     read: BTreeMap<u64, (Mark, Instant)>,
@@ -79,6 +81,10 @@ impl Backup {
         (!board.absent.contains(id) && !board.held.contains_key(&id)).then_some(replicas)
     }
 
+    pub fn is_evicting(&self, id: u64) -> bool {
+        self.evictions.blocks.contains(id)
+    }
+
     /// Takes a block as far as it can go. Returns whether it must be checked again without an event.
     pub(super) fn evict(
         &mut self,
@@ -89,9 +95,16 @@ impl Backup {
         holders: &[Holder],
     ) -> bool {
         let kept = block.and_then(|block| self.tiered_replicas(state, block));
-        let live = holders.iter().filter(|holder| holder.standing.is_live).count();
+        let counts =
+            |h: &&Holder| h.standing.is_in_service() || (h.standing.is_live && kept == Some(0));
+        let live = holders.iter().filter(counts).count();
         let own = &mut self.evictions;
         own.due.remove(id);
+        let is_tiered =
+            self.context.is_tiering && block.is_some_and(|block| block.tier != Tier::Hot);
+        let is_fresh = self.waiting.is_fresh(id);
+        let was_hot = is_fresh && (!is_tiered || own.fresh_and_hot.contains(id));
+        own.fresh_and_hot.set(id, was_hot);
         let Some((block, kept)) = block.zip(kept).filter(|(_, kept)| live > usize::from(*kept))
         else {
             if own.blocks.remove(id) && block.is_some() {
@@ -100,9 +113,7 @@ impl Backup {
             own.read.remove(&id);
             own.journal.forget(id);
             own.readers.forget(id);
-            let is_tiered =
-                self.context.is_tiering && block.is_some_and(|block| block.tier != Tier::Hot);
-            if is_tiered && self.waiting.is_fresh(id) {
+            if is_fresh && !was_hot {
                 // The locations of a new block name a worker from the start.
                 own.readers.exempt(id);
             }

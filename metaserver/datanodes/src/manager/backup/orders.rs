@@ -39,12 +39,14 @@ impl Backup {
             (std::mem::take(&mut own.board.wanted), ready)
         });
         let (wanted, ready) = taken.unwrap_or_default();
-        let post = |this: &mut Self, id| {
+        let post = |this: &mut Self, id, is_queued| {
             let Some(stored) = view.block_by_id(id)? else { return Ok::<_, RowsError>(None) };
-            Ok(datanodes.state.write_slice(|state| this.post(state, round, &stored.block)))
+            Ok(datanodes
+                .state
+                .write_slice(|state| this.post(state, round, &stored.block, is_queued)))
         };
         for id in wanted.from(0) {
-            post(self, id)?;
+            post(self, id, false)?;
         }
         for (lane, mut ready) in ready.into_iter().enumerate() {
             let is_held_up = lane == Lane::Evict as usize && self.evictions.is_congested();
@@ -53,7 +55,7 @@ impl Backup {
                 && turns.next().is_some()
                 && let Some(id) = self.queues[lane].take(1).pop()
             {
-                ready += post(self, id)?.unwrap_or(0);
+                ready += post(self, id, true)?.unwrap_or(0);
             }
         }
         if !wanted.is_empty()
@@ -67,7 +69,13 @@ impl Backup {
     }
 
     /// Puts the job that a block needs on the board, and returns its weight.
-    fn post(&mut self, state: &mut State, round: &Round, block: &FileBlock) -> Option<u64> {
+    fn post(
+        &mut self,
+        state: &mut State,
+        round: &Round,
+        block: &FileBlock,
+        is_queued: bool,
+    ) -> Option<u64> {
         let id = block.block.id;
         let holders = state.holders(id, round.now);
         if self.busy.contains(id) {
@@ -75,7 +83,9 @@ impl Backup {
         }
         let Some(lane) = self.lane(round, block, &holders) else {
             // Its DataNode may have become stale, and no event tells of its return.
-            self.rest(id);
+            if is_queued {
+                self.rest(id);
+            }
             return None;
         };
         let task = match lane {
