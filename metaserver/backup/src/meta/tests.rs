@@ -1,4 +1,10 @@
+use metafs_namespace::block_backup::{Era, Eras};
+use metafs_namespace::settings::{
+    BackupMode, BackupSettings, BlockBackupSettings, DirectoryLocation, Location, S3Location,
+};
+
 use super::*;
+use crate::status::Moment;
 
 fn cluster(id: &str) -> Cluster {
     Cluster { id: id.into(), name: id.into() }
@@ -194,4 +200,71 @@ fn a_reinstated_backup_changes_places_with_the_present_one() {
     assert!(meta.reinstate("b"));
     assert_eq!(meta.backup().map(|(_, chain)| &chain.cluster.id[..]), Some("b"));
     assert_eq!(meta.replaced.len(), 1);
+}
+
+/// The eras of a cluster with its backup at `endpoint`. It has inherited one from "http://a".
+fn eras(endpoint: &str) -> Eras {
+    let settings = |endpoint: &str| {
+        let s3 = S3Location {
+            bucket: "b".into(),
+            endpoint: Some(endpoint.into()),
+            ..Default::default()
+        };
+        let directory = Some(DirectoryLocation { path: "/blocks".into() });
+        let blocks = Some(BlockBackupSettings { enabled: true, directory, ..Default::default() });
+        BackupSettings {
+            blocks,
+            ..BackupSettings::new(BackupMode::AsyncUpload, Location::S3(s3), "p".into())
+        }
+    };
+    let Eras { configured, backup, .. } = Eras::new(Vec::new(), Some(&settings("http://a")));
+    let era =
+        Era { name: 9, place: configured.unwrap(), backup, cluster: "c".into(), last_stamp: None };
+    Eras::new(vec![era], Some(&settings(endpoint)))
+}
+
+#[test]
+fn a_copy_of_the_backup_owns_no_era_of_the_original() {
+    let mut blocks = BlockObjects::default();
+    blocks.include(&eras("http://a"), None);
+    assert_eq!(blocks.eras, [9]);
+    blocks.include(&eras("http://copy"), None);
+    assert!(blocks.eras.is_empty());
+}
+
+#[test]
+fn the_horizon_trails_by_the_longer_retention_and_an_omitted_one_stays() {
+    const HOUR: Duration = Duration::from_secs(3600);
+    for (stated, history, lag) in
+        [(None, 0, 24), (Some(2), 0, 2), (Some(2), 10, 10), (Some(48), 1, 48)]
+    {
+        let mut blocks = BlockObjects::default();
+        blocks.include(&eras("http://a"), stated.map(|hours| hours * HOUR));
+        for index in 1..=101 {
+            blocks.include(&eras("http://a"), None);
+            let wrong_clock = Moment { index, time_ms: 1 << (index % 60) };
+            blocks.advance(HOUR, wrong_clock, Some(millis(history * HOUR)));
+        }
+        assert_eq!(blocks.horizon.index, 101 - lag);
+    }
+}
+
+#[test]
+fn the_horizon_waits_for_other_journals_and_for_damage() {
+    let mut meta = owned_by(Some(&uploaded()), "b");
+    meta.history.retention_ms = 5;
+    meta.start_run(None, false);
+    assert_eq!(meta.history_of(4), None);
+    meta.backfill =
+        Some(Backfill { base: base(4, Position::default(), Vec::new()), cursor: Vec::new() });
+    meta.complete_backfill();
+    let periods = std::mem::take(&mut meta.history.periods);
+    assert_eq!(meta.history_of(4), None);
+    meta.replaced.clear();
+    assert_eq!(meta.history_of(4), Some(5));
+    meta.history.periods = periods;
+    assert_eq!(meta.history_of(4), None);
+    meta.history.periods.clear();
+    meta.history.findings.add(0, "damage".into(), None, None);
+    assert_eq!(meta.history_of(4), None);
 }

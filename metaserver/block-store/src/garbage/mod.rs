@@ -5,6 +5,8 @@
 //! [`Horizon`] has reached, if the namespace still does not need it.
 
 mod list;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 
@@ -57,7 +59,7 @@ impl Collector {
         *self.counts.lock()
     }
 
-    /// Deletes the listed garbage that the horizon has reached. If it `searches`, it lists anew.
+    /// Deletes the listed garbage that the horizon has reached. If it `searches`, it lists again.
     ///
     /// # Errors
     /// The first one. It still works on the other directories.

@@ -22,6 +22,7 @@ mod rules;
 mod space;
 mod steps;
 mod subtree;
+mod tiers;
 mod tokens;
 mod tree;
 mod undelete;

@@ -8,7 +8,7 @@
 
 /** @typedef {{entry: Entry, children: number, blocks: number, replication: number,
  *   blockSize: number, trash: string, trashMinutes: number, undeleteSeconds: number,
- *   superuser: boolean}} Details */
+ *   policy: string, superuser: boolean}} Details */
 
 /** @typedef {{fileId: number, type: string, length: number, modificationTime: number,
  *   owner: string, group: string, permission: string, aclBit?: boolean}} FileStatus */

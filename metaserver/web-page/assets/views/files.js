@@ -17,7 +17,7 @@ import { badge, breadcrumbs, button, card, facts, failure } from "../lib/widgets
 /** @import { Details } from "../lib/types.js" */
 
 /** @param {string} path @param {Details} details */
-function summaryCard(path, { entry, replication, blocks, blockSize }) {
+function summaryCard(path, { entry, replication, blocks, blockSize, policy }) {
   const { usage, directory } = entry;
   const tools = directory
     ? h("a", { href: address("space", path) }, "Treemap")
@@ -30,7 +30,8 @@ function summaryCard(path, { entry, replication, blocks, blockSize }) {
       !!usage && ["With replicas", bytes(usage.space)],
       !!usage && directory && ["Files", count(usage.files)],
       !!usage && directory && ["Directories", count(usage.directories - 1)],
-      !directory && ["Stored", blocks > 0 ? "on DataNodes" : "in the servers"],
+      !directory && ["Stored", blocks > 0 ? "in blocks" : "in the servers"],
+      policy !== "HOT" && ["Storage policy", policy],
       blocks > 0 && ["Replication", count(replication)],
       blocks > 0 && ["Block size", bytes(blockSize)],
       ["Modified", time(entry.modified)],

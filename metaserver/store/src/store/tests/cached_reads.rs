@@ -136,7 +136,7 @@ fn ops(count: std::ops::Range<usize>) -> impl Strategy<Value = Vec<Op>> {
         let last = match then {
             0 => Mutation::ModifyAcl { path, change: large_acl() },
             1 => Mutation::Rename { src: path, dst: "/2".into(), mode: RenameMode::NoReplace },
-            2 => Mutation::SetStoragePolicy { path, policy: 2 },
+            2 => Mutation::SetStoragePolicy { path, policy: 12 },
             _ => Mutation::Delete { path: path[..2].into(), recursive: true },
         };
         [open, close, last].map(client).to_vec()

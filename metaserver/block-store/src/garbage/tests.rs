@@ -1,0 +1,69 @@
+use std::fs;
+
+use metafs_namespace::settings::{BlockPlace, DirectoryLocation};
+use tempfile::TempDir;
+
+use super::*;
+use crate::Buckets;
+
+/// A log index, and the ids of the blocks that are needed at it.
+struct State(u64, &'static [u64]);
+
+impl Namespace for State {
+    fn unneeded(
+        &self,
+        _: u64,
+        mut objects: Vec<Block>,
+    ) -> BoxFuture<'_, Result<(Vec<Block>, u64), StoreError>> {
+        objects.retain(|object| !self.1.contains(&object.id));
+        Box::pin(async { Ok((objects, self.0)) })
+    }
+}
+
+/// Returns a store with objects of these ids, which are all in the directory 00.
+fn store(ids: impl IntoIterator<Item = u64>) -> (TempDir, [Shelf; 1]) {
+    let root = TempDir::new().unwrap();
+    let directory = Some(DirectoryLocation { path: root.path().display().to_string() });
+    let place = BlockPlace { prefix: "p".into(), directory, ..Default::default() };
+    let objects = root.path().join("p/blocks/0000000000000001/00");
+    fs::create_dir_all(&objects).unwrap();
+    for id in ids {
+        fs::write(objects.join(format!("{id}-7-10")), [0; 52]).unwrap();
+    }
+    (root, [Buckets::new(None).shelf(&place, 1).unwrap()])
+}
+
+/// Runs a pass of a new leader. Returns the objects that wait, and those that it has deleted.
+async fn pass(
+    shelves: &[Shelf],
+    state: State,
+    (lineage, index): (u64, u64),
+    searches: bool,
+) -> (u64, u64) {
+    let collector = Collector::default();
+    collector.pass(shelves, &state, Horizon { lineage, index }, searches).await.unwrap();
+    (collector.counts().objects, collector.counts().deleted)
+}
+
+#[tokio::test]
+async fn garbage_goes_at_the_horizon_unless_it_is_needed_again_or_of_another_lineage() {
+    let (_root, shelves) = store([0, 256, 512]);
+    assert_eq!(pass(&shelves, State(10, &[0]), (1, 9), true).await, (2, 0));
+    assert_eq!(pass(&shelves, State(30, &[0]), (2, 20), true).await, (2, 0));
+    assert_eq!(pass(&shelves, State(40, &[]), (2, 29), true).await, (3, 0));
+    assert_eq!(pass(&shelves, State(50, &[256]), (2, 30), false).await, (1, 1));
+    assert_eq!(pass(&shelves, State(60, &[]), (2, 59), true).await, (1, 1));
+}
+
+#[tokio::test]
+async fn a_damaged_list_deletes_nothing_and_a_long_one_is_deleted_whole() {
+    let (root, shelves) = store((0..2001).map(|number| 256 * number));
+    let list = root.path().join("p/blocks/0000000000000001/garbage-00");
+    assert_eq!(pass(&shelves, State(10, &[]), (1, 0), true).await, (2001, 0));
+    let mut bytes = fs::read(&list).unwrap();
+    bytes[31] = 0;
+    fs::write(&list, bytes).unwrap();
+    assert_eq!(pass(&shelves, State(11, &[]), (1, 5), true).await, (2001, 0));
+    assert_eq!(pass(&shelves, State(12, &[]), (1, 11), false).await, (0, 2001));
+    assert!(!list.exists());
+}
