@@ -1,9 +1,9 @@
 package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Conditions.eventually;
+import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
-import java.io.File;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -14,13 +14,13 @@ import java.util.Random;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.apache.hadoop.fs.FileUtil;
 
 /** Kills servers, DataNodes and clients while files change. No byte may be lost, and no space. */
 final class KillCampaign {
   private static final int DEAD_AFTER_SECONDS = 10;
   private static final int WRITERS = 4;
   private static final int CHANGES_BETWEEN_FAULTS = 10;
+  private static final String VERIFY = "backup verify --on-leader";
 
   private enum Fault {
     LEADER,
@@ -59,7 +59,6 @@ final class KillCampaign {
 
   private String run() throws Exception {
     cluster.addProcesses(4);
-    if (backup != null) backup.enable();
     cluster.servers.change("datanodes dead-after " + DEAD_AFTER_SECONDS);
     for (int i = 0; i < WRITERS; i++) {
       Writer writer = i == 0 ? victim : new EmbeddedWriter(cluster.conf);
@@ -70,6 +69,7 @@ final class KillCampaign {
     long start = System.nanoTime();
     int rounds = 0;
     do {
+      if (backup != null) setTiering(rounds % 3 != 1);
       round();
       if (backup != null) loseEverything();
       campaign.log("round " + ++rounds + ": " + totals());
@@ -77,6 +77,7 @@ final class KillCampaign {
     cluster.client.awaitHealthy();
     cluster.client.shell("-rm -r -skipTrash /*");
     cluster.awaitExactReplicas();
+    if (backup != null) awaitEmptyStore();
     return rounds + " rounds, " + totals();
   }
 
@@ -92,7 +93,10 @@ final class KillCampaign {
                 return null;
               }));
     }
-    if (backup != null) running.add(disturbStore());
+    if (backup != null) {
+      running.add(disturbStore());
+      running.add(Campaign.inBackground(() -> keepVerifying(isOver)));
+    }
     List<Fault> faults = Arrays.asList(Fault.values());
     Collections.shuffle(faults, random);
     for (Fault fault : faults) {
@@ -107,29 +111,52 @@ final class KillCampaign {
     for (Workload workload : workloads) workload.verify();
   }
 
-  /** Takes the store of the blocks away for a while. In half of the cases it comes back empty. */
+  /** Turns tiering on or off, and waits until the replicas have followed. */
+  private void setTiering(boolean isOn) throws Exception {
+    backup.historyHours = 0;
+    backup.options = "retentionHours: 0, evictionDelaySeconds: 1, tiering: " + isOn;
+    backup.enable();
+    cluster.isTiered = isOn;
+    cluster.awaitExactReplicas();
+  }
+
+  /** Takes the store of the blocks away for a while. Without tiering, it comes back empty. */
   private Future<?> disturbStore() {
+    int delay = random.nextInt(15);
     int seconds = random.nextInt(20);
-    boolean isEmptied = random.nextBoolean();
-    campaign.log("removing the store for %d s%s".formatted(seconds, isEmptied ? ", emptied" : ""));
-    File away = new File(backup.store + ".away");
-    assertTrue(backup.store.renameTo(away));
+    boolean isEmptied = !cluster.isTiered;
     return Campaign.inBackground(
         () -> {
-          TimeUnit.SECONDS.sleep(seconds);
-          if (isEmptied) FileUtil.fullyDeleteContents(away);
-          // A write that was under way may have created the directory again.
-          eventually(
-              () -> {
-                FileUtil.fullyDelete(backup.store);
-                assertTrue(away.renameTo(backup.store));
-              });
+          TimeUnit.SECONDS.sleep(delay);
+          campaign.log("removing the store for " + seconds + (isEmptied ? " s, emptied" : " s"));
+          new StoreDirectory(backup.store).remove(seconds, isEmptied);
           return null;
+        });
+  }
+
+  /** Each verification lets the leader delete the objects that no file needs. */
+  private Void keepVerifying(AtomicBoolean isOver) throws Exception {
+    while (!isOver.get()) {
+      cluster.servers.change(VERIFY);
+      TimeUnit.SECONDS.sleep(2);
+    }
+    return null;
+  }
+
+  private void awaitEmptyStore() throws Exception {
+    eventually(
+        () -> {
+          cluster.servers.metactl(VERIFY);
+          assertEquals("objects", List.of(), new StoreDirectory(backup.store).objects());
         });
   }
 
   /** Reads all files from a restored cluster without DataNodes, and then from new DataNodes. */
   private void loseEverything() throws Exception {
+    var status = backup.status();
+    campaign.log(
+        "%s blocks are only in the store, and this leader has deleted %s objects"
+            .formatted(status.get("onlyInStore"), status.get("deletedObjects")));
     campaign.log("draining, and losing all servers and disks");
     cluster.servers.change("backup drain");
     backup.loseEverything();

@@ -19,6 +19,7 @@ import org.apache.hadoop.hdfs.protocol.LocatedBlock;
 /** Changes the files of one directory at random, and knows what each of them must contain. */
 final class Workload {
   private static final int MAX_FILES = 25;
+  private static final List<String> POLICIES = List.of("HOT", "WARM", "COLD");
   /** Keeps the load light, and files open for long enough that faults hit them. */
   private static final int PAUSE_MS = 150;
 
@@ -55,6 +56,7 @@ final class Workload {
       return;
     }
     String path = List.copyOf(files.keySet()).get(slot % files.size());
+    if (cluster.isTiered && random.nextInt(3) == 0) changePolicy();
     switch (random.nextInt(6)) {
       case 0 -> {
         assertTrue(path, client.fs.delete(new Path(path), false));
@@ -83,11 +85,18 @@ final class Workload {
       for (LocatedBlock block : client.blocks(file.getKey())) {
         int from = (int) block.getStartOffset();
         byte[] part = Arrays.copyOfRange(file.getValue(), from, from + (int) block.getBlockSize());
-        for (Node.Replica replica : replicas.get(block.getBlock().getBlockName())) {
+        for (var replica : replicas.getOrDefault(block.getBlock().getBlockName(), List.of())) {
           assertArrayEquals(replica.toString(), part, Files.readAllBytes(replica.file().toPath()));
         }
       }
     }
+  }
+
+  /** Changes the policy of a file, or that of the directory, which new files inherit. */
+  private void changePolicy() throws IOException {
+    String file = List.copyOf(files.keySet()).get(random.nextInt(files.size()));
+    Path path = new Path(random.nextInt(3) == 0 ? "/" + name : file);
+    client.fs.setStoragePolicy(path, POLICIES.get(random.nextInt(POLICIES.size())));
   }
 
   private void truncate(String path, int length) throws Exception {
@@ -99,9 +108,11 @@ final class Workload {
   private void write(String path, String open) throws Exception {
     byte[] content = files.getOrDefault(path, new byte[0]);
     int flushed = content.length;
+    boolean mayOpenLater = cluster.isTiered && files.containsKey(path);
     try {
       writer.start();
       writer.call(open);
+      mayOpenLater = false;
       for (int parts = random.nextInt(1, 5); parts > 0; parts--) {
         long seed = random.nextLong();
         int length = random.nextInt(1, BLOCK);
@@ -124,7 +135,15 @@ final class Workload {
     }
     interruptedWrites++;
     writer.kill();
-    recover(path, content, flushed);
+    recover(mayOpenLater ? rename(path) : path, content, flushed);
+  }
+
+  /** An unanswered append may still wait for its block. It must not open the file later. */
+  private String rename(String path) throws IOException {
+    String next = "/" + name + "/" + changes;
+    assertTrue(path, client.fs.rename(new Path(path), new Path(next)));
+    files.put(next, files.remove(path));
+    return next;
   }
 
   /** Closes a file. It must have all that was flushed, and may have more of what was written. */
