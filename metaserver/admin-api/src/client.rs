@@ -24,6 +24,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::block_catalog::{CatalogReply, CatalogRequest};
 use crate::block_jobs::{WorkReply, WorkRequest};
 use crate::body::{CODING, Chain, sign_stream, verify_stream};
 use crate::credentials::Credentials;
@@ -376,6 +377,11 @@ impl Client {
         Self { timeout, ..self.clone() }.call(Method::POST, "/v1/blocks/work", Some(request)).await
     }
 
+    /// Announces a separate worker to the leader, and asks about blocks.
+    pub async fn catalog(&self, request: &CatalogRequest) -> Result<CatalogReply, ClientError> {
+        self.call(Method::POST, "/v1/blocks/catalog", Some(request)).await
+    }
+
     /// Gets a page of the deletions that are kept.
     pub async fn search_deletions(&self, which: &DeletionSearch) -> Result<Deletions, ClientError> {
         self.call(Method::POST, "/v1/deletions/search", Some(which)).await
@@ -446,7 +452,7 @@ impl Client {
         let response = self.send(Call { method: &method, path }, body, deadline).await?;
         let limit = match path {
             "/v1/settings" | "/v1/datanodes" | "/v1/orphans" | "/v1/deletions/search" => MAX_LIST,
-            "/v1/blocks/lost-ends" | "/v1/blocks/work" => MAX_LIST,
+            "/v1/blocks/lost-ends" | "/v1/blocks/work" | "/v1/blocks/catalog" => MAX_LIST,
             _ => MAX_RESPONSE,
         };
         self.read(response, limit).await

@@ -38,6 +38,7 @@
 //! | DELETE /v1/orphans | -> [`Done`] | the leader |
 //! | POST /v1/blocks/give-up | [`GiveUpRequest`] -> [`GivenUp`] | the leader |
 //! | GET, DELETE /v1/blocks/lost-ends | -> [`LostEnds`] | the leader |
+//! | POST /v1/blocks/catalog | `CatalogRequest` -> `CatalogReply`; see [`block_catalog`] | leader |
 //! | POST /v1/blocks/work | `WorkRequest` -> `WorkReply`; see [`block_jobs`] | every member |
 //! | POST /v1/deletions/search | [`DeletionSearch`] -> [`Deletions`] | the leader |
 //! | POST /v1/deletions/undelete | [`UndeleteRequest`] -> [`DeletedTree`] | the leader |

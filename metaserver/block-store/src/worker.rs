@@ -2,24 +2,22 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Instant;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, stream};
 use metafs_backup::StoreError;
-use metafs_datanodes::Location;
-use metafs_frontend::replicas::{Connector, step};
-use metafs_frontend::{Backend, Freshness};
+use metafs_frontend::catalog::{Catalog, Entry, Recency};
+use metafs_frontend::replicas::step_at;
 use metafs_hadoop_client::block_digest::BlockDigest;
 use metafs_hadoop_client::token::Mode;
-use metafs_hadoop_client::transfer::{BlockReader, ReadError, ReplicaSender};
+use metafs_hadoop_client::transfer::{BlockReader, Link, ReadError, ReplicaSender};
 use metafs_hadoop_proto::hdfs::ChecksumProto;
 use metafs_namespace::FsError;
-use metafs_namespace::block_backup::{Eras, Mark};
+use metafs_namespace::block_backup::Mark;
 use metafs_namespace::blocks::{FileBlock, Target};
+use metafs_types::block_catalog::{DatanodeAddress, Question};
 use metafs_types::block_jobs::{Job, JobResult, Task, WorkRequest};
-use tokio::sync::Mutex;
 
 use crate::pacer::Pacer;
 use crate::reader::{Object, ObjectError, ObjectReader};
@@ -47,7 +45,7 @@ impl From<ObjectError> for Stop {
     }
 }
 
-/// The error of [`step`].
+/// The error of [`step_at`].
 impl From<String> for Stop {
     fn from(message: String) -> Self {
         Self(JobResult::TransferFailed(format!("the DataNode {message}")))
@@ -65,62 +63,60 @@ impl From<FsError> for Stop {
 pub struct Worker {
     buckets: Arc<Buckets>,
     pacer: Pacer,
-    /// The applied state has all that the leader had acknowledged before this time.
-    caught_up: Mutex<Option<Instant>>,
 }
 
 impl Worker {
     pub fn new(buckets: Arc<Buckets>) -> Self {
-        Self { buckets, pacer: Pacer::default(), caught_up: Mutex::default() }
+        Self { buckets, pacer: Pacer::default() }
     }
 
-    /// Returns a result for each job. It fails if the namespace cannot be read.
-    pub fn run(
-        &self,
-        backend: Arc<dyn Backend>,
-        request: WorkRequest,
-    ) -> BoxFuture<'_, Result<Vec<JobResult>, FsError>> {
+    /// Returns a result for each job.
+    pub fn run<'a>(
+        &'a self,
+        catalog: &'a dyn Catalog,
+        request: &WorkRequest,
+    ) -> BoxFuture<'a, Vec<JobResult>> {
         self.pacer.set_limit(request.bytes_per_second);
+        let jobs = request.jobs.clone();
         Box::pin(async move {
-            backend.settings()?;
-            let (pool, eras) = backend.applied(|view| {
-                view.check_readable()?;
-                Ok((view.block_pool()?, view.eras()?))
-            })?;
-            let pool = pool.map(|pool| pool.pool_id).unwrap_or_default();
-            let connector = &Connector { backend, user: "metafs".into(), pool };
-            let (eras, failure) = (&eras, &parking_lot::Mutex::new(None));
+            let failure = &parking_lot::Mutex::new(None);
             let run = |job| async move {
                 // Otherwise each job would wait for a store that is down.
                 if let Some(failure) = Option::clone(&failure.lock()) {
                     return failure;
                 }
-                let work = Work { worker: self, connector, eras, job };
-                let result = work.run().await.unwrap_or_else(|Stop(result)| result);
+                let result = self.run_job(catalog, job).await.unwrap_or_else(|Stop(result)| result);
                 if matches!(result, JobResult::StoreFailed(metafs_types::Problem::Unreachable, _)) {
                     *failure.lock() = Some(result.clone());
                 }
                 result
             };
-            Ok(stream::iter(request.jobs).map(run).buffered(CONCURRENCY).collect().await)
+            stream::iter(jobs).map(run).buffered(CONCURRENCY).collect().await
         })
     }
 
-    /// Applies all that the leader has acknowledged so far. Concurrent calls share a question.
-    async fn catch_up(&self, backend: &dyn Backend) -> Result<(), FsError> {
-        let wanted = Some(Instant::now());
-        let mut caught_up = self.caught_up.lock().await;
-        if *caught_up <= wanted {
-            let asked = Instant::now();
-            backend.catch_up(Freshness::Relayed).await?;
-            *caught_up = Some(asked);
-        }
-        Ok(())
+    async fn run_job(&self, catalog: &dyn Catalog, job: Job) -> Result<JobResult, Stop> {
+        let datanode = match &job.task {
+            Task::Upload { source, .. } => source.clone(),
+            Task::Load(target) => Some(target.clone()),
+            Task::Check => None,
+        };
+        let entry =
+            catalog.look_up(Question { block: job.block.id, datanode }, Recency::Any).await?;
+        Work { worker: self, catalog, entry, job }.run().await
     }
 }
 
+/// Limits the time of a step of a DataNode.
+async fn step<T>(
+    at: &DatanodeAddress,
+    work: impl Future<Output = io::Result<T>>,
+) -> Result<T, String> {
+    step_at(&at.host_name, work).await
+}
+
 enum Source {
-    Replica(Box<(Location, BlockReader)>),
+    Replica(Box<(DatanodeAddress, BlockReader)>),
     Object(ObjectReader),
 }
 
@@ -144,14 +140,15 @@ impl Source {
 /// One job.
 struct Work<'a> {
     worker: &'a Worker,
-    connector: &'a Connector,
-    eras: &'a Eras,
+    catalog: &'a dyn Catalog,
+    /// From the start of the job.
+    entry: Entry,
     job: Job,
 }
 
 impl Work<'_> {
     async fn run(&self) -> Result<JobResult, Stop> {
-        self.require(|_| true)?;
+        self.require(&self.entry, |_| true)?;
         match &self.job.task {
             Task::Upload { era, source } => self.upload(*era, source.as_ref()).await,
             Task::Load(target) => self.load(&self.locate(target)?).await,
@@ -165,22 +162,29 @@ impl Work<'_> {
         }
     }
 
-    /// Ends the job unless the block has its version and this `condition` in the applied state.
-    fn require(&self, condition: fn(&FileBlock) -> bool) -> Result<(), Stop> {
-        let block = self.job.block;
-        let now = self.connector.backend.applied(|view| Ok(view.block_by_id(block.id)?))?;
-        let holds = now.is_some_and(|now| now.block.block == block && condition(&now.block));
-        if holds { Ok(()) } else { Err(Stop(JobResult::Outdated)) }
+    /// Ends the job unless the block has its version and this `condition` in `entry`.
+    fn require(&self, entry: &Entry, condition: fn(&FileBlock) -> bool) -> Result<(), Stop> {
+        let holds = |now: &FileBlock| now.block == self.job.block && condition(now);
+        if entry.block.as_ref().is_some_and(holds) {
+            Ok(())
+        } else {
+            Err(Stop(JobResult::Outdated))
+        }
     }
 
-    fn locate(&self, target: &Target) -> Result<Location, Stop> {
-        let known = self.connector.backend.datanodes();
-        let found = known.pipeline(std::slice::from_ref(target), Instant::now()).pop();
-        Ok(found.ok_or_else(|| format!("{} has not registered with a worker", target.datanode))?)
+    fn locate(&self, target: &Target) -> Result<DatanodeAddress, Stop> {
+        let found = self.entry.datanode.clone();
+        Ok(found.ok_or_else(|| format!("{} has not registered with a server", target.datanode))?)
+    }
+
+    async fn connect(&self, to: &DatanodeAddress, mode: Mode) -> io::Result<Link> {
+        let access = self.catalog.access().map_err(io::Error::other)?;
+        access.connect_at("metafs", &self.entry.pool, self.job.block, (to.ip, to.port), mode).await
     }
 
     async fn object(&self) -> Result<Arc<Object>, ObjectError> {
-        let (store, Job { block, mark, .. }) = ((&*self.worker.buckets, self.eras), &self.job);
+        let (store, Job { block, mark, .. }) =
+            ((&*self.worker.buckets, &self.entry.eras), &self.job);
         Object::find(store, (*block, *mark), SHORT_RETRY_TIME).await
     }
 
@@ -192,18 +196,17 @@ impl Work<'_> {
             return Ok((Source::Object(object.read(0..block.length)), kind));
         };
         let from = self.locate(replica)?;
-        let link = step(&from, self.connector.connect(&from, block, Mode::Read)).await?;
+        let link = step(&from, self.connect(&from, Mode::Read)).await?;
         let reader = step(&from, BlockReader::open(link, 0..block.length)).await?;
         let kind = reader.checksum();
         Ok((Source::Replica(Box::new((from, reader))), kind))
     }
 
     async fn upload(&self, era: u32, replica: Option<&Target>) -> Result<JobResult, Stop> {
-        let backend = &*self.connector.backend;
-        if !self.eras.is_own(era) || !backend.applied(|view| Ok(view.uploads_blocks()?))? {
+        if !self.entry.eras.is_own(era) || !self.entry.uploads {
             return Ok(JobResult::Outdated);
         }
-        let shelf = self.worker.buckets.own_shelf(self.eras, era)?;
+        let shelf = self.worker.buckets.own_shelf(&self.entry.eras, era)?;
         let (mut source, kind) = self.open(replica).await?;
         let mut writer = ObjectWriter::new(shelf, self.job.block);
         let mut digest = BlockDigest::new(kind);
@@ -215,15 +218,16 @@ impl Work<'_> {
         drop(source);
         // After a truncation and an append, a DataNode serves other bytes under the old stamp. So
         // the bytes are those of the version only if that is still current after the last of them.
-        self.worker.catch_up(backend).await?;
-        self.require(FileBlock::is_finished)?;
+        let question = Question { block: self.job.block.id, datanode: None };
+        let now = self.catalog.look_up(question, Recency::Current).await?;
+        self.require(&now, FileBlock::is_finished)?;
         writer.publish(&digest.finish()).await?;
         Ok(JobResult::Stored(Mark::of(&self.job.block, era)))
     }
 
-    async fn load(&self, to: &Location) -> Result<JobResult, Stop> {
+    async fn load(&self, to: &DatanodeAddress) -> Result<JobResult, Stop> {
         let (block, (mut source, kind)) = (self.job.block, self.open(None).await?);
-        let link = step(to, self.connector.connect(to, block, Mode::Write)).await?;
+        let link = step(to, self.connect(to, Mode::Write)).await?;
         let mut sender = step(to, ReplicaSender::open(link, &to.storage, kind)).await?;
         let mut digest = BlockDigest::new(kind);
         while let Some(piece) = source.next().await? {
@@ -232,7 +236,7 @@ impl Work<'_> {
         }
         step(to, sender.finish()).await?;
         let confirm = async {
-            let link = self.connector.connect(to, block, Mode::Read).await?;
+            let link = self.connect(to, Mode::Read).await?;
             match link.checksum().await?.block_checksum == digest.finish().md5 {
                 true => Ok(JobResult::Loaded),
                 false => Err(io::Error::other(format!("it has not stored {block}"))),

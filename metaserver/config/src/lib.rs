@@ -5,6 +5,7 @@
 //! the directory of the file. The operator writes this file into a ConfigMap.
 
 mod security;
+mod worker;
 
 use std::ffi::OsString;
 use std::net::{IpAddr, SocketAddr};
@@ -16,6 +17,7 @@ use serde::Deserialize;
 use tracing_subscriber::EnvFilter;
 
 pub use security::sections::*;
+pub use worker::{WorkerConfig, WorkerOverrides, check_worker};
 
 const HTTPS_PORT: u16 = 9871;
 const DATANODES_PORT: u16 = 8022;
@@ -108,6 +110,12 @@ impl ListenConfig {
         Ok(())
     }
 
+    fn ip(&self, name: &str, file: &YamlFile) -> Result<IpAddr, FileError> {
+        let reason = "must be an IP address to listen on, or :: for all addresses";
+        let host = self.host.replace("{name}", name);
+        unbracketed(&host).parse().map_err(|_| file.invalid("listen.host", reason))
+    }
+
     fn check_ports(&self, file: &YamlFile) -> Result<(), FileError> {
         let Self { host: _, rpc, web, raft, admin, health, https, datanodes } = *self;
         let ports = [
@@ -185,6 +193,15 @@ pub struct LogConfig {
 impl Default for LogConfig {
     fn default() -> Self {
         Self { filter: "info".into(), format: LogFormat::Text }
+    }
+}
+
+impl LogConfig {
+    fn check(&self, file: &YamlFile) -> Result<(), FileError> {
+        EnvFilter::builder().parse(&self.filter).map(drop).map_err(|error| {
+            let example = "use for example `info,metafs_consensus=debug`";
+            file.invalid("log.filter", format!("invalid log filter: {error}; {example}"))
+        })
     }
 }
 
@@ -308,15 +325,8 @@ impl Config {
         raft.check(file)?;
         listen.complete(&security, file)?;
         listen.check_ports(file)?;
-        if let Err(error) = EnvFilter::builder().parse(&log.filter) {
-            let example = "use for example `info,metafs_consensus=debug`";
-            return Err(invalid("log.filter", &format!("invalid log filter: {error}; {example}")));
-        }
-        let host = with_name(&listen.host);
-        let host: IpAddr = unbracketed(&host).parse().map_err(|_| {
-            let reason = "must be an IP address to listen on, or :: for all addresses";
-            invalid("listen.host", reason)
-        })?;
+        log.check(file)?;
+        let host = listen.ip(&name, file)?;
         // Relative paths start at the directory of the file. An absolute path replaces it.
         let dir = file.path().parent().unwrap_or(Path::new(""));
         let resolve = |path: PathBuf| dir.join(path);

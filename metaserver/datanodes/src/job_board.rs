@@ -1,7 +1,6 @@
 //! What the manager shares with the rest of its server about the block backup.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::net::SocketAddr;
 use std::time::Instant;
 
 use metafs_types::BlockBackupStatus;
@@ -70,7 +69,5 @@ pub(crate) struct JobBoard {
     pub found: BlockSet,
     /// See [`crate::Datanodes::partly_stored`].
     pub partial: BlockSet,
-    /// The other servers that serve objects to clients.
-    pub workers: Vec<SocketAddr>,
     pub report: Option<BackupReport>,
 }

@@ -69,6 +69,8 @@ pub(crate) struct State {
     pub leadership: Option<Leadership>,
     /// The last term in which this server has made sure that the counters are unused.
     pub jumped_term: Option<u64>,
+    /// See [`crate::Datanodes::workers`].
+    pub workers: Vec<std::net::SocketAddr>,
     /// See [`crate::Datanodes::set_inherited_stamp`].
     pub inherited_stamp: u64,
     /// By UUID.
@@ -97,6 +99,7 @@ impl State {
             last_awaited: now,
             leadership: None,
             jumped_term: None,
+            workers: Vec::new(),
             inherited_stamp: 0,
             datanodes: BTreeMap::new(),
             numbers: StorageNumbers::default(),

@@ -140,6 +140,12 @@ pub trait Backend: HaService + 'static {
         None
     }
 
+    /// Returns the address of another member that can relay the object of `block` over WebHDFS, if
+    /// a client that has called this leader at `authority` can be expected to reach it.
+    fn relaying_member(&self, _authority: &str, _block: u64) -> Option<String> {
+        None
+    }
+
     /// Returns the cluster time, ms since the epoch.
     fn time_ms(&self) -> i64;
 

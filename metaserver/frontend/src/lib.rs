@@ -8,9 +8,11 @@
 //! - [`new_file`]: the one way to create a file.
 //! - [`replicas`]: operations on the contents of files that are on DataNodes, or move there.
 //! - [`block_store`]: reads of the blocks that only an object store has.
+//! - [`catalog`]: what the workers of the block backup need from the namespace.
 
 mod backend;
 pub mod block_store;
+pub mod catalog;
 pub mod counts;
 mod datanodes;
 pub mod erasure_coding;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use metafs_config::{Config, TlsMode};
+use metafs_config::{Config, TlsConfig, TlsMode};
 use metafs_tls::{Files, Mode, Pem, Tls, host_of};
 
 /// The section `security.tls` in the types of `metafs-tls`.
@@ -17,16 +17,20 @@ pub struct TlsSetup {
 
 impl TlsSetup {
     pub fn of(config: &Config) -> Option<Self> {
-        let tls = config.security.tls.clone()?;
+        Some(Self::for_host(config.security.tls.clone()?, host_of(&config.own.admin)))
+    }
+
+    /// `host`: what the configuration advertises.
+    pub fn for_host(tls: TlsConfig, host: &str) -> Self {
         let files =
             Files { certificate: tls.cert_file, key: tls.key_file, authorities: tls.ca_file };
-        let names = [vec![host_of(&config.own.admin).to_owned()], tls.peer_names].concat();
+        let names = [vec![host.to_owned()], tls.peer_names].concat();
         let mode = match tls.mode {
             TlsMode::Accept => Mode::Accept,
             TlsMode::Prefer => Mode::Prefer,
             TlsMode::Require => Mode::Require,
         };
-        Some(Self { files, names, mode })
+        Self { files, names, mode }
     }
 }
 

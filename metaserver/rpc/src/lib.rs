@@ -12,7 +12,7 @@
 //!   (`method_table`), with the name of each method, its name in the audit log, and its handler.
 //! - `client_protocol`, `datanode_protocol`, `ha_protocol`, `namenode_protocol`,
 //!   `admin_protocols`: the handlers.
-//! - `data_transfer`: block reads of inline files.
+//! - `data_transfer`: block reads of inline files and of objects.
 //! - `go_client`: retries on behalf of a client that gives up early.
 //!
 //! The server crate implements [`metafs_frontend::Backend`] and [`metafs_frontend::HaService`], and
@@ -45,6 +45,7 @@ mod protocols;
 mod server;
 mod upgrade_status;
 
+pub use data_transfer::worker_port::WorkerPort;
 pub use limits::Limits;
 pub use listener::{serve, serve_datanodes};
 pub use metafs_hadoop_client::rpc::wire;

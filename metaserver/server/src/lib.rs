@@ -12,6 +12,7 @@
 //! - [`damage`]: verification, the modes after damage, and continuing from one survivor.
 //! - [`admin`], [`telemetry`]: the admin API; logs, health checks and metrics.
 //! - [`system`]: threads, ports, memory and disk space.
+//! - [`worker`]: a process that is no member, and only moves the bytes of the block backup.
 
 pub mod admin;
 pub mod backup;
@@ -27,3 +28,4 @@ pub mod serving;
 pub mod state;
 pub mod system;
 pub mod telemetry;
+pub mod worker;

@@ -1,5 +1,7 @@
 //! The work on objects of blocks that the leader gives to workers (`POST /v1/blocks/work`).
 
+use std::net::SocketAddr;
+
 use metafs_namespace::block_backup::Mark;
 use metafs_namespace::blocks::{Block, Target};
 use serde::{Deserialize, Serialize};
@@ -56,7 +58,11 @@ pub enum JobResult {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkRequest {
-    /// The worker applies the log up to this index first.
+    /// The id of the leader's cluster.
+    pub cluster: String,
+    /// For a member: the separate workers that answer.
+    pub separate: Vec<SeparateWorker>,
+    /// A member applies the log up to this index first.
     pub index: u64,
     /// The worker's share of the bandwidth for uploads; `None`: there is no limit.
     pub bytes_per_second: Option<u64>,
@@ -74,4 +80,15 @@ pub struct WorkReply {
     pub results: Vec<JobResult>,
     /// Ids of blocks whose objects the worker has found missing or damaged for a client.
     pub doubted: Vec<u64>,
+    /// The worker is stopping, and wants no more jobs or clients.
+    pub is_leaving: bool,
+}
+
+/// A worker that is no member.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct SeparateWorker {
+    /// Where it takes jobs.
+    pub admin: SocketAddr,
+    /// Where it serves blocks to clients.
+    pub data: SocketAddr,
 }

@@ -10,6 +10,7 @@
 
 mod backup;
 mod block_backup;
+pub mod block_catalog;
 pub mod block_jobs;
 mod continuation;
 mod datanodes;

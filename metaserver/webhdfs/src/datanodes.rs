@@ -44,9 +44,10 @@ pub(crate) fn redirect_to_replica(
 ) -> Result<Outcome, WebHdfsError> {
     let (path, name) = (&call.path, block.block);
     if call.backend().datanodes().is_read_from_store(block, Instant::now()) {
-        match choose(call) {
+        let reads = call.op != Op::Append;
+        match choose(call).filter(|datanode| !reads || !needs_relay(call, datanode)) {
             Some(datanode) => return redirect_to(call, &datanode, opened),
-            None if call.op != Op::Append => return redirect::to_relay(call, opened),
+            None if reads => return redirect::to_object_relay(call, name.id, opened),
             None => {}
         }
     }
@@ -105,19 +106,28 @@ fn is_excluded(call: &Call<'_>, datanode: &Registration) -> bool {
     names.any(|name| is_host(name) || name.rsplit_once(':').is_some_and(is_address))
 }
 
+fn web_port(call: &Call<'_>, datanode: &Registration) -> u32 {
+    if call.origin.is_tls { datanode.https_port } else { datanode.http_port }
+}
+
+/// Whether a server must take the place of a DataNode for this client.
+fn needs_relay(call: &Call<'_>, datanode: &Registration) -> bool {
+    // A DataNode without Kerberos ignores tokens.
+    let has_token = call.tokens.is_some() && call.backend().security().kerberos.is_some();
+    call.server.limits.relay_contents
+        || call.origin.sender.is_some() && !has_token
+        || web_port(call, datanode) == 0 && call.origin.may_be_relayed()
+}
+
 fn redirect_to(
     call: &Call<'_>,
     datanode: &Registration,
     opened: Option<u64>,
 ) -> Result<Outcome, WebHdfsError> {
-    let port = if call.origin.is_tls { datanode.https_port } else { datanode.http_port };
-    // A DataNode without Kerberos ignores tokens.
-    let tokens = call.tokens.as_ref().filter(|_| call.backend().security().kerberos.is_some());
-    let lacks_token = call.origin.sender.is_some() && tokens.is_none();
-    if call.server.limits.relay_contents || lacks_token || port == 0 && call.origin.may_be_relayed()
-    {
+    if needs_relay(call, datanode) {
         return redirect::to_relay(call, opened);
     }
+    let (port, tokens) = (web_port(call, datanode), call.tokens.as_ref());
     let (scheme, authority) = (call.origin.scheme(), authority(datanode, port));
     let path = path_for_datanode(call, opened);
     let (path, op) = (utf8_percent_encode(&path, ENCODED), call.op.name());

@@ -3,7 +3,7 @@
 //! A redirect to this server has the address that the client used. So it also works through a
 //! Kubernetes Service, a port forward or a tunnel.
 
-use http::header::HOST;
+use http::header::{HOST, USER_AGENT};
 use http::uri::Authority;
 
 use crate::error::WebHdfsError;
@@ -15,12 +15,34 @@ use crate::request::{Answer, Call, Outcome, REDIRECTED, RELAYED};
 ///
 /// `opened`: the inode id of the file that the client reads.
 pub(crate) fn redirect(call: &Call<'_>, opened: Option<u64>) -> Result<Outcome, WebHdfsError> {
-    redirect_to(call, location(call, "true", opened)?)
+    redirect_to(call, location(call, authority(call)?.as_str(), "true", opened)?)
 }
 
 /// Like [`redirect`], for data that this server relays to or from DataNodes.
 pub(crate) fn to_relay(call: &Call<'_>, opened: Option<u64>) -> Result<Outcome, WebHdfsError> {
-    redirect_to(call, location(call, RELAYED, opened)?)
+    redirect_to(call, location(call, authority(call)?.as_str(), RELAYED, opened)?)
+}
+
+/// Like [`to_relay`], for a read that starts in the object of a block. Another member relays that
+/// if it can, so that the bytes do not pass the leader.
+pub(crate) fn to_object_relay(
+    call: &Call<'_>,
+    block: u64,
+    opened: Option<u64>,
+) -> Result<Outcome, WebHdfsError> {
+    // With `relayContents`, clients may reach nothing else. A browser stays with its origin, and
+    // Hadoop's client names the hosts that have failed.
+    let stays = call.server.limits.relay_contents
+        || call.origin.sender.is_some() && call.tokens.is_none()
+        || call
+            .headers
+            .get(USER_AGENT)
+            .is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla"))
+        || call.params.get("excludedatanodes").is_some_and(|names| !names.is_empty());
+    match call.backend().relaying_member(authority(call)?.as_str(), block).filter(|_| !stays) {
+        Some(member) => redirect_to(call, location(call, &member, RELAYED, opened)?),
+        None => to_relay(call, opened),
+    }
 }
 
 pub(crate) fn redirect_to(call: &Call<'_>, location: String) -> Result<Outcome, WebHdfsError> {
@@ -31,8 +53,12 @@ pub(crate) fn redirect_to(call: &Call<'_>, location: String) -> Result<Outcome, 
     Ok(Outcome::new(answer))
 }
 
-fn location(call: &Call<'_>, mark: &str, opened: Option<u64>) -> Result<String, WebHdfsError> {
-    let authority = authority(call)?;
+fn location(
+    call: &Call<'_>,
+    authority: &str,
+    mark: &str,
+    opened: Option<u64>,
+) -> Result<String, WebHdfsError> {
     let mut location = format!("{}://{authority}", call.origin.scheme());
     push_ascii(&mut location, call.uri.path());
     location.push('?');

@@ -62,14 +62,15 @@ impl Datanodes {
         self.with_board(|board| board.partial.from(0).take(limit).collect()).unwrap_or_default()
     }
 
-    /// The other servers that serve objects to clients. Only the leader knows any.
+    /// The workers that serve objects to the clients of this server; empty: it does so itself.
     pub fn workers(&self) -> Vec<SocketAddr> {
-        let state = self.state.read();
-        state.leadership.as_ref().map(|own| own.board.workers.clone()).unwrap_or_default()
+        self.state.read().workers.clone()
     }
 
     pub fn set_workers(&self, workers: Vec<SocketAddr>) {
-        self.with_board(|board| board.workers = workers);
+        if self.state.read().workers != workers {
+            self.state.write().workers = workers;
+        }
     }
 
     /// Lets the replica of a block be loaded before all others.

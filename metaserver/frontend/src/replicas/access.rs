@@ -11,10 +11,11 @@ use metafs_hadoop_proto::common::TokenProto;
 use metafs_hadoop_proto::hdfs::{BlockKeyProto, DataEncryptionKeyProto, ExportedBlockKeysProto};
 use metafs_namespace::{ErrorKind, FsError};
 use metafs_sasl::Protection;
+use metafs_types::block_catalog::SealedAccess;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::backend::Backend;
-use crate::security::{self, BlockTokenPolicy, Key, Keys, Security};
+use crate::security::{self, BlockTokenPolicy, Key, Keyring, Keys, Security};
 
 /// Returns how a connection of the data transfer protocol must start; `None`: with its request.
 fn required_handshake(security: &Security) -> Option<(Scheme, &[Protection])> {
@@ -70,6 +71,57 @@ impl BlockAccess {
             handshake: required_handshake(security).map(|(scheme, list)| (scheme, list.to_vec())),
             offset_ms: wall_ms().cast_signed().saturating_sub(now_ms),
         }))))
+    }
+
+    /// Returns the form for a separate worker; `None` in an open cluster.
+    ///
+    /// # Errors
+    /// If the cluster key cannot be read.
+    pub fn seal(&self, keyring: &Keyring) -> Result<Option<SealedAccess>, FsError> {
+        let Some(secured) = &self.0 else { return Ok(None) };
+        let (scheme, protection) = self.handshake().unwrap_or((Scheme::BlockToken, &[]));
+        Ok(Some(SealedAccess {
+            keys: keyring.seal_block_keys(&secured.keys)?.into(),
+            lifetime_ms: millis(secured.policy.lifetime),
+            key_interval_ms: millis(secured.policy.key_interval),
+            offset_ms: secured.offset_ms,
+            encrypts: scheme == Scheme::EncryptionKey,
+            protection: protection.iter().map(|own| own.name().to_owned()).collect(),
+        }))
+    }
+
+    /// Reverses [`Self::seal`].
+    ///
+    /// # Errors
+    /// If the keys are sealed with another cluster key.
+    pub fn open(sealed: Option<SealedAccess>, keyring: &Keyring) -> Result<Self, FsError> {
+        let Some(sealed) = sealed else { return Ok(Self(None)) };
+        let all = [Protection::Authentication, Protection::Integrity, Protection::Privacy];
+        let parse = |name: &String| all.into_iter().find(|own| own.name() == name);
+        let protection = sealed.protection.iter().filter_map(parse).collect();
+        let scheme = if sealed.encrypts { Scheme::EncryptionKey } else { Scheme::BlockToken };
+        Ok(Self(Some(Arc::new(Secured {
+            keys: keyring.open_block_keys(&sealed.keys)?,
+            policy: BlockTokenPolicy {
+                lifetime: Duration::from_millis(sealed.lifetime_ms),
+                key_interval: Duration::from_millis(sealed.key_interval_ms),
+            },
+            handshake: (!sealed.protection.is_empty()).then_some((scheme, protection)),
+            offset_ms: sealed.offset_ms,
+        }))))
+    }
+
+    /// Whether the client of this token may read a block. In an open cluster, every client may.
+    pub fn allows_read(&self, token: Option<&TokenProto>, pool: &str, block: u64) -> bool {
+        let valid = token.filter(|token| self.is_valid(token));
+        let grant = valid.and_then(|token| Grant::claimed_by(token).ok());
+        let fits = |own: Grant| (&*own.pool, own.block, own.mode) == (pool, block, Mode::Read);
+        self.0.is_none() || grant.is_some_and(fits)
+    }
+
+    /// Whether both demand the same handshake of a connection.
+    pub fn protects_like(&self, other: &Self) -> bool {
+        self.handshake() == other.handshake()
     }
 
     /// Returns a token for a block on DataNodes. The caller has checked the right of `user`.

@@ -34,6 +34,18 @@ impl BlockAccess {
         mode: Mode,
     ) -> io::Result<Link> {
         let Registration { ip, data_port, .. } = location.datanode.registration;
+        self.connect_at(user, pool, block, (ip, data_port), mode).await
+    }
+
+    /// Connects to the data port of a DataNode. The caller limits the time.
+    pub async fn connect_at(
+        &self,
+        user: &str,
+        pool: &str,
+        block: Block,
+        (ip, data_port): (IpAddr, u32),
+        mode: Mode,
+    ) -> io::Result<Link> {
         let token = self.token(user, pool, block.id, mode);
         let sasl = self.credentials(data_port, pool, &token);
         Link::open(dial(ip, data_port).await?, sasl, extended(pool, block), token).await

@@ -42,6 +42,14 @@ pub async fn step<T>(
     location: &Location,
     work: impl Future<Output = io::Result<T>>,
 ) -> Result<T, String> {
+    step_at(&location.datanode.registration.host_name, work).await
+}
+
+/// Like [`step`], for the DataNode with this name.
+pub async fn step_at<T>(
+    host: &str,
+    work: impl Future<Output = io::Result<T>>,
+) -> Result<T, String> {
     let result = timeout(TIMEOUT, work).await.unwrap_or_else(|late| Err(late.into()));
-    result.map_err(|error| format!("{}: {error}", location.datanode.registration.host_name))
+    result.map_err(|error| format!("{host}: {error}"))
 }

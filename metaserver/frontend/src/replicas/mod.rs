@@ -13,4 +13,4 @@ pub mod mover;
 pub mod reader;
 
 pub use access::BlockAccess;
-pub use connector::{Connector, step};
+pub use connector::{Connector, step, step_at};

@@ -68,6 +68,21 @@ impl Keyring {
         Some(self.secrets().ok()?.first()?.mac(&[b"derived", label.as_bytes()]))
     }
 
+    /// Seals the block keys for a separate worker.
+    pub(crate) fn seal_block_keys(&self, keys: &Keys) -> Result<Bytes, FsError> {
+        // The keys of delegation tokens stay on the servers.
+        let (delegation, block) = (keys.block.clone(), keys.block.clone());
+        let keys = Keys { version: keys.version, delegation, block };
+        let sealed = self.secrets()?.first().and_then(|secret| seal(secret, &keys));
+        sealed.ok_or_else(|| retriable("The server cannot seal the block keys"))
+    }
+
+    /// Opens the result of [`Self::seal_block_keys`].
+    pub(crate) fn open_block_keys(&self, sealed: &[u8]) -> Result<Arc<Keys>, FsError> {
+        let keys = Self::default().open(&self.secrets()?, sealed);
+        keys.ok_or_else(|| retriable("The block keys are sealed with another cluster key"))
+    }
+
     pub(super) fn last_opened(&self) -> Option<Arc<Keys>> {
         self.opened.read().clone()
     }

@@ -9,6 +9,7 @@
 //! - [`content`]: finds the bytes that a token stands for.
 //! - [`reads`]: answers READ_BLOCK and BLOCK_CHECKSUM.
 //! - [`objects`]: answers them for the blocks that only an object store has.
+//! - [`worker_port`]: serves those blocks in a separate worker.
 
 mod content;
 pub(crate) mod locations;
@@ -16,3 +17,4 @@ mod objects;
 pub(crate) mod reads;
 pub(crate) mod retained;
 pub(crate) mod token;
+pub(crate) mod worker_port;

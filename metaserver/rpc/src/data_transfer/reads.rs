@@ -9,6 +9,8 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use metafs_auth::{AuthMethod, audit};
+use metafs_frontend::block_store::BlockStore;
+use metafs_frontend::catalog::{Catalog, LocalCatalog};
 use metafs_frontend::replicas::BlockAccess;
 use metafs_hadoop_client::block_digest::BlockSums;
 use metafs_hadoop_client::checksum::{BYTES_PER_CRC, block_md5, crc32c};
@@ -36,6 +38,7 @@ use crate::proto::hdfs::{
     OpBlockChecksumResponseProto, OpReadBlockProto, ReadOpChecksumInfoProto, Status,
 };
 use crate::server::RpcServer;
+use crate::{Limits, RpcMetrics};
 
 /// The socket, after the bytes that were read from it already.
 type Socket<'a> = Join<Chain<&'a [u8], ReadHalf<'a>>, WriteHalf<'a>>;
@@ -86,6 +89,17 @@ impl ReadError {
     }
 }
 
+/// What a port serves.
+#[derive(Clone, Copy)]
+pub(super) struct Service<'a> {
+    pub catalog: &'a dyn Catalog,
+    pub store: Option<&'a dyn BlockStore>,
+    pub limits: &'a Limits,
+    pub metrics: &'a RpcMetrics,
+    /// `None` in a separate worker, which has no inline files.
+    pub server: Option<&'a RpcServer>,
+}
+
 /// Serves requests until the connection closes or is idle. `received`: its first bytes.
 pub(crate) async fn serve(
     stream: &mut TcpStream,
@@ -93,23 +107,45 @@ pub(crate) async fn serve(
     server: &RpcServer,
     client: &Client,
 ) -> io::Result<()> {
+    let RpcServer { backend, limits, metrics, .. } = server;
+    let (catalog, store) = (&LocalCatalog::new(backend.clone()), backend.block_store());
+    let service = Service { catalog, store, limits, metrics, server: Some(server) };
+    serve_with(stream, received, service, client, std::future::pending()).await
+}
+
+/// Like [`serve`]. After `closing`, it waits for no further request.
+pub(super) async fn serve_with(
+    stream: &mut TcpStream,
+    received: &[u8],
+    service: Service<'_>,
+    client: &Client,
+    closing: impl Future<Output = ()>,
+) -> io::Result<()> {
     let (input, output) = stream.split();
     let socket = join(received.chain(input), output);
-    let max_wait = server.limits.handshake_timeout;
-    let access = BlockAccess::of(&*server.backend).map_err(io::Error::other)?;
-    let is_renewable = |token: &TokenProto| may_renew(server, token);
+    let max_wait = service.limits.handshake_timeout;
+    let access = service.catalog.access().map_err(io::Error::other)?;
+    let is_renewable = |token: &TokenProto| service.server.is_none_or(|own| may_renew(own, token));
     let stream = match timeout(max_wait, access.accept(socket, &is_renewable)).await? {
         Ok(stream) => BufReader::new(stream),
         // This includes a client that closes the connection, as it does for another protection.
         Err(error) => {
-            audit_failure(server, client);
+            audit_failure(service.catalog, client);
             return Err(io::Error::other(error));
         }
     };
-    let mut responder = Responder { server, client, stream };
+    let mut responder = Responder { service, client, opened_with: access, stream };
     // After a read, a client that keeps the connection sends a status.
-    let mut status_follows = false;
-    while matches!(timeout(max_wait, responder.stream.fill_buf()).await, Ok(Ok([_, ..]))) {
+    let (mut status_follows, mut closing) = (false, std::pin::pin!(closing));
+    loop {
+        let has_input = tokio::select! {
+            biased;
+            input = timeout(max_wait, responder.stream.fill_buf()) => matches!(input, Ok(Ok([_, ..]))),
+            () = &mut closing, if !status_follows => false,
+        };
+        if !has_input {
+            break;
+        }
         let input = &mut responder.stream;
         if std::mem::take(&mut status_follows) {
             timeout(max_wait, read_message::<ClientReadStatusProto>(input)).await??;
@@ -155,8 +191,8 @@ fn may_renew(server: &RpcServer, token: &TokenProto) -> bool {
 }
 
 /// Audits a client without valid credentials.
-pub(super) fn audit_failure(server: &RpcServer, client: &Client) {
-    if server.backend.settings().is_ok_and(|settings| settings.audit_log) {
+pub(super) fn audit_failure(catalog: &dyn Catalog, client: &Client) {
+    if catalog.audits() {
         audit::log_unauthenticated(None, AuthMethod::Token, client.peer().ip(), "data");
     }
 }
@@ -179,8 +215,10 @@ pub(super) fn whole_chunks(offset: u64, length: u64, block_length: usize) -> Opt
 }
 
 pub(super) struct Responder<'a> {
-    pub server: &'a RpcServer,
+    pub service: Service<'a>,
     pub client: &'a Client,
+    /// What has applied to the handshake.
+    pub opened_with: BlockAccess,
     stream: BufReader<Protected<Socket<'a>>>,
 }
 
@@ -200,7 +238,7 @@ impl Responder<'_> {
             Request::Other => ("unknown", Err(ReadError::Unsupported)),
         };
         let outcome = if result.is_ok() { "ok" } else { "refused" };
-        self.server.metrics.calls.observe(method, outcome, started.elapsed());
+        self.service.metrics.calls.observe(method, outcome, started.elapsed());
         // A client that sends many requests at once must not keep the thread.
         tokio::task::yield_now().await;
         result
@@ -253,18 +291,18 @@ impl Responder<'_> {
     }
 
     /// Returns what a token allows to read, if it is valid.
-    fn authorize(&self, token: &TokenProto) -> Result<Claim, ReadError> {
-        let (backend, mut claim) = (&*self.server.backend, claim_of(token));
+    fn authorize(&self, server: &RpcServer, token: &TokenProto) -> Result<Claim, ReadError> {
+        let (backend, mut claim) = (&*server.backend, claim_of(token));
         if backend.security().is_on() {
             let access = BlockAccess::of(backend).map_err(|_| ReadError::Unavailable)?;
             claim = claim.filter(|_| access.is_valid(token));
             if claim.is_none() {
-                audit_failure(self.server, self.client);
+                audit_failure(self.service.catalog, self.client);
             }
         }
         match claim {
-            Some(claim) if self.server.signer.is_valid(&claim) => Ok(claim),
-            _ if may_renew(self.server, token) => Err(ReadError::InvalidToken),
+            Some(claim) if server.signer.is_valid(&claim) => Ok(claim),
+            _ if may_renew(server, token) => Err(ReadError::InvalidToken),
             _ => Err(ReadError::NotRenewable),
         }
     }
@@ -274,13 +312,14 @@ impl Responder<'_> {
         &self,
         header: &mut BaseHeaderProto,
     ) -> Result<(Bytes, MemoryReservation), ReadError> {
-        let claim = self.authorize(&header.token.take().unwrap_or_default())?;
+        let server = self.service.server.ok_or(ReadError::NoObject)?;
+        let claim = self.authorize(server, &header.token.take().unwrap_or_default())?;
         let memory = claim.extent.length as usize + PACKET_DATA;
         let mut reservation = self.client.reservation();
-        if !reservation.resize_within(memory, self.server.limits.handshake_timeout).await {
+        if !reservation.resize_within(memory, self.service.limits.handshake_timeout).await {
             return Err(ReadError::Unavailable);
         }
-        Ok((content::load(self.server, &claim).await?, reservation))
+        Ok((content::load(server, &claim).await?, reservation))
     }
 
     async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
@@ -288,8 +327,8 @@ impl Responder<'_> {
             self.stream.write_all(bytes).await?;
             self.stream.flush().await
         };
-        timeout(self.server.limits.write_timeout, write).await??;
-        self.server.metrics.sent.inc_by(bytes.len() as u64);
+        timeout(self.service.limits.write_timeout, write).await??;
+        self.service.metrics.sent.inc_by(bytes.len() as u64);
         Ok(())
     }
 }

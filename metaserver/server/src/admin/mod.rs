@@ -5,6 +5,7 @@
 mod audit;
 mod backup;
 mod block_backup;
+mod catalog;
 mod datanodes;
 mod export;
 mod format;
@@ -38,6 +39,7 @@ use metafs_frontend::security::Keyring;
 use metafs_namespace::Op;
 use serde::de::DeserializeOwned;
 
+pub(crate) use audit::Routine;
 pub use members::peer;
 pub use status::readiness;
 pub(crate) use status::server_status;
@@ -84,7 +86,7 @@ impl AdminState {
 pub struct AdminError(Box<ApiError>);
 
 impl AdminError {
-    fn new(code: ErrorCode, message: impl Into<String>) -> Self {
+    pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self(Box::new(ApiError { code, message: message.into(), leader: None }))
     }
 }
@@ -134,7 +136,7 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
     let guard = guard(key)
         .allow_key_in_clear(config.allow_key_in_clear)
         .require_certificate(!config.security.allow_signed_admin_calls);
-    Router::new()
+    let routes = Router::new()
         .route("/v1/status", get(status::get))
         .route("/v1/credentials", get(credentials))
         .route("/v1/init", post(members::init))
@@ -161,6 +163,7 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/orphans", get(datanodes::orphans).delete(datanodes::delete_orphans))
         .route("/v1/blocks/give-up", post(give_up::post))
         .route("/v1/blocks/lost-ends", get(block_backup::lost_ends).delete(block_backup::lost_ends))
+        .route("/v1/blocks/catalog", post(catalog::post))
         .route("/v1/blocks/work", post(block_backup::work))
         .route("/v1/deletions/search", post(undelete::search))
         .route("/v1/deletions/undelete", post(undelete::restore))
@@ -173,14 +176,19 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .fallback(|| async {
             AdminError::new(ErrorCode::BadRequest, "the admin API has no such method and path")
         })
-        .layer(middleware::from_fn_with_state(admin.clone(), key_in_clear::translate))
+        .layer(middleware::from_fn_with_state(admin.clone(), key_in_clear::translate));
+    protect(routes.with_state(admin), guard)
+}
+
+/// Adds the check of the version, the authentication and the audit log.
+pub(crate) fn protect(routes: Router, guard: Guard) -> Router {
+    routes
         .layer(middleware::from_fn(check_version))
         .layer(middleware::from_fn_with_state(Arc::new(guard), authenticate))
         .layer(middleware::from_fn(audit::record))
-        .with_state(admin)
 }
 
-fn guard(key: Arc<KeyFile>) -> Guard {
+pub(crate) fn guard(key: Arc<KeyFile>) -> Guard {
     Guard::new(move || {
         key.read().map_err(|error| {
             tracing::error!(%error, "cannot authenticate a request of the admin API");
@@ -204,7 +212,7 @@ async fn check_version(headers: HeaderMap, request: Request, next: Next) -> Resp
 }
 
 /// Parses a JSON body. The error names the invalid field.
-fn parse<T: DeserializeOwned>(body: &Bytes) -> Result<T, AdminError> {
+pub(crate) fn parse<T: DeserializeOwned>(body: &Bytes) -> Result<T, AdminError> {
     serde_json::from_slice(body)
         .map_err(|error| AdminError::new(ErrorCode::BadRequest, error.to_string()))
 }

@@ -76,6 +76,7 @@ pub(super) fn block_status(server: &ServerState, node: &Replica) -> Option<Block
     let GarbageReport { counts, error, .. } = shared.garbage.lock().clone();
     Some(BlockBackupStatus {
         drain,
+        workers: shared.separate_workers.load(std::sync::atomic::Ordering::Relaxed),
         garbage_objects: counts.objects,
         garbage_bytes: counts.bytes,
         deleted_objects: counts.deleted,

@@ -9,6 +9,7 @@ use clap::{Parser, Subcommand};
 use metafs_admin_api::{Build, FormatRange};
 use metafs_config::{Config, Overrides};
 use metafs_server::dev::{self, DevOptions};
+use metafs_server::worker::{self, WorkerOptions};
 
 const COMMIT: &str = metafs_version::commit!();
 
@@ -48,6 +49,10 @@ enum Command {
     ///
     /// It needs no configuration, and stops with Ctrl-C. Port 0 means any free port.
     Dev(DevOptions),
+    /// Runs a stateless worker, which moves blocks between DataNodes, the object store and clients.
+    ///
+    /// While workers run, the servers leave that work to them. Port 0 means any free port.
+    Worker(WorkerOptions),
     /// Prints the version, the commit and the supported format versions as JSON.
     Version,
 }
@@ -62,6 +67,7 @@ fn main() -> ExitCode {
 fn start(Cli { config, name, data_dir, threads, command }: Cli) -> anyhow::Result<ExitCode> {
     match command {
         Some(Command::Dev(options)) => return dev::run(options, COMMIT),
+        Some(Command::Worker(options)) => return worker::run(options),
         Some(Command::Version) => return print_version(),
         None => {}
     }

@@ -178,7 +178,7 @@ async fn serve(
     let replacing = Arc::new(tokio::sync::Mutex::new(()));
     let admin = http_port::serve(
         admin_listener,
-        resources::ADMIN_CONNECTIONS,
+        resources::ADMIN_CONNECTIONS + resources.for_workers(),
         admin_metrics,
         admin::router(
             AdminState {
@@ -435,7 +435,7 @@ fn signal_or_restart(
 }
 
 /// Returns a channel that becomes true on SIGTERM or SIGINT.
-fn stop_signal() -> Result<watch::Receiver<bool>, RunError> {
+pub(crate) fn stop_signal() -> Result<watch::Receiver<bool>, RunError> {
     let mut terminate = signal(SignalKind::terminate()).map_err(RunError::Signal)?;
     let mut interrupt = signal(SignalKind::interrupt()).map_err(RunError::Signal)?;
     let (stop, stopping) = watch::channel(false);
@@ -467,7 +467,7 @@ async fn run_until_end(
 }
 
 /// Creates the registry, with the metrics that do not need the Raft node.
-fn process_metrics() -> Registry {
+pub(crate) fn process_metrics() -> Registry {
     let mut registry = Registry::default();
     registry.register_collector(Box::new(ProcessCollector::new()));
     let build = Info::new([("version", env!("CARGO_PKG_VERSION"))]);
@@ -547,7 +547,7 @@ async fn disk_full(server: &ServerState) -> String {
 }
 
 /// Waits until the value is true.
-async fn wait_for(mut flag: watch::Receiver<bool>) {
+pub(crate) async fn wait_for(mut flag: watch::Receiver<bool>) {
     // This fails if the sender is gone, which happens only at the end of the process.
     let _ = flag.wait_for(|value| *value).await;
 }

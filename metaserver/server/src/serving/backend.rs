@@ -365,6 +365,13 @@ impl Backend for RaftBackend {
         Some(&self.server.block_backup().objects)
     }
 
+    fn relaying_member(&self, authority: &str, block: u64) -> Option<String> {
+        self.leader_term()?;
+        let (config, others) = (self.server.config(), self.server.block_backup().relaying.lock());
+        let other = others.get(block.checked_rem(others.len() as u64)? as usize)?;
+        relay::same_way(authority, &config.own.web, config.https.map(|at| at.port()), other)
+    }
+
     fn time_ms(&self) -> i64 {
         match self.server.clock().time(0) {
             // This server has not heard from a leader yet.

@@ -1,6 +1,7 @@
 //! The parts of a server that work on the objects of blocks, and what its leader's tasks publish.
 
 use std::path::PathBuf;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
@@ -8,11 +9,13 @@ use metafs_admin_api::block_jobs::{WorkReply, WorkRequest};
 use metafs_backup::StoreError;
 use metafs_block_store::{Buckets, ObjectServer, Worker};
 use metafs_frontend::Backend;
+use metafs_frontend::catalog::LocalCatalog;
 use metafs_namespace::block_backup::Eras;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::ServerState;
+use super::announced_workers::AnnouncedWorkers;
 
 /// Time for a worker to apply what the leader has applied.
 const APPLY_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -21,6 +24,11 @@ pub(crate) struct BlockBackup {
     pub buckets: Arc<Buckets>,
     pub objects: ObjectServer,
     worker: Worker,
+    pub announced: Mutex<AnnouncedWorkers>,
+    /// The number of separate workers that answer this leader.
+    pub separate_workers: AtomicU64,
+    /// The web addresses of the other voters that answer this leader.
+    pub relaying: Mutex<Vec<String>>,
     /// Set once the server serves clients. The backend owns this state.
     pub backend: OnceLock<Weak<dyn Backend>>,
     /// Notified after each step of the block manager, which may have made jobs.
@@ -60,6 +68,9 @@ impl BlockBackup {
         Self {
             objects: ObjectServer::new(buckets.clone()),
             worker: Worker::new(buckets.clone()),
+            announced: Mutex::default(),
+            separate_workers: AtomicU64::default(),
+            relaying: Mutex::default(),
             buckets,
             backend: OnceLock::new(),
             planned: Notify::new(),
@@ -77,15 +88,25 @@ impl BlockBackup {
 impl ServerState {
     /// Does jobs of the leader. The error says why this server is no worker now.
     pub(crate) async fn work(&self, request: WorkRequest) -> Result<WorkReply, String> {
-        let BlockBackup { backend, worker, objects, .. } = self.block_backup();
+        let BlockBackup { backend, worker, objects, announced, .. } = self.block_backup();
         let serving = self.node().zip(backend.get().and_then(Weak::upgrade));
         let (node, backend) = serving.ok_or("the server does not serve clients")?;
+        if request.jobs.is_empty() && super::block_ids::leader_term(node).is_none() {
+            for separate in &request.separate {
+                announced.lock().announce(separate.admin, Instant::now());
+            }
+            self.datanodes().set_workers(request.separate.iter().map(|own| own.data).collect());
+        }
         let (mut applied, index) = (node.applied(), request.index);
         let wait = async { applied.wait_for(|applied| *applied >= index).await.is_ok() };
         if tokio::time::timeout(APPLY_TIMEOUT, wait).await != Ok(true) {
             return Err("the server is behind the leader".into());
         }
-        let results = worker.run(backend, request).await.map_err(|error| error.message)?;
-        Ok(WorkReply { port: self.config().rpc.port(), results, doubted: objects.take_doubts() })
+        let serves =
+            backend.settings().and_then(|_| backend.applied(|view| Ok(view.check_readable()?)));
+        serves.map_err(|error| error.message)?;
+        let results = worker.run(&LocalCatalog::new(backend), &request).await;
+        let (port, doubted) = (self.config().rpc.port(), objects.take_doubts());
+        Ok(WorkReply { port, results, doubted, is_leaving: false })
     }
 }

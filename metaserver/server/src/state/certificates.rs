@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 use anyhow::Context as _;
 use metafs_admin_api::{SecurityReason, TlsStatus};
 use metafs_auth::audit::{self, Entry};
-use metafs_config::Config;
+use metafs_config::{Config, TlsConfig};
 use metafs_consensus::Transport;
 use metafs_metactl::tls_options::TlsSetup;
 use metafs_tls::{Error, Files, Pem, Tls, Usage, host_of};
@@ -39,10 +39,15 @@ impl fmt::Debug for Certificates {
 impl Certificates {
     /// Reads no file yet. `None`: the server has no TLS.
     pub(crate) fn new(config: &Config) -> anyhow::Result<Option<Self>> {
-        let Some(TlsSetup { files, names, mode }) = TlsSetup::of(config) else { return Ok(None) };
+        let host = host_of(&config.own.admin);
+        config.security.tls.clone().map(|tls| Self::for_host(tls, host)).transpose()
+    }
+
+    /// Like [`Self::new`]. The certificate must be valid for `host`.
+    pub(crate) fn for_host(config: TlsConfig, host: &str) -> anyhow::Result<Self> {
+        let TlsSetup { files, names, mode } = TlsSetup::for_host(config, host);
         let tls = Tls::empty(&names, mode).context("advertise or security.tls.peerNames")?;
-        let host = host_of(&config.own.admin).to_owned();
-        Ok(Some(Self { tls, files, host, loaded: Arc::default() }))
+        Ok(Self { tls, files, host: host.to_owned(), loaded: Arc::default() })
     }
 
     pub(crate) fn tls(&self) -> &Tls {

@@ -1,5 +1,6 @@
 //! The state that all parts of a server share, and the way to propose commands.
 
+mod announced_workers;
 mod background_check;
 pub(crate) mod block_backup;
 pub(crate) mod block_ids;

@@ -43,6 +43,11 @@ impl Peers {
         Ok(client)
     }
 
+    /// Closes the connections to `address`.
+    pub fn forget(&self, address: &str) {
+        self.clients.lock().remove(address);
+    }
+
     /// The status of the server at `address`; `None` if it does not answer.
     pub async fn status(&self, address: &str) -> Option<Status> {
         self.client(address).ok()?.status().await.ok()

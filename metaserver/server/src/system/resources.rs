@@ -4,6 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use metafs_admin_api::block_catalog::MAX_WORKERS;
 use metafs_config::SecurityConfig;
 use metafs_consensus::CONNECTIONS;
 use metafs_ports::{Capacity, UNRESERVED_MEMORY};
@@ -71,10 +72,16 @@ impl Resources {
         Self { open_files: raise_open_files(), memory, is_limited }
     }
 
+    /// Returns the further connections of the admin API, one for each separate worker. With few
+    /// file descriptors, the workers share those of the other callers.
+    pub fn for_workers(self) -> usize {
+        if self.open_files >= 2 * RESERVED_FILES { MAX_WORKERS } else { 0 }
+    }
+
     /// Returns the resources for all clients together.
     pub fn for_clients(self) -> Capacity {
         let Self { open_files, memory, is_limited: _ } = self;
-        let files = open_files.saturating_sub(RESERVED_FILES);
+        let files = open_files.saturating_sub(RESERVED_FILES + self.for_workers() as u64);
         let part = memory / MEMORY_PARTS;
         let connections =
             files.min(part / UNRESERVED_MEMORY as u64).clamp(MIN_CONNECTIONS, MAX_CONNECTIONS);

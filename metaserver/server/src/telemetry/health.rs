@@ -57,8 +57,13 @@ async fn security(State(port): State<HealthPort>) -> Json<Vec<SecurityProblem>> 
 }
 
 async fn metrics(State(port): State<HealthPort>) -> Response {
+    expose(&port.registry.read())
+}
+
+/// Returns the answer for Prometheus.
+pub(crate) fn expose(registry: &Registry) -> Response {
     let mut text = String::new();
-    match prometheus_client::encoding::text::encode(&mut text, &port.registry.read()) {
+    match prometheus_client::encoding::text::encode(&mut text, registry) {
         Ok(()) => {
             let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
             ([(header::CONTENT_TYPE, kind)], text).into_response()

@@ -1,10 +1,11 @@
 //! Brings the jobs of the block manager to the workers, and their results back.
 //!
-//! The other members are the workers. The leader works only if it has none.
+//! The [`Crew`] says who works.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
@@ -15,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::INTERVAL;
+use super::crew::{Address, Crew};
 use crate::leader::runner::{Duty, Member, Step, Term};
 
 /// A worker gets one batch at a time for each of these. That limits its memory.
@@ -34,16 +36,13 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// A worker that has been silent for so long loses its jobs.
 const SILENCE: Duration = Duration::from_secs(8);
 
-/// The address of a member's admin API; `None` for the leader itself.
-type Address = Option<String>;
-/// The workers that answer, and where clients reach each of them.
-type Answering = Arc<Mutex<BTreeMap<Address, Option<SocketAddr>>>>;
-
 #[derive(Default)]
 pub(in crate::leader) struct Dispatch {
     links: BTreeMap<Address, AbortOnDropHandle<()>>,
-    answering: Answering,
-    /// Since when no other member answers.
+    crew: Arc<Mutex<Crew>>,
+    /// The time of the first step.
+    started: Option<Instant>,
+    /// Since when no other worker answers.
     alone_since: Option<Instant>,
 }
 
@@ -52,28 +51,40 @@ impl Duty for Dispatch {
 
     async fn lead(&mut self, member: &Member, _: Term) -> Step {
         let Member { server, node } = member;
-        if node.view(|view| view.eras())??.all.is_empty() {
-            *self = Self::default();
-            return Ok(INTERVAL);
-        }
-        let others = node.status().members.into_iter().filter(|(id, _)| *id != node.id());
-        let mut wanted = Vec::from_iter(others.map(|(_, other)| Some(other.peer.admin)));
-        let mut answering = self.answering.lock();
-        let is_alone = answering.keys().all(Option::is_none);
-        self.alone_since = is_alone.then(|| self.alone_since.unwrap_or_else(Instant::now));
-        if wanted.is_empty() || self.alone_since.is_some_and(|since| since.elapsed() > SILENCE) {
-            wanted.push(None);
+        let (shared, now) = (server.block_backup(), Instant::now());
+        let has_eras = !node.view(|view| view.eras())??.all.is_empty();
+        let mut others = if has_eras { node.status().members } else { Default::default() };
+        others.remove(&node.id());
+        let announced = shared.announced.lock().all(now);
+        let mut wanted = Vec::from_iter(announced.into_iter().map(Address::Separate));
+        let mut crew = self.crew.lock();
+        // After a failover, the separate workers get a moment to answer before members take over.
+        let is_new = now - *self.started.get_or_insert(now) < PAUSE;
+        let awaits_separate = is_new && !wanted.is_empty() && crew.answering.is_empty();
+        let is_alone = has_eras && crew.answering.keys().all(|own| *own == Address::Leader);
+        self.alone_since = is_alone.then(|| self.alone_since.unwrap_or(now));
+        if has_eras && !awaits_separate {
+            wanted.extend(others.values().map(|other| Address::Member(other.peer.admin.clone())));
+            if others.is_empty() || self.alone_since.is_some_and(|since| now - since > SILENCE) {
+                wanted.push(Address::Leader);
+            }
         }
         self.links.retain(|address, task| wanted.contains(address) && !task.is_finished());
-        answering.retain(|address, _| self.links.contains_key(address));
+        crew.answering.retain(|address, _| self.links.contains_key(address));
         for address in wanted {
             self.links.entry(address.clone()).or_insert_with(|| {
-                let link =
-                    Link { member: member.clone(), address, answering: self.answering.clone() };
+                let link = Link { member: member.clone(), address, crew: self.crew.clone() };
                 AbortOnDropHandle::new(tokio::spawn(link.run()))
             });
         }
-        server.datanodes().set_workers(answering.values().flatten().copied().collect());
+        if !awaits_separate {
+            server.datanodes().set_workers(crew.working().filter_map(|(_, data)| *data).collect());
+        }
+        shared.separate_workers.store(crew.separate().len() as u64, Ordering::Relaxed);
+        others.retain(|_, other| {
+            other.voter && crew.answering.contains_key(&Address::Member(other.peer.admin.clone()))
+        });
+        *shared.relaying.lock() = others.into_values().map(|other| other.peer.web).collect();
         Ok(INTERVAL)
     }
 }
@@ -82,7 +93,16 @@ impl Duty for Dispatch {
 struct Link {
     member: Member,
     address: Address,
-    answering: Answering,
+    crew: Arc<Mutex<Crew>>,
+}
+
+impl Drop for Link {
+    fn drop(&mut self) {
+        // Each new pod has another address.
+        if let Address::Separate(address) = self.address {
+            self.member.server.peers().forget(&address.to_string());
+        }
+    }
 }
 
 impl Link {
@@ -95,23 +115,37 @@ impl Link {
     }
 
     async fn watch(&self) {
-        let mut last_answer = Instant::now();
+        let (mut last_answer, mut is_leaving, mut failure) = (Instant::now(), false, String::new());
         while last_answer.elapsed() < SILENCE {
-            if let Ok(reply) = self.call(Vec::new()).await {
-                let for_clients = self.resolve(reply.port).await;
-                self.answering.lock().insert(self.address.clone(), for_clients);
-                last_answer = Instant::now();
-            } else {
-                self.answering.lock().remove(&self.address);
+            let mut for_clients = None;
+            match self.call(Vec::new()).await {
+                Ok(reply) => {
+                    (last_answer, is_leaving) = (Instant::now(), reply.is_leaving);
+                    for_clients = Some(self.resolve(reply.port).await).filter(|_| !is_leaving);
+                }
+                Err(why) => failure = why,
             }
+            match for_clients {
+                Some(data) => self.crew.lock().answering.insert(self.address.clone(), data),
+                None => self.crew.lock().answering.remove(&self.address),
+            };
             sleep(PAUSE).await;
+        }
+        if matches!(self.address, Address::Separate(_)) && !is_leaving {
+            tracing::warn!(failure, "a worker has announced itself, but does not answer");
         }
     }
 
     /// Clients connect to DataNodes by their IP addresses.
     async fn resolve(&self, port: u16) -> Option<SocketAddr> {
-        let found = timeout(PAUSE, tokio::net::lookup_host(self.address.as_ref()?)).await;
-        Some(SocketAddr::new(found.ok()?.ok()?.min()?.ip(), port))
+        let admin = match &self.address {
+            Address::Separate(admin) => *admin,
+            Address::Member(name) => {
+                timeout(PAUSE, tokio::net::lookup_host(name)).await.ok()?.ok()?.min()?
+            }
+            Address::Leader => return None,
+        };
+        Some(SocketAddr::new(admin.ip(), port))
     }
 
     async fn feed(&self, lane: Lane) {
@@ -119,8 +153,8 @@ impl Link {
         loop {
             let (planned, datanodes) =
                 (server.block_backup().planned.notified(), server.datanodes());
-            let answers = self.answering.lock().contains_key(&self.address);
-            let jobs = if answers { datanodes.take_jobs(lane) } else { Vec::new() };
+            let works = self.crew.lock().working().any(|(own, _)| *own == self.address);
+            let jobs = if works { datanodes.take_jobs(lane) } else { Vec::new() };
             if jobs.is_empty() {
                 planned.await;
                 continue;
@@ -146,15 +180,25 @@ impl Link {
         let limit = node
             .settings()
             .and_then(|all| all.backup.as_ref()?.blocks.as_ref()?.max_bytes_per_second);
-        let workers = self.answering.lock().len().max(1) as u64;
-        let bytes_per_second = limit.map(|limit| limit / workers);
-        let request = WorkRequest { index: node.applied_index(), bytes_per_second, jobs };
-        let reply = match &self.address {
-            None => server.work(request).await?,
-            Some(address) => {
-                let client = server.peers().client(address).map_err(|error| error.to_string())?;
+        let workers = self.crew.lock().working().count().max(1) as u64;
+        let is_told = jobs.is_empty() && matches!(self.address, Address::Member(_));
+        let request = WorkRequest {
+            cluster: node.cluster_id().unwrap_or_default(),
+            separate: if is_told { self.crew.lock().separate() } else { Vec::new() },
+            index: node.applied_index(),
+            bytes_per_second: limit.map(|limit| limit / workers),
+            jobs,
+        };
+        let client = match &self.address {
+            Address::Separate(admin) => Some(server.peers().client(&admin.to_string())),
+            Address::Member(admin) => Some(server.peers().client(admin)),
+            Address::Leader => None,
+        };
+        let reply = match client.transpose().map_err(|error| error.to_string())? {
+            Some(client) => {
                 client.work(&request).await.map_err(|error| format!("the worker {error}"))?
             }
+            None => server.work(request).await?,
         };
         server.datanodes().doubt_objects(&reply.doubted);
         Ok(reply)

@@ -1,0 +1,115 @@
+//! All that a worker needs from the namespace.
+//!
+//! A server reads it from its own replica. A separate worker asks the leader.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use async_trait::async_trait;
+use metafs_namespace::FsError;
+use metafs_namespace::block_backup::Eras;
+use metafs_namespace::blocks::FileBlock;
+pub use metafs_types::block_catalog::{DatanodeAddress, Question};
+use tokio::sync::Mutex;
+
+use crate::replicas::BlockAccess;
+use crate::{Backend, Freshness};
+
+/// How recent an [`Entry`] must be.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Recency {
+    /// It may lag behind the leader.
+    Any,
+    /// It includes all that the leader had acknowledged before the question.
+    Current,
+}
+
+/// What one state of the namespace says about a block.
+#[derive(Clone, Debug)]
+pub struct Entry {
+    /// The id of the block pool.
+    pub pool: String,
+    pub eras: Eras,
+    /// Whether finished blocks should get objects.
+    pub uploads: bool,
+    /// `None`: no file has it.
+    pub block: Option<FileBlock>,
+    /// Set if the question names a DataNode that has registered.
+    pub datanode: Option<DatanodeAddress>,
+}
+
+#[async_trait]
+pub trait Catalog: Send + Sync {
+    /// Returns the block keys, and the protection of data transfer.
+    fn access(&self) -> Result<BlockAccess, FsError>;
+
+    /// Whether the audit log is on.
+    fn audits(&self) -> bool;
+
+    /// It fails while the worker must serve no client.
+    async fn look_up(&self, question: Question, recency: Recency) -> Result<Entry, FsError>;
+}
+
+/// The catalog of a server.
+pub struct LocalCatalog {
+    backend: Arc<dyn Backend>,
+    /// The applied state has all that the leader had acknowledged before this time.
+    caught_up: Mutex<Option<Instant>>,
+}
+
+impl LocalCatalog {
+    pub fn new(backend: Arc<dyn Backend>) -> Self {
+        Self { backend, caught_up: Mutex::default() }
+    }
+
+    /// Applies all that the leader has acknowledged so far. Concurrent calls share a question.
+    async fn catch_up(&self) -> Result<(), FsError> {
+        let wanted = Some(Instant::now());
+        let mut caught_up = self.caught_up.lock().await;
+        if *caught_up <= wanted {
+            let asked = Instant::now();
+            self.backend.catch_up(Freshness::Relayed).await?;
+            *caught_up = Some(asked);
+        }
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl Catalog for LocalCatalog {
+    fn access(&self) -> Result<BlockAccess, FsError> {
+        BlockAccess::of(&*self.backend)
+    }
+
+    fn audits(&self) -> bool {
+        self.backend.settings().is_ok_and(|settings| settings.audit_log)
+    }
+
+    async fn look_up(&self, question: Question, recency: Recency) -> Result<Entry, FsError> {
+        // It fails on a server that must serve no client, such as one that lacks authentication.
+        self.backend.settings()?;
+        if recency == Recency::Current {
+            self.catch_up().await?;
+        }
+        let datanode = find_datanode(&*self.backend, &question);
+        self.backend.applied(|view| {
+            view.check_readable()?;
+            Ok(Entry {
+                pool: view.block_pool()?.map(|pool| pool.pool_id).unwrap_or_default(),
+                eras: view.eras()?,
+                uploads: view.uploads_blocks()?,
+                block: view.block_by_id(question.block)?.map(|stored| stored.block),
+                datanode,
+            })
+        })
+    }
+}
+
+/// See [`Entry::datanode`].
+pub fn find_datanode(backend: &dyn Backend, question: &Question) -> Option<DatanodeAddress> {
+    let target = std::slice::from_ref(question.datanode.as_ref()?);
+    let found = backend.datanodes().pipeline(target, Instant::now()).pop()?;
+    let own = found.datanode.registration;
+    let (host_name, storage) = (own.host_name, found.storage);
+    Some(DatanodeAddress { ip: own.ip, port: own.data_port, host_name, storage })
+}
