@@ -41,3 +41,4 @@ mod trash;
 mod volumes;
 mod web_port;
 mod wishes;
+mod workers;

@@ -29,7 +29,7 @@ use crate::telemetry::health;
 /// A worker stays ready for so long after a call of the leader, which outlasts a failover.
 const READY_TIME: Duration = Duration::from_secs(30);
 /// Limit of the batches of jobs at a time, also while a former leader still waits for some.
-pub(super) const MAX_BATCHES: u32 = 10;
+pub(super) const MAX_BATCHES: u32 = 12;
 
 type Labels<const N: usize> = [(&'static str, &'static str); N];
 

@@ -91,8 +91,8 @@ final class Processes {
     return process;
   }
 
-  void startDaemon(String name, ProcessBuilder command) throws IOException {
-    start(name, command.redirectOutput(log(name)));
+  Process startDaemon(String name, ProcessBuilder command) throws IOException {
+    return start(name, command.redirectOutput(log(name)));
   }
 
   /** Runs a command that must succeed, and returns all that it prints. */
