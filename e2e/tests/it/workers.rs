@@ -34,7 +34,7 @@ async fn await_probe(worker: &Server, status: u16, text: &str) -> anyhow::Result
 }
 
 /// Asks for a block that does not exist, without a token and without SASL.
-async fn await_refusal(worker: &Server, text: &str) -> anyhow::Result<()> {
+async fn await_error(worker: &Server, text: &str) -> anyhow::Result<()> {
     eventually(text, TIMEOUT, async || {
         let stream = TcpStream::connect(worker.rpc_address()).await?;
         let link = Link::open(stream, None, Default::default(), Default::default()).await?;
@@ -82,11 +82,11 @@ async fn a_running_worker_follows_the_security_of_the_leader() {
         let worker = cluster.take_spare().context("there is no spare")?;
         let process = start(cluster, &worker)?;
         await_probe(&worker, 200, "ok").await?;
-        await_refusal(&worker, "The block token is not valid").await?;
+        await_error(&worker, "The block token is not valid").await?;
 
         let server = cluster.server_mut(0);
         let original = std::fs::read(server.config_file())?;
-        for (change, refusal) in [
+        for (change, expected) in [
             ("security: {kerberos: null, protection: null}", "does not have these bytes"),
             ("{}", "The block token is not valid"),
             ("security: {dataTransferProtection: [privacy]}", CLOSED),
@@ -95,7 +95,7 @@ async fn a_running_worker_follows_the_security_of_the_leader() {
             std::fs::write(server.config_file(), &original)?;
             server.configure(change)?;
             server.start()?;
-            await_refusal(&worker, refusal).await?;
+            await_error(&worker, expected).await?;
         }
         process.kill().await
     })

@@ -28,7 +28,7 @@ use crate::state::peers::Peers;
 const HEARTBEAT: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// How long a question waits for a leader. Hadoop's client waits for 60 s.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// Failures are logged after this time, and then at this interval.
 const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -105,7 +105,7 @@ impl Catalog for RemoteCatalog {
             let (cluster, entry) = answer.await.ok()?;
             self.cluster.as_ref().is_none_or(|own| *own == cluster).then_some(entry)
         };
-        timeout(PATIENCE, ask).await.ok().flatten().ok_or_else(no_leader)
+        timeout(TIMEOUT, ask).await.ok().flatten().ok_or_else(no_leader)
     }
 }
 
@@ -159,8 +159,8 @@ impl Asker {
             self.known.lock().failure = Some(error.to_string());
             // The name of a Service may lead to another server next time.
             self.peers.forget(&server);
-            let refusal = error.downcast_ref().and_then(ClientError::api_error);
-            let leader = refusal.and_then(|refusal| refusal.leader.clone()?.member);
+            let answer = error.downcast_ref().and_then(ClientError::api_error);
+            let leader = answer.and_then(|answer| answer.leader.clone()?.member);
             server = self.servers.next(leader.map(|leader| leader.admin));
             failures = failures.saturating_add(1);
             sleep(RETRY_PAUSE * (failures / 10).clamp(1, 10)).await;
