@@ -17,7 +17,7 @@ pub const MAX_BYTES: u64 = (MAX_ENTRIES * ENTRY + 8) as u64;
 pub struct List(BTreeMap<[u64; 3], u64>);
 
 impl List {
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.0.len()
     }
 

@@ -16,7 +16,7 @@ use metafs_backup::{Horizon, StoreError};
 use metafs_namespace::blocks::Block;
 use parking_lot::Mutex;
 
-use self::list::List;
+pub use self::list::List;
 use crate::shelf::{PAGE, Shelf};
 
 /// Directories that a pass works on at a time.

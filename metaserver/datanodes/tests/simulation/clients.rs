@@ -1,5 +1,6 @@
 //! What clients do. Each file has one block, and is named after the block's id.
 
+use bytes::Bytes;
 use metafs_datanodes::ReplicaState;
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::command::{CreateOptions, IfExists};
@@ -79,7 +80,16 @@ impl Cluster {
         let stored = self.stored(id).unwrap();
         let block = Block { length: stored.block.block.length + 100, ..stored.block.block };
         let state = if crashes { ReplicaState::BeingWritten } else { ReplicaState::Finalized };
-        datanodes.iter().for_each(|number| self.datanodes[*number].store(replica(block, state)));
+        let token = (self.index as u32).to_be_bytes().repeat(25);
+        let extend = |content: &mut Bytes| {
+            content.truncate(stored.block.block.length as usize);
+            *content = [&content[..], &token].concat().into();
+        };
+        extend(self.written.entry(id).or_default());
+        for &number in datanodes {
+            extend(self.datanodes[number].contents.entry(id).or_default());
+            self.datanodes[number].store(replica(block, state));
+        }
         let (path, holder) = (path(id), holder());
         let mutation = match crashes {
             true => Mutation::RecoverLease { path, holder },

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use metafs_datanodes::{
     BlocksStatus, Clearance, Datanodes, Manager, Progress, Replica, ReplicaState,
 };
@@ -40,11 +41,15 @@ pub struct Cluster {
     pub backup: Option<(MemoryRows, u64)>,
     pub servers: [Server; SERVERS],
     pub leader: usize,
-    term: u64,
+    pub term: u64,
     pub datanodes: Vec<Datanode>,
     /// So many replicas of a block must survive each deletion: its lowest replication so far, less
     /// the replicas that faults have destroyed.
     pub promised: BTreeMap<u64, (u16, u16)>,
+    /// What clients have written. A block must have the beginning of it.
+    pub written: BTreeMap<u64, Bytes>,
+    /// If set, it collects the deleted replicas, and the test checks them instead of `promised`.
+    pub deleted: Option<Vec<Replica>>,
     /// Number of commands that DataNodes have carried out.
     pub commands: usize,
     /// Whether full reports still list the replicas that DataNodes were ordered to delete.
@@ -74,6 +79,8 @@ impl Cluster {
             term: 0,
             datanodes: (0..datanodes).map(|number| Datanode::new(number, 0)).collect(),
             promised: BTreeMap::new(),
+            written: BTreeMap::new(),
+            deleted: None,
             commands: 0,
             has_slow_disks: false,
             absent: None,
@@ -243,7 +250,10 @@ impl Cluster {
     }
 
     /// Panics if a replica that was just deleted was needed.
-    pub fn check_deletion(&self, replica: Replica) {
+    pub fn check_deletion(&mut self, replica: Replica) {
+        if let Some(deleted) = &mut self.deleted {
+            return deleted.push(replica);
+        }
         let id = replica.block;
         let Some(stored) = self.stored(id) else {
             let is_in = |(rows, _): &(MemoryRows, u64)| {

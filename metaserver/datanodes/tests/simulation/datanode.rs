@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
 use metafs_datanodes::{
     Commands, CopyCommand, Heartbeat, Location, RecoveryCommand, Registration, Replica,
     ReplicaEvent, ReplicaState, StorageKind, StorageReport,
@@ -28,6 +29,8 @@ pub struct Datanode {
     pub uuid: String,
     pub is_down: bool,
     pub disk: BTreeMap<u64, Replica>,
+    /// Each replica has the beginning of these bytes.
+    pub contents: BTreeMap<u64, Bytes>,
     pub remaining: u64,
     links: [Link; SERVERS],
     /// The term of the server that it obeys.
@@ -77,6 +80,23 @@ impl Datanode {
             replica,
             if is_finalized { ReplicaEvent::Received } else { ReplicaEvent::Receiving },
         );
+    }
+
+    /// Stores a copy of a block, unless it is down or has any replica of it.
+    pub fn receive(&mut self, block: Block, content: Bytes) -> bool {
+        let accepts = !self.is_down && !self.disk.contains_key(&block.id);
+        if accepts {
+            self.contents.insert(block.id, content);
+            self.store(replica(block, ReplicaState::Finalized));
+        }
+        accepts
+    }
+
+    /// Like Hadoop, it also serves a newer replica under an old stamp.
+    pub fn read(&self, block: Block) -> Option<Bytes> {
+        let own = self.disk.get(&block.id).filter(|own| own.state != ReplicaState::Damaged)?;
+        (own.generation_stamp >= block.generation_stamp && own.length >= block.length)
+            .then(|| self.contents[&block.id].slice(..block.length as usize))
     }
 
     fn notify(&mut self, replica: Replica, event: ReplicaEvent) {
@@ -194,12 +214,11 @@ impl Cluster {
         if !self.datanodes[source].serves(block) {
             return;
         }
+        let content = self.datanodes[source].contents.get(&block.id).cloned().unwrap_or_default();
         for target in targets.iter().map(number) {
-            let target = &mut self.datanodes[target];
-            if target.is_down || target.disk.contains_key(&block.id) {
+            if !self.datanodes[target].receive(block, content.clone()) {
                 return;
             }
-            target.store(replica(block, ReplicaState::Finalized));
         }
     }
 

@@ -20,9 +20,14 @@ pub fn set_mode(cluster: &mut Cluster, mode: BackupMode) {
 
 /// Replaces all servers by new ones that have restored `source`, and are not open.
 pub fn restore(cluster: &mut Cluster, source: &MemoryRows) {
+    restore_with(cluster, source, |cluster| set_mode(cluster, BackupMode::Recovery));
+}
+
+/// Likewise, with the settings that `configure` applies.
+pub fn restore_with(cluster: &mut Cluster, source: &MemoryRows, configure: impl Fn(&mut Cluster)) {
     cluster.reset(MemoryRows::default());
     cluster.apply(Op::RaiseFormat(Format::NEWEST)).unwrap();
-    set_mode(cluster, BackupMode::Recovery);
+    configure(cluster);
     let rows = source.rows.iter().filter(|(key, _)| is_backed_up(key));
     let actions = [
         RestoreAction::Begin { afresh: false },

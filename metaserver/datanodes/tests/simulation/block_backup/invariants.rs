@@ -1,0 +1,197 @@
+//! What must hold in a world at all times, and what must hold once its faults have ended.
+
+use bytes::Bytes;
+use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_namespace::settings::Service;
+use metafs_namespace::tiers::Tier;
+use metafs_namespace::{MemoryRows, View};
+
+use super::blocks;
+use super::site::Site;
+use super::store::Name;
+use super::world::World;
+use crate::faults::DATANODES;
+
+fn require(holds: bool, problem: impl FnOnce() -> String) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(problem()) }
+}
+
+impl World {
+    /// The bytes of a block that a restore of these rows gets from the store.
+    fn saved(&self, rows: &MemoryRows, id: u64) -> Bytes {
+        let view = View::new(rows).unwrap();
+        let stored = view.block_by_id(id).unwrap();
+        stored.map(|own| self.store.saved(&view.eras().unwrap(), &own.block)).unwrap_or_default()
+    }
+
+    /// No replica and no object has wrong bytes, and the marks tell the truth.
+    pub fn check_blocks(&mut self, at: usize) {
+        let (eras, Site { cluster, marked, .. }) = (self.sites[at].eras(), &mut self.sites[at]);
+        for row in blocks(cluster) {
+            let FileBlock { block, mark, .. } = row;
+            let replicas = cluster.datanodes.iter().filter_map(|datanode| datanode.read(block));
+            for bytes in replicas.chain([self.store.saved(&eras, &row)]) {
+                assert!(cluster.written[&block.id].starts_with(&bytes), "wrong bytes: {row:?}");
+            }
+            let valid = mark.map_or(0, |mark| mark.valid);
+            assert!(marked.insert(block.id, valid) <= Some(valid), "a mark has shrunk: {row:?}");
+            let Some(mark) = mark else { continue };
+            let name = Name::of(&eras, block.id, mark);
+            let is_intact = self.store.objects.contains_key(&name) && !mark.is_damaged;
+            assert!(is_intact || self.removed.contains(&name), "a mark is wrong: {row:?}");
+        }
+    }
+
+    /// An owner deletes a last replica only if it and a restore get the same bytes from the store.
+    pub fn check_deleted_replicas(&mut self, at: usize) {
+        for replica in self.sites[at].cluster.deleted.replace(Vec::new()).unwrap() {
+            let (site, id) = (&self.sites[at], replica.block);
+            assert!(site.is_writable(), "a drill has deleted {replica:?}");
+            let cluster = &site.cluster;
+            let Some(row) = cluster.stored(id).map(|stored| stored.block) else { continue };
+            let was_last = replica.generation_stamp >= row.block.generation_stamp
+                && cluster.datanodes.iter().all(|datanode| datanode.read(row.block).is_none());
+            // A fault may have destroyed the other copy after the leader had seen it.
+            let is_excused = cluster.promised[&id].1 > 0
+                || (self.unlucky.contains(&id) && self.store.checked.contains(&id));
+            if !was_last || is_excused || !self.owns(site) {
+                continue;
+            }
+            let content = &cluster.written[&id][..row.block.length as usize];
+            let is_saved = |rows| self.saved(rows, id).starts_with(content);
+            assert!(is_saved(&cluster.rows), "the last copy was evicted: {row:?}");
+            let latest = self.backups[site.backup].states.last().unwrap();
+            assert!(is_saved(&latest.rows), "a restore lacks an evicted block: {row:?}");
+            let name = Name::of(&site.eras(), id, row.mark.unwrap());
+            self.sites[at].relied_on.insert(name);
+        }
+    }
+
+    /// The saved lengths of a block that the site `at` must not change by deleting its object: those
+    /// of the owner of the era, and those of each state from the horizon on.
+    pub fn owed_bytes(&self, at: usize, name: Name) -> Vec<usize> {
+        let backup = self.backups.iter().find(|backup| backup.eras.contains(&name.era));
+        let (backup, chain) =
+            (backup.unwrap_or(&self.backups[self.sites[at].backup]), self.sites[at].chain);
+        // After the loss of an object, a block may fall back on a former one that is being deleted.
+        let is_twin = |other: &Name| other.era != name.era && other.id == name.id;
+        if self.unlucky.contains(&name.id) && self.removed.iter().any(is_twin) {
+            return Vec::new();
+        }
+        let owner = self.sites.iter().filter(|site| site.chain == backup.chain && self.owns(site));
+        let owner =
+            owner.filter(|site| site.trusts_from <= chain || site.relied_on.contains(&name));
+        let states = backup.states.iter().filter(|state| state.trusts_from <= chain);
+        let all = owner.map(|site| &site.cluster.rows).chain(states.map(|state| &state.rows));
+        all.map(|rows| self.saved(rows, name.id).len()).collect()
+    }
+
+    /// Ends all faults, and waits until each block has exactly its replicas and no garbage is left.
+    pub fn settle(&mut self) {
+        for state in self.backups.iter().flat_map(|backup| &backup.states) {
+            for id in View::new(&state.rows).unwrap().block_ids(0, usize::MAX).unwrap() {
+                let saved = self.saved(&state.rows, id);
+                assert!(
+                    state.written[&id].starts_with(&saved),
+                    "wrong bytes: {id} at {:?}",
+                    state.at
+                );
+            }
+        }
+        (self.luck, self.stalls, self.store.is_down) = Default::default();
+        for site in self.sites.iter_mut().filter(|site| site.is_writable()) {
+            (site.is_slow, site.cluster.absent) = Default::default();
+            for number in 0..DATANODES {
+                site.cluster.datanodes[number].is_down = false;
+                site.cluster.configure(number, |host| host.service = Service::InService);
+            }
+            for server in site.cluster.servers.iter_mut().filter(|own| own.outdated.is_some()) {
+                server.manager = None;
+            }
+        }
+        // The longest pause between the attempts of a recovery is 320 s.
+        let deadline_ms = self.now_ms + 900_000;
+        loop {
+            self.living().into_iter().for_each(|at| self.sites[at].verify(&self.store));
+            self.run(15);
+            let check = |at| {
+                self.check_replicas(&self.sites[at])?;
+                self.check_garbage(&self.sites[at])
+            };
+            let Err(problem) = self.living().into_iter().try_for_each(check) else { return };
+            assert!(self.now_ms < deadline_ms, "{problem}");
+            self.delete_damaged_files();
+        }
+    }
+
+    /// A block that has lost its object and its replicas stops all evictions until it is deleted.
+    fn delete_damaged_files(&mut self) {
+        for site in self.sites.iter_mut().filter(|site| site.is_writable()) {
+            for FileBlock { block, mark, .. } in blocks(&site.cluster) {
+                if mark.is_some_and(|mark| mark.is_damaged)
+                    && self.store.find(&site.eras(), &block, mark).is_none()
+                    && site.cluster.datanodes.iter().all(|own| own.read(block).is_none())
+                {
+                    site.cluster.delete(block.id);
+                }
+            }
+        }
+    }
+
+    fn check_replicas(&self, site: &Site) -> Result<(), String> {
+        let (cluster, eras, role) = (&site.cluster, site.eras(), site.role);
+        let is_tiering = self.owns(site) && cluster.view().settings().unwrap().tiers_blocks();
+        for row in blocks(cluster) {
+            let FileBlock { block, mark, .. } = row;
+            let is_stored = self.store.find(&eras, &block, mark).is_some() && !row.has_targets();
+            if !site.is_writable() {
+                let is_right = !row.is_finished() || cluster.known().is_in_store(&row) == is_stored;
+                // A verification covers only marks, so a drill misses the removal of other objects.
+                let is_unnoticed = !is_stored
+                    && row.backed_up().is_none()
+                    && self.removed.iter().any(|name| name.version() == block);
+                require(is_right || is_unnoticed, || format!("a drill is wrong about {row:?}"))?;
+                continue;
+            }
+            // The checks of all deletions have shown that only faults lose a block.
+            if !is_stored && cluster.datanodes.iter().all(|own| own.read(block).is_none()) {
+                continue;
+            }
+            let wanted = match row.tier {
+                Tier::Cold if is_tiering => 0,
+                Tier::Warm if is_tiering => 1,
+                _ => cluster.stored(block.id).unwrap().replication.into(),
+            };
+            let good = cluster.datanodes.iter().filter(|datanode| datanode.serves(block)).count();
+            let all = cluster.holders(block.id).len();
+            require(row.is_finished() && (good, all) == (wanted, wanted), || {
+                format!("{role:?} has {good} good replicas of {all} instead of {wanted}: {row:?}")
+            })?;
+            let is_own = is_stored && row.backed_up().is_some_and(|mark| eras.is_own(mark.era));
+            require(is_own || !self.owns(site), || format!("no object: {row:?}"))?;
+        }
+        Ok(())
+    }
+
+    fn check_garbage(&self, site: &Site) -> Result<(), String> {
+        if !self.owns(site) {
+            return Ok(());
+        }
+        let (cluster, eras) = (&site.cluster, site.eras());
+        for &id in cluster.datanodes.iter().flat_map(|datanode| datanode.disk.keys()) {
+            require(cluster.stored(id).is_some(), || format!("a replica of {id} is left"))?;
+        }
+        let opened = &self.backups[site.backup].eras;
+        for name in self.store.objects.keys().filter(|name| opened.contains(&name.era)) {
+            let is_used = cluster.stored(name.id).map(|stored| stored.block).is_some_and(|row| {
+                let Block { id, generation_stamp, .. } = row.block;
+                let is_open = |era| eras.get(era).unwrap().last_stamp.is_none();
+                let is_final = row.backed_up().is_some_and(|mark| is_open(mark.era));
+                row.mark.is_some_and(|mark| Name::of(&eras, id, mark) == *name)
+                    || (generation_stamp == name.stamp && !is_final)
+            });
+            require(is_used, || format!("garbage is left: {name:?}"))?;
+        }
+        Ok(())
+    }
+}

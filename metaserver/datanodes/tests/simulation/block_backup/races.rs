@@ -1,0 +1,150 @@
+//! Orders of events that random histories seldom reach. The world checks its invariants meanwhile.
+
+use metafs_namespace::command::BlockOp;
+use metafs_namespace::tiers::Tier;
+
+use super::site::Role;
+use super::world::World;
+use crate::clients::path;
+
+/// Returns a world with a stored block, whose only replica is on the first DataNode.
+fn with_block() -> (World, u64) {
+    let mut world = World::new([20_000; 2]);
+    let id = world.sites[0].cluster.write(1, &[0], false);
+    world.run(10);
+    assert_eq!(world.store.objects.len(), 1);
+    (world, id)
+}
+
+impl World {
+    fn run_until(&mut self, holds: impl Fn(&Self) -> bool) {
+        let deadline_ms = self.now_ms + 200_000;
+        while !holds(self) {
+            assert!(self.now_ms < deadline_ms, "the awaited state was not reached");
+            self.run(1);
+        }
+    }
+
+    fn replicas(&self, at: usize, id: u64) -> usize {
+        self.sites[at].cluster.holders(id).len()
+    }
+
+    fn restore_latest(&mut self) -> usize {
+        let state = self.backups[0].states.last().unwrap().clone();
+        self.restore(0, &state, 1000)
+    }
+
+    fn evict(&mut self, at: usize, id: u64) {
+        self.sites[at].set_policy(path(id), Tier::Cold);
+        self.run_until(|world| world.replicas(at, id) == 0);
+    }
+
+    /// Takes a block up to the moment when a worker has read its object.
+    fn start_eviction(&mut self, id: u64) {
+        self.sites[0].set_policy(path(id), Tier::Cold);
+        self.run_until(|world| world.store.checked.contains(&id));
+    }
+}
+
+#[test]
+fn a_late_deletion_of_the_former_owner_misses_an_evicted_block() {
+    let (mut world, id) = with_block();
+    let next = world.restore_latest();
+    world.stalls.deletions = true;
+    world.sites[0].cluster.delete(id);
+    world.run(60);
+    world.take_over(next);
+    world.run_until(|world| world.replicas(next, id) == 1);
+    world.evict(next, id);
+    world.settle();
+    assert_eq!((world.removed.len(), world.store.objects.len()), (1, 1));
+}
+
+#[test]
+fn a_new_owner_dates_the_garbage_of_the_former_one_again() {
+    let (mut world, id) = with_block();
+    let next = world.restore_latest();
+    world.sites[0].cluster.delete(id);
+    world.run(10);
+    world.stalls.searches = true;
+    world.take_over(next);
+    world.run(60);
+    world.sites[next].cluster.delete(id);
+    world.settle();
+}
+
+#[test]
+fn a_fenced_cluster_has_its_replicas_before_the_new_owner_deletes_the_objects() {
+    let (mut world, id) = with_block();
+    world.evict(0, id);
+    let next = world.restore_latest();
+    world.take_over(next);
+    world.sites[next].cluster.delete(id);
+    world.run_until(|world| world.store.objects.is_empty());
+    assert_eq!((world.sites[0].role, world.replicas(0, id)), (Role::Fenced, 1));
+}
+
+#[test]
+fn an_old_read_lets_no_replica_be_evicted() {
+    let (mut world, id) = with_block();
+    world.start_eviction(id);
+    world.sites[0].cluster.manage(BlockOp::SetSafeMode(true));
+    world.run(35);
+    world.lose_object(0, id);
+    world.sites[0].cluster.manage(BlockOp::SetSafeMode(false));
+    world.settle();
+    assert_eq!(world.store.objects.len(), 1);
+}
+
+#[test]
+fn a_damaged_object_stops_the_eviction_of_other_blocks() {
+    let (mut world, damaged) = with_block();
+    world.evict(0, damaged);
+    world.lose_object(0, damaged);
+    world.sites[0].verify(&world.store);
+    let id = world.sites[0].cluster.write(1, &[0], false);
+    world.sites[0].set_policy(path(id), Tier::Cold);
+    world.run(60);
+    assert_eq!(world.replicas(0, id), 1);
+    world.sites[0].cluster.delete(damaged);
+    world.settle();
+}
+
+#[test]
+fn an_append_at_any_moment_of_an_eviction_keeps_its_pipeline() {
+    for (seconds, tier) in
+        (0..15).flat_map(|seconds| [(seconds, Tier::Warm), (seconds, Tier::Cold)])
+    {
+        let (mut world, id) = with_block();
+        world.sites[0].cluster.set_replication(id, 2);
+        world.run_until(|world| world.replicas(0, id) == 2);
+        world.sites[0].set_policy(path(id), tier);
+        world.run(seconds);
+        world.run_until(|world| world.sites[0].hold(id));
+        let pipeline = world.sites[0].cluster.holders(id);
+        for _ in 0..5 {
+            world.run(1);
+            let holders = world.sites[0].cluster.holders(id);
+            assert!(pipeline.iter().all(|own| holders.contains(own)), "{tier:?} since {seconds} s");
+        }
+        world.sites[0].cluster.append(id, false);
+        world.settle();
+        assert_eq!(Vec::from_iter(world.store.objects.keys().map(|name| name.length)), [200]);
+    }
+}
+
+#[test]
+fn a_lost_deletion_is_not_repeated_for_an_object_that_is_known_as_damaged() {
+    let (mut world, id) = with_block();
+    world.sites[0].cluster.datanodes[1..].iter_mut().for_each(|other| other.kill());
+    world.start_eviction(id);
+    world.run_until(|world| world.sites[0].cluster.status().pending_deletions == 1);
+    world.sites[0].cluster.heartbeat(0, 0, false);
+    world.lose_object(0, id);
+    world.sites[0].verify(&world.store);
+    world.run_until(|world| world.sites[0].cluster.stored(id).unwrap().block.backed_up().is_none());
+    world.store.is_down = true;
+    world.run(60);
+    assert_eq!(world.replicas(0, id), 1);
+    world.settle();
+}
