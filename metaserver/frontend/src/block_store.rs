@@ -160,7 +160,7 @@ pub async fn await_replica(backend: &dyn Backend, last: &FileBlock) -> Result<()
         let current = view.block_by_id(block.id)?.filter(|now| now.block.block == block);
         Ok(if view.is_read_only()? { None } else { current })
     };
-    let mut first_replica = None;
+    let (mut first_replica, mut was_evicted) = (None, last.tier != Tier::Hot);
     while backend.leader_term().is_some()
         && let Some(stored) = backend.applied(find)?
     {
@@ -177,7 +177,7 @@ pub async fn await_replica(backend: &dyn Backend, last: &FileBlock) -> Result<()
             Some(Some(lacking)) => {
                 let waited = first_replica.get_or_insert(now).elapsed();
                 lacking == 0
-                    || stored.block.tier == Tier::Hot
+                    || !was_evicted
                     || waited >= COPY_TIMEOUT
                     || started.elapsed() >= LOAD_TIMEOUT
             }
@@ -189,6 +189,7 @@ pub async fn await_replica(backend: &dyn Backend, last: &FileBlock) -> Result<()
             let message = format!("{block} is not loaded from the object store yet; retry");
             return Err(FsError::new(ErrorKind::Retriable, message));
         }
+        was_evicted = true;
         datanodes.request_load(block.id);
         tokio::time::sleep(LOAD_INTERVAL).await;
     }
