@@ -448,6 +448,12 @@ spec:
                       enabled:
                         description: 'Whether the servers upload every finished block while the mode is AsyncUpload. Existing objects stay and are read in any case. To stop the uploads, set it to false: the operator keeps an enabled block backup that disappears from the resource.'
                         type: boolean
+                      evictionDelaySeconds:
+                        description: 'Seconds between a change of a storage policy and the eviction of replicas. Files that are written under the policy do not wait. Default: 300.'
+                        format: int64
+                        maximum: 31536000
+                        minimum: 0
+                        type: integer
                       gcs:
                         description: A bucket for the blocks in Google Cloud Storage.
                         properties:
@@ -464,11 +470,22 @@ spec:
                         required:
                         - bucket
                         type: object
+                      leaveStore:
+                        description: Confirms that the cluster may leave a store that can have the only copy of blocks. Its value must be status.backup.blocks.location. Without it, the uploads cannot end or move to another store while tiering is on or blocks are only in the store. Remove it afterwards.
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
                       maxBytesPerSecond:
                         description: 'Limit for the block uploads of all servers together, in bytes per second. Default: no limit.'
                         format: int64
                         minimum: 262144
                         type: integer
+                      retentionHours:
+                        description: 'Hours for which an object is kept after no file needs it any more. In any case, it is kept as long as a restore can need it. Default: the last value that was set, or else 24.'
+                        format: double
+                        maximum: 876000
+                        minimum: 0
+                        type: number
                       s3:
                         description: A bucket for the blocks in Amazon S3, or in a compatible store such as MinIO.
                         properties:
@@ -498,6 +515,790 @@ spec:
                             type: boolean
                         required:
                         - bucket
+                        type: object
+                      tiering:
+                        description: 'Whether storage policies free the disks of DataNodes: a stored block of a COLD file keeps no replica, and one of a WARM file keeps one. status.backup.blocks.tieredTrees shows beforehand where this applies. With false, the replicas are loaded back. Needs enabled. Default: false.'
+                        type: boolean
+                      workers:
+                        description: 'Stateless pods that upload the blocks and serve them to clients, in the Deployment NAME-worker. Default: the servers do this work, as they do while no worker is ready.'
+                        properties:
+                          replicas:
+                            default: 2
+                            description: Number of workers. With 0, the servers do the work.
+                            format: int32
+                            maximum: 64
+                            minimum: 0
+                            type: integer
+                          resources:
+                            default:
+                              requests:
+                                cpu: 200m
+                                memory: 512Mi
+                            description: CPU and memory of each worker. A memory limit should be at least 512Mi. A change replaces the workers one by one.
+                            properties:
+                              claims:
+                                description: |-
+                                  Claims lists the names of resources, defined in spec.resourceClaims, that are used by this container.
+
+                                  This field depends on the DynamicResourceAllocation feature gate.
+
+                                  This field is immutable. It can only be set for containers.
+                                items:
+                                  description: ResourceClaim references one entry in PodSpec.ResourceClaims.
+                                  properties:
+                                    name:
+                                      description: Name must match the name of one entry in pod.spec.resourceClaims of the Pod where this field is used. It makes that resource available inside a container.
+                                      maxLength: 4096
+                                      type: string
+                                    request:
+                                      description: Request is the name chosen for a request in the referenced claim. If empty, everything from the claim is made available, otherwise only the result of this request.
+                                      maxLength: 4096
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              limits:
+                                additionalProperties:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  description: A quantity, such as 500m, 2 or 4Gi.
+                                  maxLength: 64
+                                  pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                  x-kubernetes-int-or-string: true
+                                description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                                maxProperties: 64
+                                type: object
+                              requests:
+                                additionalProperties:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  description: A quantity, such as 500m, 2 or 4Gi.
+                                  maxLength: 64
+                                  pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                  x-kubernetes-int-or-string: true
+                                description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                                maxProperties: 64
+                                type: object
+                            type: object
+                          scheduling:
+                            default: {}
+                            description: Which nodes the pods run on. By default, workers prefer different nodes and zones. A change replaces them one by one.
+                            properties:
+                              affinity:
+                                description: Replaces the default affinity, which prefers nodes without another pod of this kind.
+                                properties:
+                                  nodeAffinity:
+                                    description: As in a pod.
+                                    properties:
+                                      preferredDuringSchedulingIgnoredDuringExecution:
+                                        description: As in a pod.
+                                        items:
+                                          properties:
+                                            preference:
+                                              description: As in a pod.
+                                              properties:
+                                                matchExpressions:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                                matchFields:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                              type: object
+                                            weight:
+                                              description: As in a pod.
+                                              format: int32
+                                              type: integer
+                                          required:
+                                          - preference
+                                          - weight
+                                          type: object
+                                        maxItems: 64
+                                        type: array
+                                      requiredDuringSchedulingIgnoredDuringExecution:
+                                        description: As in a pod.
+                                        properties:
+                                          nodeSelectorTerms:
+                                            description: As in a pod.
+                                            items:
+                                              properties:
+                                                matchExpressions:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                                matchFields:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                              type: object
+                                            maxItems: 64
+                                            type: array
+                                        required:
+                                        - nodeSelectorTerms
+                                        type: object
+                                    type: object
+                                  podAffinity:
+                                    description: As in a pod.
+                                    properties:
+                                      preferredDuringSchedulingIgnoredDuringExecution:
+                                        description: As in a pod.
+                                        items:
+                                          properties:
+                                            podAffinityTerm:
+                                              description: As in a pod.
+                                              properties:
+                                                labelSelector:
+                                                  description: As in a pod.
+                                                  properties:
+                                                    matchExpressions:
+                                                      description: As in a pod.
+                                                      items:
+                                                        properties:
+                                                          key:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          operator:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          values:
+                                                            description: As in a pod.
+                                                            items:
+                                                              maxLength: 4096
+                                                              type: string
+                                                            maxItems: 64
+                                                            type: array
+                                                        required:
+                                                        - key
+                                                        - operator
+                                                        type: object
+                                                      maxItems: 64
+                                                      type: array
+                                                    matchLabels:
+                                                      additionalProperties:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      description: As in a pod.
+                                                      maxProperties: 64
+                                                      type: object
+                                                  type: object
+                                                matchLabelKeys:
+                                                  description: As in a pod.
+                                                  items:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  maxItems: 64
+                                                  type: array
+                                                mismatchLabelKeys:
+                                                  description: As in a pod.
+                                                  items:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  maxItems: 64
+                                                  type: array
+                                                namespaceSelector:
+                                                  description: As in a pod.
+                                                  properties:
+                                                    matchExpressions:
+                                                      description: As in a pod.
+                                                      items:
+                                                        properties:
+                                                          key:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          operator:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          values:
+                                                            description: As in a pod.
+                                                            items:
+                                                              maxLength: 4096
+                                                              type: string
+                                                            maxItems: 64
+                                                            type: array
+                                                        required:
+                                                        - key
+                                                        - operator
+                                                        type: object
+                                                      maxItems: 64
+                                                      type: array
+                                                    matchLabels:
+                                                      additionalProperties:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      description: As in a pod.
+                                                      maxProperties: 64
+                                                      type: object
+                                                  type: object
+                                                namespaces:
+                                                  description: As in a pod.
+                                                  items:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  maxItems: 64
+                                                  type: array
+                                                topologyKey:
+                                                  description: As in a pod.
+                                                  maxLength: 4096
+                                                  type: string
+                                              required:
+                                              - topologyKey
+                                              type: object
+                                            weight:
+                                              description: As in a pod.
+                                              format: int32
+                                              type: integer
+                                          required:
+                                          - podAffinityTerm
+                                          - weight
+                                          type: object
+                                        maxItems: 64
+                                        type: array
+                                      requiredDuringSchedulingIgnoredDuringExecution:
+                                        description: As in a pod.
+                                        items:
+                                          properties:
+                                            labelSelector:
+                                              description: As in a pod.
+                                              properties:
+                                                matchExpressions:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                                matchLabels:
+                                                  additionalProperties:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  description: As in a pod.
+                                                  maxProperties: 64
+                                                  type: object
+                                              type: object
+                                            matchLabelKeys:
+                                              description: As in a pod.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            mismatchLabelKeys:
+                                              description: As in a pod.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            namespaceSelector:
+                                              description: As in a pod.
+                                              properties:
+                                                matchExpressions:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                                matchLabels:
+                                                  additionalProperties:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  description: As in a pod.
+                                                  maxProperties: 64
+                                                  type: object
+                                              type: object
+                                            namespaces:
+                                              description: As in a pod.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            topologyKey:
+                                              description: As in a pod.
+                                              maxLength: 4096
+                                              type: string
+                                          required:
+                                          - topologyKey
+                                          type: object
+                                        maxItems: 64
+                                        type: array
+                                    type: object
+                                  podAntiAffinity:
+                                    description: As in a pod.
+                                    properties:
+                                      preferredDuringSchedulingIgnoredDuringExecution:
+                                        description: As in a pod.
+                                        items:
+                                          properties:
+                                            podAffinityTerm:
+                                              description: As in a pod.
+                                              properties:
+                                                labelSelector:
+                                                  description: As in a pod.
+                                                  properties:
+                                                    matchExpressions:
+                                                      description: As in a pod.
+                                                      items:
+                                                        properties:
+                                                          key:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          operator:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          values:
+                                                            description: As in a pod.
+                                                            items:
+                                                              maxLength: 4096
+                                                              type: string
+                                                            maxItems: 64
+                                                            type: array
+                                                        required:
+                                                        - key
+                                                        - operator
+                                                        type: object
+                                                      maxItems: 64
+                                                      type: array
+                                                    matchLabels:
+                                                      additionalProperties:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      description: As in a pod.
+                                                      maxProperties: 64
+                                                      type: object
+                                                  type: object
+                                                matchLabelKeys:
+                                                  description: As in a pod.
+                                                  items:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  maxItems: 64
+                                                  type: array
+                                                mismatchLabelKeys:
+                                                  description: As in a pod.
+                                                  items:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  maxItems: 64
+                                                  type: array
+                                                namespaceSelector:
+                                                  description: As in a pod.
+                                                  properties:
+                                                    matchExpressions:
+                                                      description: As in a pod.
+                                                      items:
+                                                        properties:
+                                                          key:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          operator:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          values:
+                                                            description: As in a pod.
+                                                            items:
+                                                              maxLength: 4096
+                                                              type: string
+                                                            maxItems: 64
+                                                            type: array
+                                                        required:
+                                                        - key
+                                                        - operator
+                                                        type: object
+                                                      maxItems: 64
+                                                      type: array
+                                                    matchLabels:
+                                                      additionalProperties:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      description: As in a pod.
+                                                      maxProperties: 64
+                                                      type: object
+                                                  type: object
+                                                namespaces:
+                                                  description: As in a pod.
+                                                  items:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  maxItems: 64
+                                                  type: array
+                                                topologyKey:
+                                                  description: As in a pod.
+                                                  maxLength: 4096
+                                                  type: string
+                                              required:
+                                              - topologyKey
+                                              type: object
+                                            weight:
+                                              description: As in a pod.
+                                              format: int32
+                                              type: integer
+                                          required:
+                                          - podAffinityTerm
+                                          - weight
+                                          type: object
+                                        maxItems: 64
+                                        type: array
+                                      requiredDuringSchedulingIgnoredDuringExecution:
+                                        description: As in a pod.
+                                        items:
+                                          properties:
+                                            labelSelector:
+                                              description: As in a pod.
+                                              properties:
+                                                matchExpressions:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                                matchLabels:
+                                                  additionalProperties:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  description: As in a pod.
+                                                  maxProperties: 64
+                                                  type: object
+                                              type: object
+                                            matchLabelKeys:
+                                              description: As in a pod.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            mismatchLabelKeys:
+                                              description: As in a pod.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            namespaceSelector:
+                                              description: As in a pod.
+                                              properties:
+                                                matchExpressions:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                                matchLabels:
+                                                  additionalProperties:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  description: As in a pod.
+                                                  maxProperties: 64
+                                                  type: object
+                                              type: object
+                                            namespaces:
+                                              description: As in a pod.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            topologyKey:
+                                              description: As in a pod.
+                                              maxLength: 4096
+                                              type: string
+                                          required:
+                                          - topologyKey
+                                          type: object
+                                        maxItems: 64
+                                        type: array
+                                    type: object
+                                type: object
+                              nodeSelector:
+                                additionalProperties:
+                                  maxLength: 4096
+                                  type: string
+                                description: Labels that a node must have.
+                                maxProperties: 64
+                                type: object
+                              priorityClassName:
+                                description: Priority class of the pods.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              tolerations:
+                                description: Taints of nodes that the pods tolerate.
+                                items:
+                                  properties:
+                                    effect:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                    key:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                    operator:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                    tolerationSeconds:
+                                      description: As in a pod.
+                                      format: int64
+                                      type: integer
+                                    value:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                  type: object
+                                maxItems: 32
+                                type: array
+                              topologySpreadConstraints:
+                                description: Replaces the default constraint, which spreads the pods over zones.
+                                items:
+                                  properties:
+                                    labelSelector:
+                                      description: As in a pod.
+                                      properties:
+                                        matchExpressions:
+                                          description: As in a pod.
+                                          items:
+                                            properties:
+                                              key:
+                                                description: As in a pod.
+                                                maxLength: 4096
+                                                type: string
+                                              operator:
+                                                description: As in a pod.
+                                                maxLength: 4096
+                                                type: string
+                                              values:
+                                                description: As in a pod.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          maxItems: 64
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            maxLength: 4096
+                                            type: string
+                                          description: As in a pod.
+                                          maxProperties: 64
+                                          type: object
+                                      type: object
+                                    matchLabelKeys:
+                                      description: As in a pod.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    maxSkew:
+                                      description: As in a pod.
+                                      format: int32
+                                      type: integer
+                                    minDomains:
+                                      description: As in a pod.
+                                      format: int32
+                                      type: integer
+                                    nodeAffinityPolicy:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                    nodeTaintsPolicy:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                    topologyKey:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                    whenUnsatisfiable:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                  required:
+                                  - maxSkew
+                                  - topologyKey
+                                  - whenUnsatisfiable
+                                  type: object
+                                maxItems: 16
+                                type: array
+                            type: object
                         type: object
                     required:
                     - enabled
@@ -723,6 +1524,9 @@ spec:
                 - fieldPath: .onRecovered
                   message: 'spec.backup.onRecovered must be StayReadOnly with a targetTime: check the restored files, and then set the mode to AsyncUpload'
                   rule: '!has(self.targetTime) || self.mode != ''Recovery'' || self.onRecovered == ''StayReadOnly'''
+                - fieldPath: .blocks
+                  message: spec.backup.blocks.tiering needs blocks.enabled
+                  rule: '!(has(self.blocks) && has(self.blocks.tiering) ? self.blocks.tiering : false) || self.blocks.enabled'
                 - fieldPath: .blocks
                   message: spec.backup.blocks may have only one of s3, gcs and azure
                   rule: '!has(self.blocks) || (has(self.blocks.s3) ? 1 : 0) + (has(self.blocks.gcs) ? 1 : 0) + (has(self.blocks.azure) ? 1 : 0) <= 1'
@@ -3119,6 +3923,12 @@ spec:
                       enabled:
                         description: 'Whether the servers upload every finished block while the mode is AsyncUpload. Existing objects stay and are read in any case. To stop the uploads, set it to false: the operator keeps an enabled block backup that disappears from the resource.'
                         type: boolean
+                      evictionDelaySeconds:
+                        description: 'Seconds between a change of a storage policy and the eviction of replicas. Files that are written under the policy do not wait. Default: 300.'
+                        format: int64
+                        maximum: 31536000
+                        minimum: 0
+                        type: integer
                       gcs:
                         description: A bucket for the blocks in Google Cloud Storage.
                         properties:
@@ -3135,11 +3945,22 @@ spec:
                         required:
                         - bucket
                         type: object
+                      leaveStore:
+                        description: Confirms that the cluster may leave a store that can have the only copy of blocks. Its value must be status.backup.blocks.location. Without it, the uploads cannot end or move to another store while tiering is on or blocks are only in the store. Remove it afterwards.
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
                       maxBytesPerSecond:
                         description: 'Limit for the block uploads of all servers together, in bytes per second. Default: no limit.'
                         format: int64
                         minimum: 262144
                         type: integer
+                      retentionHours:
+                        description: 'Hours for which an object is kept after no file needs it any more. In any case, it is kept as long as a restore can need it. Default: the last value that was set, or else 24.'
+                        format: double
+                        maximum: 876000
+                        minimum: 0
+                        type: number
                       s3:
                         description: A bucket for the blocks in Amazon S3, or in a compatible store such as MinIO.
                         properties:
@@ -3169,6 +3990,790 @@ spec:
                             type: boolean
                         required:
                         - bucket
+                        type: object
+                      tiering:
+                        description: 'Whether storage policies free the disks of DataNodes: a stored block of a COLD file keeps no replica, and one of a WARM file keeps one. status.backup.blocks.tieredTrees shows beforehand where this applies. With false, the replicas are loaded back. Needs enabled. Default: false.'
+                        type: boolean
+                      workers:
+                        description: 'Stateless pods that upload the blocks and serve them to clients, in the Deployment NAME-worker. Default: the servers do this work, as they do while no worker is ready.'
+                        properties:
+                          replicas:
+                            default: 2
+                            description: Number of workers. With 0, the servers do the work.
+                            format: int32
+                            maximum: 64
+                            minimum: 0
+                            type: integer
+                          resources:
+                            default:
+                              requests:
+                                cpu: 200m
+                                memory: 512Mi
+                            description: CPU and memory of each worker. A memory limit should be at least 512Mi. A change replaces the workers one by one.
+                            properties:
+                              claims:
+                                description: |-
+                                  Claims lists the names of resources, defined in spec.resourceClaims, that are used by this container.
+
+                                  This field depends on the DynamicResourceAllocation feature gate.
+
+                                  This field is immutable. It can only be set for containers.
+                                items:
+                                  description: ResourceClaim references one entry in PodSpec.ResourceClaims.
+                                  properties:
+                                    name:
+                                      description: Name must match the name of one entry in pod.spec.resourceClaims of the Pod where this field is used. It makes that resource available inside a container.
+                                      maxLength: 4096
+                                      type: string
+                                    request:
+                                      description: Request is the name chosen for a request in the referenced claim. If empty, everything from the claim is made available, otherwise only the result of this request.
+                                      maxLength: 4096
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                                maxItems: 64
+                                type: array
+                              limits:
+                                additionalProperties:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  description: A quantity, such as 500m, 2 or 4Gi.
+                                  maxLength: 64
+                                  pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                  x-kubernetes-int-or-string: true
+                                description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                                maxProperties: 64
+                                type: object
+                              requests:
+                                additionalProperties:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  description: A quantity, such as 500m, 2 or 4Gi.
+                                  maxLength: 64
+                                  pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                  x-kubernetes-int-or-string: true
+                                description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                                maxProperties: 64
+                                type: object
+                            type: object
+                          scheduling:
+                            default: {}
+                            description: Which nodes the pods run on. By default, workers prefer different nodes and zones. A change replaces them one by one.
+                            properties:
+                              affinity:
+                                description: Replaces the default affinity, which prefers nodes without another pod of this kind.
+                                properties:
+                                  nodeAffinity:
+                                    description: As in a pod.
+                                    properties:
+                                      preferredDuringSchedulingIgnoredDuringExecution:
+                                        description: As in a pod.
+                                        items:
+                                          properties:
+                                            preference:
+                                              description: As in a pod.
+                                              properties:
+                                                matchExpressions:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                                matchFields:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                              type: object
+                                            weight:
+                                              description: As in a pod.
+                                              format: int32
+                                              type: integer
+                                          required:
+                                          - preference
+                                          - weight
+                                          type: object
+                                        maxItems: 64
+                                        type: array
+                                      requiredDuringSchedulingIgnoredDuringExecution:
+                                        description: As in a pod.
+                                        properties:
+                                          nodeSelectorTerms:
+                                            description: As in a pod.
+                                            items:
+                                              properties:
+                                                matchExpressions:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                                matchFields:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                              type: object
+                                            maxItems: 64
+                                            type: array
+                                        required:
+                                        - nodeSelectorTerms
+                                        type: object
+                                    type: object
+                                  podAffinity:
+                                    description: As in a pod.
+                                    properties:
+                                      preferredDuringSchedulingIgnoredDuringExecution:
+                                        description: As in a pod.
+                                        items:
+                                          properties:
+                                            podAffinityTerm:
+                                              description: As in a pod.
+                                              properties:
+                                                labelSelector:
+                                                  description: As in a pod.
+                                                  properties:
+                                                    matchExpressions:
+                                                      description: As in a pod.
+                                                      items:
+                                                        properties:
+                                                          key:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          operator:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          values:
+                                                            description: As in a pod.
+                                                            items:
+                                                              maxLength: 4096
+                                                              type: string
+                                                            maxItems: 64
+                                                            type: array
+                                                        required:
+                                                        - key
+                                                        - operator
+                                                        type: object
+                                                      maxItems: 64
+                                                      type: array
+                                                    matchLabels:
+                                                      additionalProperties:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      description: As in a pod.
+                                                      maxProperties: 64
+                                                      type: object
+                                                  type: object
+                                                matchLabelKeys:
+                                                  description: As in a pod.
+                                                  items:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  maxItems: 64
+                                                  type: array
+                                                mismatchLabelKeys:
+                                                  description: As in a pod.
+                                                  items:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  maxItems: 64
+                                                  type: array
+                                                namespaceSelector:
+                                                  description: As in a pod.
+                                                  properties:
+                                                    matchExpressions:
+                                                      description: As in a pod.
+                                                      items:
+                                                        properties:
+                                                          key:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          operator:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          values:
+                                                            description: As in a pod.
+                                                            items:
+                                                              maxLength: 4096
+                                                              type: string
+                                                            maxItems: 64
+                                                            type: array
+                                                        required:
+                                                        - key
+                                                        - operator
+                                                        type: object
+                                                      maxItems: 64
+                                                      type: array
+                                                    matchLabels:
+                                                      additionalProperties:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      description: As in a pod.
+                                                      maxProperties: 64
+                                                      type: object
+                                                  type: object
+                                                namespaces:
+                                                  description: As in a pod.
+                                                  items:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  maxItems: 64
+                                                  type: array
+                                                topologyKey:
+                                                  description: As in a pod.
+                                                  maxLength: 4096
+                                                  type: string
+                                              required:
+                                              - topologyKey
+                                              type: object
+                                            weight:
+                                              description: As in a pod.
+                                              format: int32
+                                              type: integer
+                                          required:
+                                          - podAffinityTerm
+                                          - weight
+                                          type: object
+                                        maxItems: 64
+                                        type: array
+                                      requiredDuringSchedulingIgnoredDuringExecution:
+                                        description: As in a pod.
+                                        items:
+                                          properties:
+                                            labelSelector:
+                                              description: As in a pod.
+                                              properties:
+                                                matchExpressions:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                                matchLabels:
+                                                  additionalProperties:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  description: As in a pod.
+                                                  maxProperties: 64
+                                                  type: object
+                                              type: object
+                                            matchLabelKeys:
+                                              description: As in a pod.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            mismatchLabelKeys:
+                                              description: As in a pod.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            namespaceSelector:
+                                              description: As in a pod.
+                                              properties:
+                                                matchExpressions:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                                matchLabels:
+                                                  additionalProperties:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  description: As in a pod.
+                                                  maxProperties: 64
+                                                  type: object
+                                              type: object
+                                            namespaces:
+                                              description: As in a pod.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            topologyKey:
+                                              description: As in a pod.
+                                              maxLength: 4096
+                                              type: string
+                                          required:
+                                          - topologyKey
+                                          type: object
+                                        maxItems: 64
+                                        type: array
+                                    type: object
+                                  podAntiAffinity:
+                                    description: As in a pod.
+                                    properties:
+                                      preferredDuringSchedulingIgnoredDuringExecution:
+                                        description: As in a pod.
+                                        items:
+                                          properties:
+                                            podAffinityTerm:
+                                              description: As in a pod.
+                                              properties:
+                                                labelSelector:
+                                                  description: As in a pod.
+                                                  properties:
+                                                    matchExpressions:
+                                                      description: As in a pod.
+                                                      items:
+                                                        properties:
+                                                          key:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          operator:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          values:
+                                                            description: As in a pod.
+                                                            items:
+                                                              maxLength: 4096
+                                                              type: string
+                                                            maxItems: 64
+                                                            type: array
+                                                        required:
+                                                        - key
+                                                        - operator
+                                                        type: object
+                                                      maxItems: 64
+                                                      type: array
+                                                    matchLabels:
+                                                      additionalProperties:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      description: As in a pod.
+                                                      maxProperties: 64
+                                                      type: object
+                                                  type: object
+                                                matchLabelKeys:
+                                                  description: As in a pod.
+                                                  items:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  maxItems: 64
+                                                  type: array
+                                                mismatchLabelKeys:
+                                                  description: As in a pod.
+                                                  items:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  maxItems: 64
+                                                  type: array
+                                                namespaceSelector:
+                                                  description: As in a pod.
+                                                  properties:
+                                                    matchExpressions:
+                                                      description: As in a pod.
+                                                      items:
+                                                        properties:
+                                                          key:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          operator:
+                                                            description: As in a pod.
+                                                            maxLength: 4096
+                                                            type: string
+                                                          values:
+                                                            description: As in a pod.
+                                                            items:
+                                                              maxLength: 4096
+                                                              type: string
+                                                            maxItems: 64
+                                                            type: array
+                                                        required:
+                                                        - key
+                                                        - operator
+                                                        type: object
+                                                      maxItems: 64
+                                                      type: array
+                                                    matchLabels:
+                                                      additionalProperties:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      description: As in a pod.
+                                                      maxProperties: 64
+                                                      type: object
+                                                  type: object
+                                                namespaces:
+                                                  description: As in a pod.
+                                                  items:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  maxItems: 64
+                                                  type: array
+                                                topologyKey:
+                                                  description: As in a pod.
+                                                  maxLength: 4096
+                                                  type: string
+                                              required:
+                                              - topologyKey
+                                              type: object
+                                            weight:
+                                              description: As in a pod.
+                                              format: int32
+                                              type: integer
+                                          required:
+                                          - podAffinityTerm
+                                          - weight
+                                          type: object
+                                        maxItems: 64
+                                        type: array
+                                      requiredDuringSchedulingIgnoredDuringExecution:
+                                        description: As in a pod.
+                                        items:
+                                          properties:
+                                            labelSelector:
+                                              description: As in a pod.
+                                              properties:
+                                                matchExpressions:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                                matchLabels:
+                                                  additionalProperties:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  description: As in a pod.
+                                                  maxProperties: 64
+                                                  type: object
+                                              type: object
+                                            matchLabelKeys:
+                                              description: As in a pod.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            mismatchLabelKeys:
+                                              description: As in a pod.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            namespaceSelector:
+                                              description: As in a pod.
+                                              properties:
+                                                matchExpressions:
+                                                  description: As in a pod.
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      operator:
+                                                        description: As in a pod.
+                                                        maxLength: 4096
+                                                        type: string
+                                                      values:
+                                                        description: As in a pod.
+                                                        items:
+                                                          maxLength: 4096
+                                                          type: string
+                                                        maxItems: 64
+                                                        type: array
+                                                    required:
+                                                    - key
+                                                    - operator
+                                                    type: object
+                                                  maxItems: 64
+                                                  type: array
+                                                matchLabels:
+                                                  additionalProperties:
+                                                    maxLength: 4096
+                                                    type: string
+                                                  description: As in a pod.
+                                                  maxProperties: 64
+                                                  type: object
+                                              type: object
+                                            namespaces:
+                                              description: As in a pod.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                            topologyKey:
+                                              description: As in a pod.
+                                              maxLength: 4096
+                                              type: string
+                                          required:
+                                          - topologyKey
+                                          type: object
+                                        maxItems: 64
+                                        type: array
+                                    type: object
+                                type: object
+                              nodeSelector:
+                                additionalProperties:
+                                  maxLength: 4096
+                                  type: string
+                                description: Labels that a node must have.
+                                maxProperties: 64
+                                type: object
+                              priorityClassName:
+                                description: Priority class of the pods.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              tolerations:
+                                description: Taints of nodes that the pods tolerate.
+                                items:
+                                  properties:
+                                    effect:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                    key:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                    operator:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                    tolerationSeconds:
+                                      description: As in a pod.
+                                      format: int64
+                                      type: integer
+                                    value:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                  type: object
+                                maxItems: 32
+                                type: array
+                              topologySpreadConstraints:
+                                description: Replaces the default constraint, which spreads the pods over zones.
+                                items:
+                                  properties:
+                                    labelSelector:
+                                      description: As in a pod.
+                                      properties:
+                                        matchExpressions:
+                                          description: As in a pod.
+                                          items:
+                                            properties:
+                                              key:
+                                                description: As in a pod.
+                                                maxLength: 4096
+                                                type: string
+                                              operator:
+                                                description: As in a pod.
+                                                maxLength: 4096
+                                                type: string
+                                              values:
+                                                description: As in a pod.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          maxItems: 64
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            maxLength: 4096
+                                            type: string
+                                          description: As in a pod.
+                                          maxProperties: 64
+                                          type: object
+                                      type: object
+                                    matchLabelKeys:
+                                      description: As in a pod.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    maxSkew:
+                                      description: As in a pod.
+                                      format: int32
+                                      type: integer
+                                    minDomains:
+                                      description: As in a pod.
+                                      format: int32
+                                      type: integer
+                                    nodeAffinityPolicy:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                    nodeTaintsPolicy:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                    topologyKey:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                    whenUnsatisfiable:
+                                      description: As in a pod.
+                                      maxLength: 4096
+                                      type: string
+                                  required:
+                                  - maxSkew
+                                  - topologyKey
+                                  - whenUnsatisfiable
+                                  type: object
+                                maxItems: 16
+                                type: array
+                            type: object
                         type: object
                     required:
                     - enabled
@@ -3310,6 +4915,9 @@ spec:
                   message: 'spec.tablestore.onRecovered must be StayReadOnly with a targetTime: check the restored files, and then set the mode to AsyncUpload'
                   rule: '!has(self.targetTime) || self.mode != ''Recovery'' || self.onRecovered == ''StayReadOnly'''
                 - fieldPath: .blocks
+                  message: spec.tablestore.blocks.tiering needs blocks.enabled
+                  rule: '!(has(self.blocks) && has(self.blocks.tiering) ? self.blocks.tiering : false) || self.blocks.enabled'
+                - fieldPath: .blocks
                   message: spec.tablestore.blocks may have only one of s3, gcs and azure
                   rule: '!has(self.blocks) || (has(self.blocks.s3) ? 1 : 0) + (has(self.blocks.gcs) ? 1 : 0) + (has(self.blocks.azure) ? 1 : 0) <= 1'
                 - fieldPath: .blocks
@@ -3396,6 +5004,10 @@ spec:
                         description: Number of blocks whose object is missing or changed, and is not replaced yet.
                         format: int64
                         type: integer
+                      deletedObjects:
+                        description: Number of objects that the present leader has deleted.
+                        format: int64
+                        type: integer
                       drain:
                         description: 'State of a drain, during which clients cannot write. Draining: files are open, or uploads are pending. Drained: the backup contains the whole namespace and every byte of its files.'
                         maxLength: 4096
@@ -3403,6 +5015,18 @@ spec:
                       enabled:
                         description: Whether the servers upload blocks. If not, new contents on DataNodes are not backed up.
                         type: boolean
+                      evictingBlocks:
+                        description: Number of blocks with replicas that their storage policy is about to evict.
+                        format: int64
+                        type: integer
+                      garbageBytes:
+                        description: Size in bytes of the objects that no file needs.
+                        format: int64
+                        type: integer
+                      garbageObjects:
+                        description: Number of objects that no file needs. They are deleted after their retention.
+                        format: int64
+                        type: integer
                       lagSeconds:
                         description: Seconds for which the oldest block has waited. A new leader counts from its election.
                         format: int64
@@ -3411,6 +5035,10 @@ spec:
                         description: Time at which the last verification of the objects ended.
                         format: date-time
                         type: string
+                      loadingBlocks:
+                        description: Number of blocks that wait for a replica to be loaded from the store.
+                        format: int64
+                        type: integer
                       location:
                         description: Where the objects of the blocks are, such as s3://bucket/warehouse/blocks.
                         maxLength: 4096
@@ -3424,15 +5052,45 @@ spec:
                         format: int64
                         type: integer
                       problem:
-                        description: The current error of the store, or else of a transfer from or to a DataNode.
+                        description: The current error of the store, of a transfer from or to a DataNode, or of a deletion.
                         maxLength: 4096
                         type: string
+                      tieredTreeCount:
+                        description: Number of all files and directories on which the policy WARM or COLD is set.
+                        format: int64
+                        type: integer
+                      tieredTrees:
+                        description: Up to 20 files and directories with the policy WARM or COLD, also while tiering is off.
+                        items:
+                          description: A file or directory with the storage policy WARM or COLD.
+                          properties:
+                            path:
+                              description: Path of the file or directory. A very long one is shortened.
+                              maxLength: 4096
+                              type: string
+                            policy:
+                              description: 'The storage policy: WARM or COLD.'
+                              maxLength: 4096
+                              type: string
+                          required:
+                          - path
+                          - policy
+                          type: object
+                        maxItems: 64
+                        type: array
+                      tiering:
+                        description: Whether the storage policies WARM and COLD evict replicas from the DataNodes.
+                        type: boolean
                       waitingBlocks:
                         description: Number of finished blocks that wait for their upload.
                         format: int64
                         type: integer
                       waitingBytes:
                         description: Size in bytes of the blocks that wait for their upload.
+                        format: int64
+                        type: integer
+                      workers:
+                        description: Number of workers outside the servers that answer the leader. With 0, the servers work.
                         format: int64
                         type: integer
                     required:
@@ -4353,6 +6011,8 @@ spec:
         - fieldPath: .spec.tablestore
           message: 'spec.tablestore can be removed only while its mode is Disabled: set spec.tablestore.mode to Disabled first, or give spec.backup the same instance, endpoint and prefix'
           rule: 'has(self.spec.tablestore) || !has(oldSelf.spec.tablestore) || oldSelf.spec.tablestore.mode == ''Disabled'' || ((has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.instance) ? self.spec.tablestore.instance : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.instance) ? self.spec.backup.tablestore.instance : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.instance) ? oldSelf.spec.tablestore.instance : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.instance) ? oldSelf.spec.backup.tablestore.instance : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.endpoint) ? self.spec.tablestore.endpoint : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.endpoint) ? self.spec.backup.tablestore.endpoint : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.endpoint) ? oldSelf.spec.tablestore.endpoint : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.endpoint) ? oldSelf.spec.backup.tablestore.endpoint : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.tablePrefix) ? oldSelf.spec.tablestore.tablePrefix : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.prefix) ? oldSelf.spec.backup.prefix : '''')))'
+        - message: 'the store may have the only copy of blocks, so the block backup cannot end or move: set blocks.tiering to false and wait until status.backup.blocks.onlyInStore is 0, or confirm the change by setting blocks.leaveStore to the value of status.backup.blocks.location'
+          rule: '(has(self.status) && has(self.status.backup) && has(self.status.backup.blocks) && has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''') == '''' || (!(has(self.status.backup.blocks.tiering) ? self.status.backup.blocks.tiering : false) && (has(self.status.backup.blocks.onlyInStore) ? self.status.backup.blocks.onlyInStore : 0) == 0) || (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.leaveStore) ? self.spec.backup.blocks.leaveStore : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.leaveStore) ? self.spec.tablestore.blocks.leaveStore : '''')) == (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''') || (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.leaveStore) ? oldSelf.spec.backup.blocks.leaveStore : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.leaveStore) ? oldSelf.spec.tablestore.blocks.leaveStore : '''')) == (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''') || !((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.mode) ? self.spec.backup.mode : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.mode) ? self.spec.tablestore.mode : '''')) == '''' || (self.status.backup.blocks.enabled && ((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.mode) ? self.spec.backup.mode : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.mode) ? self.spec.tablestore.mode : '''')) == ''Disabled'' || !(has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.enabled) ? self.spec.backup.blocks.enabled : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.enabled) ? self.spec.tablestore.blocks.enabled : true)) || !((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.s3) && has(self.spec.backup.blocks.s3.bucket) ? self.spec.backup.blocks.s3.bucket : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.s3) && has(self.spec.tablestore.blocks.s3.bucket) ? self.spec.tablestore.blocks.s3.bucket : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)) || !((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.gcs) && has(self.spec.backup.blocks.gcs.bucket) ? self.spec.backup.blocks.gcs.bucket : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.gcs) && has(self.spec.tablestore.blocks.gcs.bucket) ? self.spec.tablestore.blocks.gcs.bucket : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)) || !((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.azure) && has(self.spec.backup.blocks.azure.container) ? self.spec.backup.blocks.azure.container : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.azure) && has(self.spec.tablestore.blocks.azure.container) ? self.spec.tablestore.blocks.azure.container : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5))))) || ((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.mode) ? oldSelf.spec.tablestore.mode : '''')) == '''' || (self.status.backup.blocks.enabled && ((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.mode) ? oldSelf.spec.tablestore.mode : '''')) == ''Disabled'' || !(has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.enabled) ? oldSelf.spec.backup.blocks.enabled : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.enabled) ? oldSelf.spec.tablestore.blocks.enabled : true)) || !((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.s3) && has(oldSelf.spec.backup.blocks.s3.bucket) ? oldSelf.spec.backup.blocks.s3.bucket : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.s3) && has(oldSelf.spec.tablestore.blocks.s3.bucket) ? oldSelf.spec.tablestore.blocks.s3.bucket : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)) || !((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.gcs) && has(oldSelf.spec.backup.blocks.gcs.bucket) ? oldSelf.spec.backup.blocks.gcs.bucket : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.gcs) && has(oldSelf.spec.tablestore.blocks.gcs.bucket) ? oldSelf.spec.tablestore.blocks.gcs.bucket : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)) || !((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.azure) && has(oldSelf.spec.backup.blocks.azure.container) ? oldSelf.spec.backup.blocks.azure.container : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.azure) && has(oldSelf.spec.tablestore.blocks.azure.container) ? oldSelf.spec.tablestore.blocks.azure.container : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)))))'
         - fieldPath: .spec.backup
           message: 'spec.backup can be removed only while its mode is Disabled: set spec.backup.mode to Disabled, and wait until status.backup.mode shows it'
           rule: 'has(self.spec.backup) || !has(oldSelf.spec.backup) || (oldSelf.spec.backup.mode == ''Disabled'' && (has(self.status) && has(self.status.backup) && has(self.status.backup.mode) ? self.status.backup.mode : '''') in ['''', ''Disabled'']) || (has(self.spec.tablestore) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.instance) ? self.spec.tablestore.instance : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.instance) ? self.spec.backup.tablestore.instance : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.instance) ? oldSelf.spec.tablestore.instance : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.instance) ? oldSelf.spec.backup.tablestore.instance : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.endpoint) ? self.spec.tablestore.endpoint : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.endpoint) ? self.spec.backup.tablestore.endpoint : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.endpoint) ? oldSelf.spec.tablestore.endpoint : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.endpoint) ? oldSelf.spec.backup.tablestore.endpoint : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.tablePrefix) ? oldSelf.spec.tablestore.tablePrefix : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.prefix) ? oldSelf.spec.backup.prefix : '''')))'
@@ -4407,6 +6067,10 @@ rules:
   # keeps its pods. It also deletes the StatefulSet and the budget of the last read replica.
   - apiGroups: [apps]
     resources: [statefulsets]
+    verbs: [get, list, watch, create, patch, delete]
+  # The workers of the block backup.
+  - apiGroups: [apps]
+    resources: [deployments]
     verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [""]
     resources: [services, configmaps, serviceaccounts]

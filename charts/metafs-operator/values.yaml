@@ -67,7 +67,7 @@ priorityClassName: ""
 # Annotations for the operator's pod.
 podAnnotations: {}
 
-# PodMonitors for the servers, the DataNodes and the operator. They need the Prometheus operator.
+# PodMonitors for servers, workers, DataNodes and the operator. They need the Prometheus operator.
 podMonitor:
   # Whether the chart creates the PodMonitors.
   enabled: false

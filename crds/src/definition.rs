@@ -32,6 +32,7 @@ pub enum DefinitionError {
 pub fn metadatacluster() -> Result<Value, DefinitionError> {
     let mut crd = serde_json::to_value(MetadataCluster::crd())?;
     if let Some(schema) = crd.pointer_mut("/spec/versions/0/schema/openAPIV3Schema") {
+        shorten_worker_scheduling(schema);
         add_tablestore_times(schema);
         complete(schema);
         // Kubernetes checks these itself.
@@ -54,6 +55,27 @@ pub fn metadatacluster() -> Result<Value, DefinitionError> {
 /// [`DefinitionError`]
 pub fn metadatacluster_yaml() -> Result<String, DefinitionError> {
     Ok(serde_yaml::to_string(&metadatacluster()?)?)
+}
+
+/// Kubernetes' long descriptions would make the definition too large for a client-side apply.
+fn shorten_worker_scheduling(schema: &mut Value) {
+    let path = ["spec", "backup", "blocks", "workers", "scheduling"];
+    let scheduling = path.iter().fold(schema, |parent, name| &mut parent["properties"][name]);
+    for (_, field) in scheduling["properties"].as_object_mut().into_iter().flatten() {
+        shorten_descriptions_below(field);
+    }
+}
+
+fn shorten_descriptions_below(schema: &mut Value) {
+    if let Some(items) = schema.get_mut("items") {
+        items.as_object_mut().and_then(|items| items.remove("description"));
+        shorten_descriptions_below(items);
+    }
+    let properties = schema.get_mut("properties").and_then(Value::as_object_mut);
+    for (_, field) in properties.into_iter().flatten() {
+        field["description"] = json!("As in a pod.");
+        shorten_descriptions_below(field);
+    }
 }
 
 /// Copies the fields of [`BackupTimes`] from `spec.backup` to `spec.tablestore`.
@@ -203,6 +225,13 @@ mod tests {
                 assert!(has(&["description"]), "{path} has no description");
             }
         });
+    }
+
+    #[test]
+    fn the_definition_fits_into_the_annotation_of_a_client_side_apply() {
+        // kubectl escapes these characters with six bytes.
+        let json = metadatacluster().unwrap().to_string().replace(['&', '<', '>'], "escape");
+        assert!(json.len() < 255 << 10, "{} bytes", json.len());
     }
 
     #[test]

@@ -15,18 +15,18 @@ pub mod status;
 
 pub use copy::{CopyOwner, UploadPhase};
 pub use spec::{
-    Access, AzureContainer, Backup, BackupTimes, BlockBackup, BlockTokens, CredentialsSecret,
-    DataNodeStorage, DataNodes, Defaults, ExistingBackup, FormatVersion, GcsBucket,
-    ImagePullPolicy, Kerberos, Ldap, Leases, Limits, MetadataCluster, MetadataClusterSpec,
-    ObserverReads, OnRecovered, Permissions, PodIdentity, Protection, ProxyUser, Raft, S3Bucket,
-    Scheduling, SecretValue, Security, ServiceAccounts, Storage, Tablestore, TablestoreInstance,
-    TablestoreMode, Tls, Tokens, Undelete, User, VolumeRetention,
+    Access, AzureContainer, Backup, BackupTimes, BlockBackup, BlockTokens, BlockWorkers,
+    CredentialsSecret, DataNodeStorage, DataNodes, Defaults, ExistingBackup, FormatVersion,
+    GcsBucket, ImagePullPolicy, Kerberos, Ldap, Leases, Limits, MetadataCluster,
+    MetadataClusterSpec, ObserverReads, OnRecovered, Permissions, PodIdentity, Protection,
+    ProxyUser, Raft, S3Bucket, Scheduling, SecretValue, Security, ServiceAccounts, Storage,
+    Tablestore, TablestoreInstance, TablestoreMode, Tls, Tokens, Undelete, User, VolumeRetention,
 };
 pub use status::{
     BackfillStatus, BackupOwner, BackupStatus, BackupSummary, BlockBackupStatus, DataNodeStatus,
     DataNodesStatus, ForcedRole, FormatVersionStatus, HealthStatus, MemberRole, MemberStatus,
     MetadataClusterStatus, ProblemStatus, RecoveryState, RecoveryStatus, RestoredStatus,
-    SurvivorStatus, SurvivorsStatus, TablestoreStatus, UndeleteStatus, condition,
+    SurvivorStatus, SurvivorsStatus, TablestoreStatus, TieredTree, UndeleteStatus, condition,
 };
 
 /// API group of all resources, and prefix of the project's own labels and annotations.

@@ -2,6 +2,7 @@
 {{- if (.Values.podMonitor).enabled }}
 {{- $targets := list
   (dict "component" "server" "label" "cluster" "port" "health" "path" "/metrics")
+  (dict "component" "worker" "label" "workers" "port" "health" "path" "/metrics")
   (dict "component" "operator" "port" "http" "path" "/metrics") }}
 {{- if include "metafs-operator.scrapesDataNodes" . }}
 {{- $targets = append $targets (dict "component" "datanode" "label" "datanodes" "port" "web" "path" "/prom") }}

@@ -53,6 +53,7 @@ use super::tablestore::{CredentialsSecret, Tablestore, default_retention};
         .field_path(".prefix"),
     validation = backup_rules::place_changes_while_disabled(),
     validation = backup_rules::target_time_stays_read_only("backup"),
+    validation = backup_rules::tiering_needs_uploads("backup"),
     validation = backup_rules::blocks_have_no_second_store("backup"),
     validation = backup_rules::blocks_have_a_store("backup", "has(self.tablestore)"),
     validation = backup_rules::blocks_suit_the_pod_identity(),

@@ -7,7 +7,12 @@ use kube::core::Rule;
 
 /// An expression for the first of these texts that exists below `root`, or else for an empty text.
 fn text(root: &str, paths: &[&str]) -> String {
-    paths.iter().rfold("''".to_owned(), |otherwise, path| {
+    first_of(root, paths, "''")
+}
+
+/// An expression for the first of these fields that exists below `root`, or else for `default`.
+fn first_of(root: &str, paths: &[&str], default: &str) -> String {
+    paths.iter().rfold(default.to_owned(), |otherwise, path| {
         let parents = path.match_indices('.').map(|(end, _)| &path[..end]);
         let exists: Vec<_> = parents.chain([*path]).map(|to| format!("has({root}.{to})")).collect();
         format!("({} ? {root}.{path} : {otherwise})", exists.join(" && "))
@@ -105,6 +110,50 @@ pub fn blocks_suit_the_pod_identity() -> Rule {
              its podIdentity",
         )
         .field_path(".blocks")
+}
+
+/// A rule of the section.
+pub fn tiering_needs_uploads(section: &str) -> Rule {
+    let message = format!("spec.{section}.blocks.tiering needs blocks.enabled");
+    Rule::new(format!("!{} || self.blocks.enabled", first_of("self", &["blocks.tiering"], "false")))
+        .message(message.as_str())
+        .field_path(".blocks")
+}
+
+/// Refuses the plain ways to leave the store of the blocks. The operator refuses the others.
+pub fn only_copies_stay_in_reach() -> Rule {
+    let spec = |root, field: &str, default| {
+        let paths = ["backup", "tablestore"].map(|section| format!("spec.{section}.{field}"));
+        first_of(root, &paths.each_ref().map(String::as_str), default)
+    };
+    let status = |field, default| first_of("self.status.backup.blocks", &[field], default);
+    let location = status("location", "''");
+    let leaves = |root| {
+        let mode = spec(root, "mode", "''");
+        // The operator keeps a field blocks that disappears.
+        let enabled = spec(root, "blocks.enabled", "true");
+        let moves = ["s3.bucket", "gcs.bucket", "azure.container"].map(|field| {
+            let name = spec(root, &format!("blocks.{field}"), "''");
+            format!("!({name} in {location}.split('/', 5))")
+        });
+        let ends = format!("{mode} == 'Disabled' || !{enabled} || {}", moves.join(" || "));
+        format!("({mode} == '' || (self.status.backup.blocks.enabled && ({ends})))")
+    };
+    let confirms = |root| format!("{} == {location}", spec(root, "blocks.leaveStore", "''"));
+    let allowed = [
+        format!("{} == ''", text("self", &["status.backup.blocks.location"])),
+        format!("(!{} && {} == 0)", status("tiering", "false"), status("onlyInStore", "0")),
+        confirms("self"),
+        confirms("oldSelf"),
+        format!("!{}", leaves("self")),
+        // Or no status could be written after a change that came at the same time.
+        leaves("oldSelf"),
+    ];
+    Rule::new(allowed.join(" || ")).message(
+        "the store may have the only copy of blocks, so the block backup cannot end or move: set \
+         blocks.tiering to false and wait until status.backup.blocks.onlyInStore is 0, or confirm \
+         the change by setting blocks.leaveStore to the value of status.backup.blocks.location",
+    )
 }
 
 pub fn deleted_blocks_are_backed_up() -> Rule {

@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use crate::status::MetadataClusterStatus;
 
 pub use backup::{Backup, BackupTimes, Undelete};
-pub use block_backup::BlockBackup;
+pub use block_backup::{BlockBackup, BlockWorkers};
 pub use datanodes::{DataNodeStorage, DataNodes};
 pub use format::FormatVersion;
 pub use hdfs::{Defaults, Leases, Limits, ObserverReads, Permissions, ProxyUser, User};
@@ -272,6 +272,7 @@ pub use tablestore::{CredentialsSecret, Tablestore};
     validation = backup_rules::recovery_starts_at_creation("backup"),
     validation = backup_rules::target_time_changes_before_the_restore(),
     validation = backup_rules::tablestore_is_removed_while_disabled(),
+    validation = backup_rules::only_copies_stay_in_reach(),
     validation = backup_rules::backup_is_removed_while_disabled(),
     validation = backup_rules::deleted_blocks_are_backed_up(),
     validation = backup_rules::secret_is_not_the_copy("spec.tablestore.credentialsSecret.name"),

@@ -51,6 +51,7 @@ use super::backup_rules;
              new backup"
         ),
     validation = backup_rules::target_time_stays_read_only("tablestore"),
+    validation = backup_rules::tiering_needs_uploads("tablestore"),
     validation = backup_rules::blocks_have_no_second_store("tablestore"),
     validation = backup_rules::blocks_have_a_store("tablestore", "true"),
 )]

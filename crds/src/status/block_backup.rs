@@ -44,11 +44,47 @@ pub struct BlockBackupStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only_in_store: Option<i64>,
 
+    /// Whether the storage policies WARM and COLD evict replicas from the DataNodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tiering: Option<bool>,
+
+    /// Up to 20 files and directories with the policy WARM or COLD, also while tiering is off.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tiered_trees: Vec<TieredTree>,
+
+    /// Number of all files and directories on which the policy WARM or COLD is set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tiered_tree_count: Option<i64>,
+
+    /// Number of blocks with replicas that their storage policy is about to evict.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub evicting_blocks: Option<i64>,
+
+    /// Number of blocks that wait for a replica to be loaded from the store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub loading_blocks: Option<i64>,
+
+    /// Number of objects that no file needs. They are deleted after their retention.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub garbage_objects: Option<i64>,
+
+    /// Size in bytes of the objects that no file needs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub garbage_bytes: Option<i64>,
+
+    /// Number of objects that the present leader has deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deleted_objects: Option<i64>,
+
+    /// Number of workers outside the servers that answer the leader. With 0, the servers work.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workers: Option<i64>,
+
     /// Time at which the last verification of the objects ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_verified_time: Option<Time>,
 
-    /// The current error of the store, or else of a transfer from or to a DataNode.
+    /// The current error of the store, of a transfer from or to a DataNode, or of a deletion.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
 
@@ -56,4 +92,15 @@ pub struct BlockBackupStatus {
     /// are pending. Drained: the backup contains the whole namespace and every byte of its files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drain: Option<String>,
+}
+
+/// A file or directory with the storage policy WARM or COLD.
+#[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct TieredTree {
+    /// Path of the file or directory. A very long one is shortened.
+    pub path: String,
+
+    /// The storage policy: WARM or COLD.
+    pub policy: String,
 }

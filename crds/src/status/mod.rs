@@ -20,7 +20,7 @@ pub use backup::{
     BackfillStatus, BackupOwner, BackupStatus, BackupSummary, RecoveryState, RecoveryStatus,
     RestoredStatus, TablestoreStatus,
 };
-pub use block_backup::BlockBackupStatus;
+pub use block_backup::{BlockBackupStatus, TieredTree};
 pub use datanodes::{DataNodeStatus, DataNodesStatus, MAX_LISTED_DATANODES};
 pub use format::FormatVersionStatus;
 pub use health::{HealthStatus, MAX_LISTED_PROBLEMS, ProblemStatus};
@@ -69,6 +69,8 @@ pub mod condition {
     pub const SYNCED: &str = "Synced";
     /// The backup contains every block that was finished 5 seconds ago.
     pub const BLOCKS_BACKED_UP: &str = "BlocksBackedUp";
+    /// All declared workers of the block backup are ready. Absent if none is declared.
+    pub const WORKERS_READY: &str = "WorkersReady";
     /// The leader writes the backup.
     pub const UPLOADING: &str = "Uploading";
     /// The namespace was restored from a backup and is identical to it.

@@ -86,6 +86,24 @@ async fn a_running_backup_changes_its_form_but_not_its_place_or_time() {
         "type": "Ready", "status": "False", "reason": "TargetTimeRefused", "message": "",
         "lastTransitionTime": "2026-01-01T00:00:00Z",
     }]});
+    let location = "s3://c/p/blocks";
+    let in_bucket = |name| json!({ "blocks": { "enabled": true, "s3": { "bucket": name } } });
+    let with_blocks = |mut spec: Value, section: &str| {
+        spec[section]["blocks"] = in_bucket("c")["blocks"].take();
+        spec
+    };
+    let [stores, reads, idle] =
+        [&uploads, &aims, &disabled].map(|spec| with_blocks(spec.clone(), "backup"));
+    let older_stores = with_blocks(older.clone(), "tablestore");
+    let blocks = |enabled, tiering, only| {
+        let mut status = shows(if enabled { "AsyncUpload" } else { "Disabled" });
+        status["backup"]["blocks"] = json!({
+            "enabled": enabled, "tiering": tiering, "onlyInStore": only, "location": location,
+        });
+        status
+    };
+    let (tiers, off) = (|| blocks(true, true, 0), || json!({ "mode": "Disabled" }));
+    let leave = |store| set(json!({ "blocks": { "enabled": false, "leaveStore": store } }));
     let api = api(&client);
     // Spec, status, change, and a part of the expected error.
     for (spec, status, change, expected) in [
@@ -105,6 +123,18 @@ async fn a_running_backup_changes_its_form_but_not_its_place_or_time() {
         (&aims, state("FINISH"), uploads.clone(), ""),
         (&older, state("FINISH"), json!({ "tablestore": time()["backup"] }), "has not begun"),
         (&older, none(), uploads.clone(), "cannot both be set"),
+        (&stores, tiers(), set(off()), "the only copy"),
+        (&stores, blocks(true, false, 1), set(off()), "the only copy"),
+        (&stores, blocks(true, false, 0), set(off()), ""),
+        (&stores, tiers(), set(in_bucket("d")), "the only copy"),
+        (&stores, tiers(), leave("s3://d/p/blocks"), "the only copy"),
+        (&stores, tiers(), leave(location), ""),
+        (&stores, tiers(), set(json!({ "blocks": { "tiering": false } })), ""),
+        (&older_stores, tiers(), json!({ "tablestore": off() }), "the only copy"),
+        (&idle, tiers(), uploads.clone(), ""),
+        (&idle, blocks(false, false, 1), set(Value::Null), "the only copy"),
+        (&reads, blocks(false, false, 1), set(off()), ""),
+        (&reads, blocks(false, false, 1), set(in_bucket("d")), ""),
         (&older, none(), moved("p"), ""),
         (&older, none(), moved("q"), "the same instance, endpoint and prefix"),
         (&moved("p"), none(), json!({ "backup": null, "tablestore": older["tablestore"] }), ""),
@@ -137,6 +167,10 @@ async fn blocks_need_one_object_store_that_the_identity_reaches() {
     let table = json!({ "instance": "i", "endpoint": "https://i.example.com" });
     for (spec, expected) in [
         (limited(262_144), ""),
+        (s3(json!({ "blocks": { "enabled": true, "tiering": true, "workers": {} } })), ""),
+        (s3(json!({ "blocks": { "enabled": false, "tiering": true } })), "needs blocks.enabled"),
+        (tablestore(json!({ "blocks": { "enabled": false, "tiering": true } })), "tiering needs"),
+        (s3(json!({ "blocks": { "enabled": true, "workers": { "replicas": 65 } } })), "replicas"),
         (limited(262_143), "spec.backup.blocks.maxBytesPerSecond"),
         (s3(json!({ "blocks": in_gcs })), ""),
         (s3(json!({ "blocks": { "s3": at } })), "spec.backup.blocks.enabled"),

@@ -7,8 +7,9 @@ mod image_check;
 pub mod resize;
 pub mod security;
 pub mod server_side;
+mod workers;
 
-use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, Secret};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
@@ -36,6 +37,10 @@ pub struct AppliedObjects {
     pub read_replica_set: Option<StatefulSet>,
     /// StatefulSet of the DataNodes. `None` while it cannot be applied, or if there are none.
     pub datanode_set: Option<StatefulSet>,
+    /// Deployment of the workers, if it was applied.
+    pub workers: Option<Box<Deployment>>,
+    /// Why an object of the workers cannot be applied. The servers do not depend on them.
+    pub workers_error: Option<String>,
     /// The pod that checks the declared image.
     pub image_check: Option<Pod>,
     /// Why that pod cannot be created.
@@ -104,6 +109,7 @@ pub async fn apply(
         stateful_set,
         read_replicas,
         datanodes,
+        workers,
     } = objects;
     let client = &applier.client;
     let mut applied = AppliedObjects::default();
@@ -159,6 +165,12 @@ pub async fn apply(
     if let Some(objects) = datanodes {
         let result = apply_datanodes(applier, cluster, fetched, objects, &mut applied).await;
         applied.record(result)?;
+    }
+    let (workers, version) = (workers.as_deref(), applied.credentials_version.as_deref());
+    match Box::pin(workers::apply(applier, cluster, &fetched.workers, workers, version)).await {
+        Ok(deployment) => applied.workers = deployment,
+        Err(error) if error.is_permanent() => applied.workers_error = Some(error.user_message()),
+        Err(error) => return Err(error),
     }
     Ok(applied)
 }
@@ -220,7 +232,10 @@ async fn apply_credentials(
         });
         return Ok(());
     }
-    let credentials = credentials.unwrap_or_default();
+    let mut credentials = credentials.unwrap_or_default();
+    if let Some(live) = live.filter(|_| cluster.keeps_credentials) {
+        credentials.keep_unreplaced(live);
+    }
     // An existing Secret is also updated if there are no credentials any more.
     if live.is_some() || !credentials.data.is_empty() {
         match applier.apply(&tablestore_secret::build(cluster, &credentials)).await {

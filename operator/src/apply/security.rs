@@ -1,8 +1,8 @@
 //! Applies the Secrets of a [`Plan`].
 
 use k8s_openapi::api::core::v1::{Pod, Secret};
-use kube::ResourceExt;
 use kube::api::{Api, Patch, PatchParams};
+use kube::{Client, ResourceExt};
 use serde_json::json;
 use tracing::{debug, info};
 
@@ -40,12 +40,23 @@ pub async fn apply(
         fetched.secret = Some(secret);
     }
     let Some(version) = version else { return Ok(()) };
-    let pods: Api<Pod> = Api::namespaced(client.clone(), namespace);
-    let patch = json!({ "metadata": { "annotations": { names::FILES_VERSION: version } } });
-    for pod in fetched.pods.iter().map(ResourceExt::name_any) {
-        if let Err(error) = pods.patch_metadata(&pod, &params, &Patch::Merge(&patch)).await {
+    for pods in [&fetched.pods, &fetched.workers.pods] {
+        refresh_files(client, pods, names::FILES_VERSION, &version).await;
+    }
+    Ok(())
+}
+
+/// Annotates pods with the version of a Secret, so that their kubelets mount it at once.
+pub(super) async fn refresh_files(client: &Client, pods: &[Pod], annotation: &str, version: &str) {
+    let patch = Patch::Merge(json!({ "metadata": { "annotations": { annotation: version } } }));
+    for pod in pods {
+        if pod.annotations().get(annotation).is_some_and(|known| known == version) {
+            continue;
+        }
+        let api: Api<Pod> = Api::namespaced(client.clone(), &pod.namespace().unwrap_or_default());
+        let pod = pod.name_any();
+        if let Err(error) = api.patch_metadata(&pod, &PatchParams::default(), &patch).await {
             debug!(pod, %error, "annotating failed; the pod gets its files within a minute");
         }
     }
-    Ok(())
 }

@@ -22,6 +22,8 @@ pub const ACCESS_KEY_ID: &str = "accessKeyId";
 pub const ACCESS_KEY_SECRET: &str = "accessKeySecret";
 /// File with an STS token. It is optional.
 pub const SECURITY_TOKEN: &str = "securityToken";
+const GCS_FILES: &[&str] = &["serviceAccountKey"];
+const AZURE_FILES: &[&str] = &["accountKey", "sasToken"];
 /// File with private authorities.
 const AUTHORITIES: &str = "ca.crt";
 
@@ -43,6 +45,19 @@ pub struct PodCredentials {
     pub data: Files,
     /// What is wrong with the user's Secret, and what to do.
     pub error: Option<String>,
+}
+
+impl PodCredentials {
+    /// Adds the mounted files of each kind for which there are no new ones.
+    pub fn keep_unreplaced(&mut self, mounted: &Secret) {
+        let access_key = [ACCESS_KEY_ID, ACCESS_KEY_SECRET, SECURITY_TOKEN];
+        for kind in [&access_key, GCS_FILES, AZURE_FILES, &[AUTHORITIES]] {
+            if kind.iter().all(|file| !self.data.contains_key(*file)) {
+                let files = mounted.data.clone().into_iter().flatten();
+                self.data.extend(files.filter(|(file, _)| kind.contains(&file.as_str())));
+            }
+        }
+    }
 }
 
 /// Returns the credentials for the pods. `None`: the resource declares no backup.
@@ -109,8 +124,8 @@ fn keys(
         if keys.iter().any(|key| copy(key, key)) { String::new() } else { keys.join(" or ") }
     };
     let missing = match store {
-        Location::Gcs(_) => one_of(&["serviceAccountKey"]),
-        Location::Azure(_) => one_of(&["accountKey", "sasToken"]),
+        Location::Gcs(_) => one_of(GCS_FILES),
+        Location::Azure(_) => one_of(AZURE_FILES),
         Location::S3(_) | Location::Tablestore(_) => {
             copy(SECURITY_TOKEN, security_token_key);
             let needed =

@@ -27,3 +27,10 @@ pub fn datanode_metadata(cluster: &ValidatedCluster) -> ObjectMeta {
     metadata.labels.get_or_insert_default().extend(names::datanodes::labels(&cluster.name));
     metadata
 }
+
+/// Metadata of an object of the workers.
+pub fn worker_metadata(cluster: &ValidatedCluster) -> ObjectMeta {
+    let mut metadata = metadata(cluster, names::workers::deployment(&cluster.name));
+    metadata.labels.get_or_insert_default().extend(names::workers::labels(&cluster.name));
+    metadata
+}

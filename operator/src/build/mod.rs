@@ -19,6 +19,7 @@ mod site;
 pub mod stateful_set;
 pub mod tablestore_secret;
 pub mod upgrade;
+pub mod workers;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, Service, ServiceAccount};
@@ -61,6 +62,8 @@ pub struct Objects {
     pub read_replicas: Option<ReadReplicaObjects>,
     /// `None` without `spec.dataNodes`.
     pub datanodes: Option<datanodes::DataNodeObjects>,
+    /// `None` if the block backup has no workers of its own.
+    pub workers: Option<Box<workers::WorkerObjects>>,
 }
 
 /// The additional objects of read replicas.
@@ -95,6 +98,7 @@ pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Result<Objects, E
             stateful_set: build_set(Group::ReadReplicas, pods.read_replicas),
         }),
         datanodes: datanodes::objects(cluster, pods),
+        workers: workers::objects(cluster, &config.restart_hash),
         config: config.object,
     })
 }

@@ -48,9 +48,19 @@ pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
         allow(clients.as_deref(), &numbers(&security.client_ports())),
         allow(monitoring.as_deref(), &[names::HEALTH_PORT]),
         allow(Some(datanodes.as_slice()), &for_datanodes),
+        allow_workers(cluster, names::ADMIN_PORT),
     ];
     let metadata = metadata(cluster, cluster.name.clone());
     Some(ingress_policy(metadata, names::cluster_selector(&cluster.name), rules))
+}
+
+/// The rule does not depend on the field `workers`, so that removed ones can finish their work.
+pub(super) fn allow_workers(
+    cluster: &ValidatedCluster,
+    port: u16,
+) -> Option<NetworkPolicyIngressRule> {
+    cluster.backup.as_ref()?.settings.blocks.as_ref()?;
+    allow(Some(&[pods_with(names::workers::selector(&cluster.name))]), &[port])
 }
 
 pub(super) fn numbers(ports: &[(&str, u16)]) -> Vec<u16> {

@@ -7,7 +7,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelecto
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::core::ObjectMeta;
 
-use super::metadata::{datanode_metadata, group_metadata};
+use super::metadata::{datanode_metadata, group_metadata, worker_metadata};
 use crate::convert::count;
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
@@ -43,6 +43,12 @@ pub fn held_datanodes(cluster: &ValidatedCluster) -> PodDisruptionBudget {
     let name = Some(names::datanodes::held_budget(&cluster.name));
     let metadata = ObjectMeta { name, ..datanode_metadata(cluster) };
     budget(metadata, datanodes(cluster, "DoesNotExist"), true, max_unavailable(0))
+}
+
+/// Builds the budget of the workers. A reader knows two of them, so only one may go at a time.
+pub fn workers(cluster: &ValidatedCluster) -> PodDisruptionBudget {
+    let selector = select(names::workers::selector(&cluster.name));
+    budget(worker_metadata(cluster), selector, false, max_unavailable(1))
 }
 
 fn select(labels: BTreeMap<String, String>) -> LabelSelector {

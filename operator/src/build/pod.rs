@@ -38,16 +38,26 @@ pub fn template(cluster: &ValidatedCluster, group: Group, config_hash: &str) -> 
     let template = PodTemplateSpec {
         metadata: Some(pod_metadata(labels, names::CONTAINER, config_hash)),
         spec: Some(PodSpec {
-            volumes: Some(vec![
-                config_volume(names::config(&cluster.name)),
-                secret_volume(cluster),
-                tablestore_volume(cluster),
-            ]),
+            volumes: Some(file_volumes(cluster)),
             containers: vec![container(cluster)],
             ..restricted_pod(cluster, &cluster.scheduling, selector, others)
         }),
     };
     secure_server(cluster, pod_identity::add_to(cluster, template))
+}
+
+/// The configuration, the cluster key and the credentials for the backup.
+pub(super) fn file_volumes(cluster: &ValidatedCluster) -> Vec<Volume> {
+    vec![
+        config_volume(names::config(&cluster.name)),
+        secret_volume(cluster),
+        tablestore_volume(cluster),
+    ]
+}
+
+pub(super) fn file_mounts() -> [VolumeMount; 3] {
+    [("config", CONFIG_DIR), ("secret", SECRET_DIR), ("tablestore", TABLESTORE_DIR)]
+        .map(|(name, path)| mount(name, path, true))
 }
 
 pub(super) fn pod_metadata(
@@ -124,25 +134,28 @@ fn container(cluster: &ValidatedCluster) -> Container {
         value: Some("true".into()),
         value_from: None,
     }));
+    let data = mount(names::VOLUME, DATA_DIR, false);
     Container {
         name: names::CONTAINER.into(),
-        image: Some(cluster.image.clone()),
         command: Some(vec!["metaserver".into(), "--config".into(), format!("{CONFIG_DIR}/{FILE}")]),
         env: Some(env),
-        volume_mounts: Some(vec![
-            mount(names::VOLUME, DATA_DIR, false),
-            mount("config", CONFIG_DIR, true),
-            mount("secret", SECRET_DIR, true),
-            mount("tablestore", TABLESTORE_DIR, true),
-        ]),
+        volume_mounts: Some([data].into_iter().chain(file_mounts()).collect()),
         resources: Some(cluster.resources.clone()),
+        ..probed_container(cluster, &cluster.security.ports())
+    }
+}
+
+/// What the containers of servers and workers have in common.
+pub(super) fn probed_container(cluster: &ValidatedCluster, ports: &[(&str, u16)]) -> Container {
+    Container {
+        image: Some(cluster.image.clone()),
         // Opening the databases is quick. Two minutes are enough for a slow disk.
         startup_probe: Some(probe("/healthz", 1, 120)),
         // A server that cannot serve fails only the readiness probe. Only a server that hangs is
         // restarted.
         liveness_probe: Some(probe("/healthz", 10, 6)),
         readiness_probe: Some(probe("/readyz", 2, 3)),
-        ..restricted_container(cluster, &cluster.security.ports())
+        ..restricted_container(cluster, ports)
     }
 }
 
@@ -184,13 +197,14 @@ pub(super) fn mount(name: &str, path: &str, read_only: bool) -> VolumeMount {
 }
 
 pub(super) fn pod_name_variable(name: &str) -> EnvVar {
+    field_variable(name, "metadata.name")
+}
+
+pub(super) fn field_variable(name: &str, path: &str) -> EnvVar {
     EnvVar {
         name: name.into(),
         value_from: Some(EnvVarSource {
-            field_ref: Some(ObjectFieldSelector {
-                field_path: "metadata.name".into(),
-                ..Default::default()
-            }),
+            field_ref: Some(ObjectFieldSelector { field_path: path.into(), ..Default::default() }),
             ..EnvVarSource::default()
         }),
         ..EnvVar::default()
@@ -252,7 +266,7 @@ fn tablestore_volume(cluster: &ValidatedCluster) -> Volume {
     }
 }
 
-fn labelled(labels: BTreeMap<String, String>) -> LabelSelector {
+pub(super) fn labelled(labels: BTreeMap<String, String>) -> LabelSelector {
     LabelSelector { match_labels: Some(labels), ..LabelSelector::default() }
 }
 

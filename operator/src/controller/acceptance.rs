@@ -14,7 +14,7 @@ use crate::fetch::{self, FetchedObjects, fetch};
 use crate::names::Group;
 use crate::upgrade_record::{AcceptedSpec, UpgradeRecord};
 use crate::validate::invalid::{Invalid, Rejection};
-use crate::validate::{ValidatedCluster, fallback, validate};
+use crate::validate::{ValidatedCluster, fallback, only_copies, validate};
 use crate::{admission, status};
 
 /// Returns the cluster to reconcile, or the rejection alone if there is nothing to go on with.
@@ -89,20 +89,23 @@ async fn admitted_spec(
     record: &UpgradeRecord,
 ) -> Result<Result<ValidatedCluster, Rejection>, Error> {
     let accepted = record.accepted_for(resource).map(|accepted| accepted.generation);
-    let rejection =
-        match unreadable.map_or_else(|| validate(resource, settings, record.clone()), Err) {
-            Err(invalid) => Rejection::from(&invalid),
-            Ok(cluster) if cluster.paused || accepted == Some(cluster.generation) => {
+    let checked = || {
+        let cluster = validate(resource, settings, record.clone())?;
+        only_copies::check(resource, &cluster).map(|()| cluster)
+    };
+    let rejection = match unreadable.map_or_else(checked, Err) {
+        Err(invalid) => Rejection::from(&invalid),
+        Ok(cluster) if cluster.paused || accepted == Some(cluster.generation) => {
+            return Ok(Ok(cluster));
+        }
+        Ok(mut cluster) => match Box::pin(try_pods(client, &cluster)).await? {
+            Some(rejection) => rejection,
+            None => {
+                cluster.upgrade_record.accepted = AcceptedSpec::of(resource);
                 return Ok(Ok(cluster));
             }
-            Ok(mut cluster) => match Box::pin(try_pods(client, &cluster)).await? {
-                Some(rejection) => rejection,
-                None => {
-                    cluster.upgrade_record.accepted = AcceptedSpec::of(resource);
-                    return Ok(Ok(cluster));
-                }
-            },
-        };
+        },
+    };
     if let Some(cluster) = fallback::last_accepted(resource, settings, record) {
         return Ok(Ok(ValidatedCluster { rejection: Some(rejection), ..cluster }));
     }

@@ -200,6 +200,7 @@ async fn reconcile_cluster(
         return Ok(Action::requeue(context.settings.poll));
     }
     fetched.datanodes = fetch::datanodes::fetch(client, &cluster).await?;
+    fetched.workers = Box::pin(fetch::workers::fetch(client, &cluster)).await?;
     retain_deleted(client, &cluster, &mut fetched.datanodes).await;
     Box::pin(retain_unscheduled(client, &cluster, &fetched)).await;
     add_existing_state(&mut cluster, &fetched);

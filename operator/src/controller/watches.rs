@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Service, ServiceAccount};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
@@ -41,6 +41,7 @@ pub async fn run(
     Controller::new(context.watched::<GuardedCluster>(), all)
         .with_config(config)
         .owns(context.watched::<StatefulSet>(), managed())
+        .owns(context.watched::<Deployment>(), managed())
         .watches(context.watched(), managed(), by_owner::<ConfigMap>(context.clone()))
         .watches(context.watched(), managed(), by_owner::<Service>(context.clone()))
         .watches(context.watched(), managed(), by_owner::<ServiceAccount>(context.clone()))
@@ -87,8 +88,9 @@ where
 /// Maps a pod or a volume claim to the cluster in its label.
 fn by_label<K: ResourceExt>(object: &K) -> Option<ObjectRef<GuardedCluster>> {
     let labels = object.labels();
-    let cluster = [names::CLUSTER, names::datanodes::CLUSTER, names::IMAGE_CHECK]
-        .into_iter()
-        .find_map(|label| labels.get(label))?;
+    let cluster =
+        [names::CLUSTER, names::datanodes::CLUSTER, names::workers::CLUSTER, names::IMAGE_CHECK]
+            .into_iter()
+            .find_map(|label| labels.get(label))?;
     Some(ObjectRef::new(cluster).within(&object.namespace()?))
 }

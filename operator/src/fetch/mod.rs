@@ -4,6 +4,7 @@ pub mod datanodes;
 mod replicas;
 pub mod security;
 pub mod upgrade;
+pub mod workers;
 
 use std::collections::BTreeMap;
 
@@ -47,6 +48,8 @@ pub struct FetchedObjects {
     pub user_credentials: Option<Secret>,
     /// Objects of the DataNodes, which [`crate::fetch::datanodes::fetch`] adds.
     pub datanodes: FetchedDataNodes,
+    /// Objects of the workers, which [`workers::fetch`] adds.
+    pub workers: workers::FetchedWorkers,
     /// Secrets by their names, which [`security::fetch`] adds. Others may have made them.
     pub security: BTreeMap<String, Secret>,
 }
@@ -124,6 +127,7 @@ pub async fn fetch(
         user_credentials: user_credentials
             .context(|| "reading the Secret with the backup's credentials".into())?,
         datanodes: FetchedDataNodes::default(),
+        workers: workers::FetchedWorkers::default(),
         security: BTreeMap::new(),
     })
 }

@@ -5,6 +5,7 @@
 
 pub mod datanodes;
 pub mod files;
+pub mod workers;
 
 use std::collections::BTreeMap;
 

@@ -11,6 +11,7 @@ mod scheduling;
 pub mod security;
 mod stored_backup;
 mod upgrade;
+mod workers;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -149,6 +150,7 @@ pub async fn observe(
         stored_backup: None,
         credentials_version: applied.credentials_version.clone(),
         datanodes: None,
+        workers: workers::observe(cluster, &fetched.workers, applied, now),
         upgrade,
         security,
         scheduling: Box::pin(scheduling::observe(client, cluster, fetched, applied)).await?,

@@ -13,8 +13,12 @@ const OWN_REASONS: &[Reason] =
     &[Reason::SpecWarning, Reason::Stalled, Reason::NotAsDeclared, Reason::Changing];
 
 /// Conditions that are False while a part of the spec is not in force.
-const DECLARED: &[&str] =
-    &[condition::STORAGE_READY, condition::SECURITY_READY, condition::FEATURES_AVAILABLE];
+const DECLARED: &[&str] = &[
+    condition::STORAGE_READY,
+    condition::SECURITY_READY,
+    condition::FEATURES_AVAILABLE,
+    condition::WORKERS_READY,
+];
 
 /// More such conditions. During a change or a stall, they only repeat it.
 const DECLARED_AT_REST: &[&str] = &[condition::READY, condition::OBSERVERS_READY];

@@ -17,6 +17,7 @@ pub(crate) mod tests;
 mod trash;
 mod upgrade;
 mod warnings;
+mod workers;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use k8s_openapi::jiff::Timestamp;
@@ -89,6 +90,8 @@ pub fn status(
     values.extend(summary.reconciling(&reported).map(|value| (condition_type::RECONCILING, value)));
     values.extend(backup.iter().flat_map(|(_, conditions)| conditions.clone()));
     values.extend(backup::blocks::backed_up(cluster.backup.as_ref(), has_datanodes, &values));
+    let workers = view.workers.as_ref().map(workers::condition);
+    values.extend(workers.map(|value| (condition_type::WORKERS_READY, value)));
     values.extend(view.datanodes.iter().flat_map(datanodes::conditions));
     values.extend(view.datanodes.as_ref().and_then(datanodes::evictable));
 
@@ -264,6 +267,7 @@ pub fn stalled(
         (condition_type::REMOTE_FENCED, None, true),
         (condition_type::BACKUP_VERIFIED, None, true),
         (condition_type::BLOCKS_BACKED_UP, None, true),
+        (condition_type::WORKERS_READY, None, true),
         (condition_type::DATANODES_READY, None, true),
         (condition_type::DATANODES_EVICTABLE, None, true),
         (condition_type::DISKS_HEALTHY, None, true),

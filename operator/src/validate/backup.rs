@@ -2,8 +2,8 @@
 
 use metafs_admin_api::Format;
 use metafs_crds::{
-    Backup, BackupTimes, CredentialsSecret, ExistingBackup, PodIdentity, SecretValue, Tablestore,
-    TablestoreMode,
+    Backup, BackupTimes, BlockWorkers, CredentialsSecret, ExistingBackup, PodIdentity, SecretValue,
+    Tablestore, TablestoreMode,
 };
 use metafs_namespace::settings::{BackupSettings, Hours, Identity, Location};
 
@@ -23,6 +23,7 @@ pub struct ValidatedBackup {
     pub credentials: Option<CredentialsSecret>,
     pub pod_identity: Option<PodIdentity>,
     pub ca_secret: Option<SecretValue>,
+    pub workers: Option<Box<BlockWorkers>>,
 }
 
 /// Returns the backup of either form as a `spec.backup`.
@@ -74,8 +75,11 @@ impl ValidatedBackup {
             times: BackupTimes { retention_hours, verify_interval_hours, target_time, blocks },
         } = backup;
         let identity = if pod_identity.is_some() { Identity::Pod } else { Identity::Keys };
+        let workers = blocks.as_ref().and_then(|blocks| blocks.workers.clone()).map(Box::new);
         let settings = BackupSettings {
-            blocks: blocks.map(|blocks| block_backup::settings(*blocks, identity)),
+            blocks: blocks
+                .map(|blocks| block_backup::settings(form, *blocks, identity))
+                .transpose()?,
             mode,
             prefix: prefix.unwrap_or_else(|| default_prefix(namespace, name, uid)),
             tablestore: tablestore.map(stores::tablestore),
@@ -107,6 +111,7 @@ impl ValidatedBackup {
             credentials: credentials_secret,
             pod_identity,
             ca_secret,
+            workers,
         })
     }
 
@@ -172,7 +177,7 @@ fn check(form: BackupForm, backup: &Backup, cluster: &str) -> Result<(), Invalid
     Ok(())
 }
 
-fn hours(field: &str, number: Option<f64>) -> Result<Option<Hours>, Invalid> {
+pub(super) fn hours(field: &str, number: Option<f64>) -> Result<Option<Hours>, Invalid> {
     number.map(Hours::try_from).transpose().map_err(|error| Invalid::field(field, error))
 }
 

@@ -3,8 +3,9 @@
 use metafs_crds::{Backup, BlockBackup};
 use metafs_namespace::settings::{BlockBackupSettings, Identity, MIN_BANDWIDTH};
 
+use super::backup::hours;
 use super::invalid::Invalid;
-use super::stores;
+use super::{resources, stores};
 use crate::backup_form::BackupForm;
 
 /// # Errors
@@ -14,6 +15,12 @@ pub fn check(form: BackupForm, backup: &Backup) -> Result<(), Invalid> {
     if blocks.max_bytes_per_second.is_some_and(|limit| limit < MIN_BANDWIDTH) {
         let message = format!("must be at least {MIN_BANDWIDTH}: remove it for no limit");
         return Err(Invalid::field(format!("{form}.blocks.maxBytesPerSecond"), message));
+    }
+    if blocks.tiering == Some(true) && !blocks.enabled {
+        return Err(Invalid::field(format!("{form}.blocks.tiering"), "needs blocks.enabled"));
+    }
+    if let Some(workers) = &blocks.workers {
+        resources::check(&format!("{form}.blocks.workers.resources"), &workers.resources)?;
     }
     let of_blocks = [blocks.s3.is_some(), blocks.gcs.is_some(), blocks.azure.is_some()];
     let of_backup = [backup.s3.is_some(), backup.gcs.is_some(), backup.azure.is_some()];
@@ -30,16 +37,25 @@ pub fn check(form: BackupForm, backup: &Backup) -> Result<(), Invalid> {
     Err(Invalid::field(format!("{form}.blocks"), message))
 }
 
-pub fn settings(blocks: BlockBackup, identity: Identity) -> BlockBackupSettings {
-    BlockBackupSettings {
+/// # Errors
+/// The retention is out of range.
+pub fn settings(
+    form: BackupForm,
+    blocks: BlockBackup,
+    identity: Identity,
+) -> Result<BlockBackupSettings, Invalid> {
+    Ok(BlockBackupSettings {
         enabled: blocks.enabled,
         s3: blocks.s3.map(|store| stores::s3(store, identity)),
         gcs: blocks.gcs.map(|store| stores::gcs(store, identity)),
         azure: blocks.azure.map(|store| stores::azure(store, identity)),
         directory: None,
         max_bytes_per_second: blocks.max_bytes_per_second,
-        ..Default::default()
-    }
+        tiering: blocks.tiering.unwrap_or(false),
+        eviction_delay_seconds: blocks.eviction_delay_seconds,
+        retention_hours: hours(&format!("{form}.blocks.retentionHours"), blocks.retention_hours)?,
+        leave_store: blocks.leave_store,
+    })
 }
 
 #[cfg(test)]
@@ -88,6 +104,20 @@ pub(crate) mod tests {
     }
 
     #[test]
+    fn the_servers_get_tiering_and_retention_from_both_sections() {
+        let mut declared = json!({
+            "enabled": true, "tiering": true, "evictionDelaySeconds": 7, "retentionHours": 0,
+            "leaveStore": "s3://c/demo/blocks",
+        });
+        let expected: BlockBackupSettings = serde_json::from_value(declared.clone()).unwrap();
+        declared["s3"] = json!({ "bucket": "c" });
+        for form in [beside_s3, beside_tablestore] {
+            let sent = valid(form(&declared)).settings.backup().unwrap().blocks.unwrap();
+            assert_eq!(BlockBackupSettings { s3: None, ..sent }, expected);
+        }
+    }
+
+    #[test]
     fn the_bucket_of_the_blocks_gets_the_identity_of_the_backup() {
         let sent = valid(beside_s3(&in_bucket())).settings.backup().unwrap();
         assert_eq!(sent.blocks.unwrap().s3.unwrap().identity, Identity::Pod);
@@ -101,6 +131,7 @@ pub(crate) mod tests {
             (beside_tablestore(&json!({ "enabled": true })), "spec.tablestore.blocks: needs one"),
             (beside_s3(&json!({ "enabled": true, "gcs": at })), "spec.backup.blocks: must have"),
             (beside_s3(&json!({ "enabled": false, "gcs": at, "s3": at })), "blocks: may have only"),
+            (beside_s3(&json!({ "enabled": false, "tiering": true })), "blocks.tiering: needs"),
             (beside_s3(&slow), "spec.backup.blocks.maxBytesPerSecond: must be at least"),
         ] {
             let error = validate(&resource(spec), &config(), Default::default()).unwrap_err();

@@ -9,6 +9,7 @@ pub mod datanodes;
 pub mod fallback;
 pub mod invalid;
 mod kept;
+pub mod only_copies;
 mod resources;
 pub mod security;
 mod settings;
@@ -25,8 +26,8 @@ use kube::{Resource, ResourceExt};
 use metafs_admin_api::{Feature, Format, NodeId};
 use metafs_crds::quantity;
 use metafs_crds::{
-    Access, FormatVersion, ImagePullPolicy, MetadataCluster, MetadataClusterSpec, ObserverReads,
-    Raft, Scheduling, Security, Storage, VolumeRetention,
+    Access, BlockWorkers, FormatVersion, ImagePullPolicy, MetadataCluster, MetadataClusterSpec,
+    ObserverReads, Raft, Scheduling, Security, Storage, VolumeRetention,
 };
 use metafs_namespace::Settings;
 
@@ -115,6 +116,8 @@ pub struct ValidatedCluster {
     /// The declared settings. Servers get [`Self::settings_at`].
     pub settings: Settings,
     pub backup: Option<ValidatedBackup>,
+    /// The pods keep credentials that nothing replaces ([`only_copies::keeps_credentials`]).
+    pub keeps_credentials: bool,
     /// The user asked to reset forced roles ([`metafs_crds::RESTORE_ROLES_ANNOTATION`]).
     pub restore_roles: bool,
 }
@@ -131,6 +134,11 @@ impl ValidatedCluster {
     /// Whether new pods are tried with a dry run ([`crate::admission`]).
     pub fn tries_pods(&self) -> bool {
         !self.paused && !self.skip_dry_run
+    }
+
+    /// The workers of the block backup, if at least one is declared.
+    pub fn workers(&self) -> Option<&BlockWorkers> {
+        self.backup.as_ref()?.workers.as_deref().filter(|workers| workers.replicas > 0)
     }
 
     /// Name of the user's Secret with credentials for the backup.
@@ -298,6 +306,7 @@ pub fn validate(
         installation: config.installation.clone(),
         cluster_domain: config.cluster_domain.clone(),
         settings,
+        keeps_credentials: only_copies::keeps_credentials(cluster),
         backup,
         restore_roles: cluster.annotations().contains_key(metafs_crds::RESTORE_ROLES_ANNOTATION),
     })

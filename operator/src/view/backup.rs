@@ -158,6 +158,7 @@ struct BlocksTriggerState {
     delay: Option<BlockDelay>,
     is_damaged: bool,
     reads_store: bool,
+    tiering: bool,
     verified_ms: Option<i64>,
     drain: Option<DrainState>,
 }
@@ -229,6 +230,7 @@ impl TriggerState {
                 delay: BlockDelay::of(blocks),
                 is_damaged: blocks.damaged_blocks > 0,
                 reads_store: blocks.only_in_store > 0,
+                tiering: blocks.tiering,
                 verified_ms: blocks.verified_ms,
                 drain: blocks.drain,
             }),

@@ -8,6 +8,7 @@ mod pod;
 pub mod scheduling;
 pub mod security;
 pub mod upgrade;
+pub mod workers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -87,6 +88,8 @@ pub struct View {
     pub credentials_version: Option<String>,
     /// `None`: the cluster has no DataNodes.
     pub datanodes: Option<DataNodesView>,
+    /// `None`: the block backup has no workers of its own.
+    pub workers: Option<workers::WorkersView>,
     pub upgrade: UpgradeView,
     pub security: SecurityView,
     pub scheduling: SchedulingView,

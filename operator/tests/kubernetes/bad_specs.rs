@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::harness::{Harness, condition, message, spec, until};
 
 /// Waits until the present spec has stalled the cluster `demo` with this reason and text.
-async fn until_stalled(harness: &Harness, reason: &str, text: &str) {
+pub async fn until_stalled(harness: &Harness, reason: &str, text: &str) {
     let is_stalled = |cluster: &MetadataCluster| {
         let observed = cluster.status.as_ref().and_then(|status| status.observed_generation);
         observed == cluster.metadata.generation

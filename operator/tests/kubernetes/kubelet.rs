@@ -157,6 +157,8 @@ impl Loop {
                 None if pod.labels().contains_key("metafs.dev/image-check") => {
                     answer_check(&pods, &pod).await?;
                 }
+                // The tests report the state of workers themselves.
+                None if pod.labels().contains_key("metafs.dev/workers") => {}
                 None => self.bind(&pods, &pod, &lost).await?,
                 Some(node) if lost.contains(&node) => {
                     self.servers.stop(&pod.name_any());

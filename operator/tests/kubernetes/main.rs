@@ -8,6 +8,7 @@
 //! wait, so run them with `-- --ignored --test-threads=4`.
 
 mod bad_specs;
+mod block_backup;
 mod datanodes;
 mod deletion;
 mod evictions;

@@ -26,7 +26,7 @@ def test_with_assigned_ids_the_operator_names_none():
 def test_monitors_follow_the_watched_namespaces_and_switch_datanodes_on(datanodes):
     objects = chart(*MONITORING, "watchNamespaces={a,b}", f"podMonitor.dataNodes={datanodes}")
     selectors = [monitor["spec"].get("namespaceSelector") for monitor in objects["PodMonitor"]]
-    assert list(filter(None, selectors)) == [{"matchNames": ["a", "b"]}] * (1 + datanodes)
+    assert list(filter(None, selectors)) == [{"matchNames": ["a", "b"]}] * (2 + datanodes)
     assert ("METAFS_DATANODE_METRICS" in operator(objects)[1]) == datanodes
 
 

@@ -13,7 +13,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use metafs_crds::{DataNodeStorage, DataNodes};
 
 use super::metadata::datanode_metadata;
-use super::network_policy::{allow, ingress_policy, numbers, pods_with};
+use super::network_policy::{allow, allow_workers, ingress_policy, numbers, pods_with};
 use super::pod_counts::PodCounts;
 use super::services;
 use super::stateful_set::{claim_template, set_spec};
@@ -67,8 +67,8 @@ pub fn stateful_set(cluster: &ValidatedCluster, spec: &DataNodes, pods: u32) -> 
     }
 }
 
-/// Admits DataNodes, servers and clients. `spec.access.monitoring` opens nothing, because the port
-/// with a DataNode's metrics also serves files.
+/// Admits DataNodes, servers, workers and clients. `spec.access.monitoring` opens nothing, because
+/// the port with a DataNode's metrics also serves files.
 fn network_policy(cluster: &ValidatedCluster) -> NetworkPolicy {
     let selector = names::selector(&cluster.name);
     let own = [selector.clone(), crate::names::cluster_selector(&cluster.name)].map(pods_with);
@@ -76,6 +76,10 @@ fn network_policy(cluster: &ValidatedCluster) -> NetworkPolicy {
     // Without Kerberos, a DataNode believes the user name in each call except for data transfer.
     let is_without_kdc = cluster.security.needs_policies;
     let for_clients = if is_without_kdc { vec![names::DATA_PORT] } else { ports.clone() };
-    let rules = [allow(Some(&own), &ports), allow(cluster.access.clients.as_deref(), &for_clients)];
+    let rules = [
+        allow(Some(&own), &ports),
+        allow(cluster.access.clients.as_deref(), &for_clients),
+        allow_workers(cluster, names::DATA_PORT),
+    ];
     ingress_policy(datanode_metadata(cluster), selector, rules)
 }

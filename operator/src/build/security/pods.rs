@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{
-    EnvVar, PodSpec, PodTemplateSpec, SecretVolumeSource, Volume, VolumeMount,
+    EnvVar, KeyToPath, PodSpec, PodTemplateSpec, SecretVolumeSource, Volume, VolumeMount,
 };
 use metafs_crds::Security;
 use serde_json::json;
@@ -38,9 +38,20 @@ pub fn secure_server(cluster: &ValidatedCluster, mut template: PodTemplateSpec) 
     annotations.extend(file.map(|file| (names::LDAP_PASSWORD_FILE.into(), file)));
     let pod = template.spec.get_or_insert_default();
     // With LDAP alone, there may be no file.
-    mount_files(pod, names::server_files(&cluster.name), !cluster.security.has_tls());
+    mount_files(pod, names::server_files(&cluster.name), !cluster.security.has_tls(), None);
     // The server asks the API server about the tokens of its clients.
     pod.automount_service_account_token = Some(spec.service_accounts.is_some());
+    template
+}
+
+/// A worker gets only the files for TLS. The leader sends it the keys for block tokens.
+pub fn secure_worker(cluster: &ValidatedCluster, mut template: PodTemplateSpec) -> PodTemplateSpec {
+    if cluster.security.has_tls() {
+        let items = [files::CERTIFICATE, files::PRIVATE_KEY, files::AUTHORITIES]
+            .map(|file| KeyToPath { key: file.into(), path: file.into(), mode: None });
+        let pod = template.spec.get_or_insert_default();
+        mount_files(pod, names::server_files(&cluster.name), false, Some(items.into()));
+    }
     template
 }
 
@@ -59,7 +70,7 @@ pub fn secure_datanode(
     annotate(&mut template, spec, hash(&settings.to_string()));
     let Some(kerberos) = &spec.kerberos else { return template };
     let pod = template.spec.get_or_insert_default();
-    mount_files(pod, names::datanodes::files(&cluster.name), false);
+    mount_files(pod, names::datanodes::files(&cluster.name), false, None);
     // Hadoop's commands log in with these, as start.sh needs it.
     let principal = kerberos.data_node_principal.as_deref().unwrap_or_default();
     set_variable(pod, "KRB5PRINCIPAL", principal.replace("_HOST", host));
@@ -86,12 +97,12 @@ fn set_variable(pod: &mut PodSpec, name: &str, value: String) {
     }
 }
 
-fn mount_files(pod: &mut PodSpec, secret: String, optional: bool) {
+fn mount_files(pod: &mut PodSpec, secret: String, optional: bool, items: Option<Vec<KeyToPath>>) {
     let secret = Some(SecretVolumeSource {
         secret_name: Some(secret),
+        items,
         optional: optional.then_some(true),
         default_mode: Some(0o440),
-        ..SecretVolumeSource::default()
     });
     let volume = Volume { name: "security".into(), secret, ..Volume::default() };
     for container in &mut pod.containers {

@@ -4,7 +4,7 @@
 //! Errors can name a block, and a new message is written at once. So conditions do not quote them.
 
 use metafs_admin_api::{self as admin, DrainState};
-use metafs_crds::{BlockBackupStatus, condition};
+use metafs_crds::{BlockBackupStatus, TieredTree, condition};
 
 use super::conditions::{
     ConditionInputs, FAR_BEHIND, LAGGING, credentials_missing, settings_pending, was_synced,
@@ -95,8 +95,9 @@ pub fn backed_up(
 pub fn fields(blocks: &admin::BlockBackupStatus) -> BlockBackupStatus {
     let counted = |number: u64| (!blocks.counting).then(|| int(number));
     let of_upload = |number: u64| counted(number).filter(|_| blocks.enabled);
-    let problem =
-        persistent(blocks.problem.as_ref()).or(persistent(blocks.transfer_problem.as_ref()));
+    let problem = [&blocks.problem, &blocks.transfer_problem, &blocks.deletion_problem]
+        .into_iter()
+        .find_map(|problem| persistent(problem.as_ref()));
     let mut status = BlockBackupStatus::default();
     status.enabled = blocks.enabled;
     status.location = Some(blocks.location.clone()).filter(|location| !location.is_empty());
@@ -107,6 +108,15 @@ pub fn fields(blocks: &admin::BlockBackupStatus) -> BlockBackupStatus {
     status.borrowed_blocks = counted(blocks.borrowed_blocks);
     status.damaged_blocks = counted(blocks.damaged_blocks);
     status.only_in_store = counted(blocks.only_in_store);
+    status.tiering = Some(blocks.tiering);
+    status.tiered_trees = blocks.tiered_trees.iter().map(tiered_tree).collect();
+    status.tiered_tree_count = Some(int(blocks.tiered_tree_count));
+    status.evicting_blocks = counted(blocks.evicting_blocks);
+    status.loading_blocks = counted(blocks.loading_blocks);
+    status.garbage_objects = Some(int(blocks.garbage_objects));
+    status.garbage_bytes = Some(int(blocks.garbage_bytes));
+    status.deleted_objects = Some(int(blocks.deleted_objects));
+    status.workers = Some(int(blocks.workers));
     status.last_verified_time = blocks.verified_ms.and_then(time);
     status.problem = problem.map(|problem| truncate(&problem.message, 1000));
     status.drain = blocks.drain.map(|state| match state {
@@ -116,10 +126,18 @@ pub fn fields(blocks: &admin::BlockBackupStatus) -> BlockBackupStatus {
     status
 }
 
+fn tiered_tree(tree: &admin::TieredTree) -> TieredTree {
+    let mut status = TieredTree::default();
+    (status.path, status.policy) = (truncate(&tree.path, 1000), tree.policy.clone());
+    status
+}
+
 /// Removes the values that change all the time, so that two statuses can be compared.
 pub fn remove_volatile_numbers(status: &mut BlockBackupStatus) {
     (status.waiting_blocks, status.waiting_bytes) = (None, None);
     (status.lag_seconds, status.open_files) = (None, None);
+    (status.evicting_blocks, status.loading_blocks) = (None, None);
+    (status.garbage_objects, status.garbage_bytes, status.deleted_objects) = (None, None, None);
     let rare = [&mut status.borrowed_blocks, &mut status.damaged_blocks, &mut status.only_in_store];
     for count in rare.into_iter().flatten() {
         *count = count.signum();

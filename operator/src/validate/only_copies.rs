@@ -1,0 +1,119 @@
+//! Keeps a store in reach of the pods while it may have the only copy of blocks.
+//!
+//! The servers refuse settings that leave such a store. But by then the operator would have taken
+//! the credentials and the identity from the pods.
+
+use metafs_crds::{BlockBackupStatus, MetadataCluster, MetadataClusterSpec, TablestoreMode};
+
+use super::ValidatedCluster;
+use super::invalid::Invalid;
+
+/// The last status of the block backup, if it does not rule out blocks that only the store has.
+fn needed_store(resource: &MetadataCluster) -> Option<&BlockBackupStatus> {
+    let blocks = resource.status.as_ref()?.backup.as_ref()?.blocks.as_ref()?;
+    // The count is absent while a new leader counts.
+    (blocks.tiering == Some(true) || blocks.only_in_store != Some(0)).then_some(blocks)
+}
+
+fn confirms(spec: &MetadataClusterSpec, store: &BlockBackupStatus) -> bool {
+    let section = spec.backup.as_ref().map_or(&spec.tablestore_times, |backup| &backup.times);
+    store.location.is_some()
+        && section.blocks.as_ref().is_some_and(|blocks| blocks.leave_store == store.location)
+}
+
+/// Whether the pods keep their credentials if the user's Secret, or a key in it, disappears.
+pub fn keeps_credentials(resource: &MetadataCluster) -> bool {
+    needed_store(resource).is_some_and(|store| !confirms(&resource.spec, store))
+}
+
+/// Checks a spec that is not accepted yet. `cluster` is the result of its validation.
+///
+/// # Errors
+/// The spec leaves a needed store, and neither it nor the last accepted spec confirms this.
+pub fn check(resource: &MetadataCluster, cluster: &ValidatedCluster) -> Result<(), Invalid> {
+    let Some(store @ BlockBackupStatus { location: Some(location), .. }) = needed_store(resource)
+    else {
+        return Ok(());
+    };
+    let accepted = cluster.upgrade_record.accepted_for(resource);
+    let is_allowed = confirms(&resource.spec, store)
+        || accepted.is_some_and(|last| {
+            last.generation == cluster.generation || confirms(&last.spec, store)
+        });
+    let stays = cluster.settings.backup().is_some_and(|backup| {
+        let continues = backup.mode != TablestoreMode::Disabled
+            && backup.includes_blocks()
+            && backup.block_place().is_some_and(|place| place.to_string() == *location);
+        // A restored cluster does not upload yet, and may go on in any way.
+        continues || !store.enabled
+    });
+    if is_allowed || stays {
+        return Ok(());
+    }
+    let form = cluster.backup.as_ref().map(|backup| backup.form).unwrap_or_default();
+    let message = format!(
+        "{location} may have the only copy of blocks, so the block backup cannot end or move. Undo \
+         the change, set blocks.tiering to false, and wait until status.backup.blocks.onlyInStore \
+         is 0. Or confirm the change by setting blocks.leaveStore to {location}"
+    );
+    Err(Invalid::field(form.to_string(), message))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::upgrade_record::{AcceptedSpec, UpgradeRecord};
+    use crate::validate::tests::{config, resource};
+    use crate::validate::validate;
+
+    const LOCATION: &str = "s3://b/p/blocks";
+
+    /// Returns a spec with a block backup, in which one field of the backup has this value.
+    fn with(field: &str, value: Value) -> Value {
+        let mut backup = json!({
+            "mode": "AsyncUpload", "s3": { "bucket": "b" }, "prefix": "p", "podIdentity": {},
+            "blocks": { "enabled": true },
+        });
+        backup[field] = value;
+        json!({ "backup": backup })
+    }
+
+    fn allows(blocks: &Value, last: &Value, next: &Value) -> bool {
+        let [last, mut next] =
+            [last, next].map(|spec| resource(serde_json::from_value(spec.clone()).unwrap()));
+        let mut backup = json!({ "prefix": "p", "location": "s3://b/p", "blocks": blocks });
+        backup["blocks"]["location"] = json!(LOCATION);
+        next.status.get_or_insert_default().backup = serde_json::from_value(backup).unwrap();
+        next.metadata.generation = Some(100);
+        let record = UpgradeRecord { accepted: AcceptedSpec::of(&last), ..Default::default() };
+        check(&next, &validate(&next, &config(), record).unwrap()).is_ok()
+    }
+
+    #[test]
+    fn a_needed_store_is_left_only_with_its_location_or_by_a_restored_cluster() {
+        let leave = |store| with("blocks", json!({ "enabled": true, "leaveStore": store }));
+        let unconfirmed = leave("s3://other/p/blocks");
+        for next in [
+            json!({}),
+            with("mode", json!("Disabled")),
+            with("prefix", json!("q")),
+            with("blocks", json!({ "enabled": false })),
+            with("blocks", json!({ "enabled": true, "s3": { "bucket": "c" } })),
+        ] {
+            for needed in [
+                json!({ "enabled": true, "onlyInStore": 0, "tiering": true }),
+                json!({ "enabled": true, "onlyInStore": 1 }),
+                json!({ "enabled": true }),
+            ] {
+                assert!(!allows(&needed, &unconfirmed, &next), "{needed} {next}");
+                assert!(allows(&needed, &leave(LOCATION), &next), "{needed} {next}");
+                assert!(allows(&needed, &next, &unconfirmed), "undoing {next}");
+            }
+            assert!(allows(&json!({ "enabled": true, "onlyInStore": 0 }), &unconfirmed, &next));
+            let restored = json!({ "enabled": false, "onlyInStore": 1 });
+            assert_eq!(allows(&restored, &unconfirmed, &next), next != json!({}), "{next}");
+        }
+    }
+}
