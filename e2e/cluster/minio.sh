@@ -52,3 +52,11 @@ s3_spec() {
     "https://$MINIO_HOST:9000" "$1" \
     'credentialsSecret: {name: minio}, caSecret: {name: minio-tls}' "$2"
 }
+
+# worker_has_served: the first worker has sent blocks from the store to clients.
+worker_has_served() {
+  local pod
+  pod=$(in_namespace get pods -l "metafs.dev/workers=$NAME" -o 'jsonpath={.items[0].metadata.name}')
+  kubectl get --raw "/api/v1/namespaces/$NAMESPACE/pods/$pod:9872/proxy/metrics" |
+    grep '^metafs_rpc_sent_bytes_total.* [0-9]\{6\}'
+}

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Stores small and large files on a DataNode that the operator runs, and backs them up to Tablestore
 # and a bucket. Then deletes the cluster with every volume, restores it, and compares each file.
+# One file is COLD, and the restored cluster has a Deployment of workers.
 set -euo pipefail
 export METAFS_NAME=large
 # shellcheck source=SCRIPTDIR/../cluster/metafs.sh
@@ -54,12 +55,13 @@ if own_cluster && [[ -z ${METAFS_TABLESTORE_IMAGE:-} || -z ${METAFS_MINIO_IMAGE:
   exit 0
 fi
 
-# declare_backup SERVERS FIELDS: the namespace goes to the emulator, and the blocks go to MinIO.
-# Both accept the same access key.
+# declare_backup SERVERS FIELDS [WORKERS]: the namespace goes to the emulator, and the blocks go to
+# MinIO. Both accept the same access key.
 declare_backup() {
   declare_cluster "$1" "backup: {$2, prefix: large,
     tablestore: {instance: local, endpoint: 'http://tablestore.$NAMESPACE.svc:8087'},
-    blocks: {enabled: true, s3: {bucket: backups, endpoint: 'https://$MINIO_HOST:9000'}},
+    blocks: {enabled: true, s3: {bucket: backups, endpoint: 'https://$MINIO_HOST:9000'},
+      tiering: true, evictionDelaySeconds: 0, workers: {replicas: ${3:-0}, $SMALL}},
     credentialsSecret: {name: tablestore-credentials}, caSecret: {name: minio-tls}}"
 }
 # or_status COMMAND...: shows the status if the command fails.
@@ -84,6 +86,10 @@ replica_count() {
   in_namespace exec "$NAME-datanode-0" -- ls -R /disks/0/hdfs |
     awk '/\.meta$/ { n++ } END { print n + 0 }'
 }
+make_cold() {
+  in_client hadoop org.apache.hadoop.hdfs.tools.StoragePolicyAdmin \
+    -setStoragePolicy -path "$1" -policy COLD
+}
 
 must "a file of six bytes is written" write_small_file
 replicas=$(replica_count)
@@ -93,21 +99,31 @@ must "the Tablestore emulator starts" start_emulator
 must "MinIO starts" start_minio
 must "the backup is switched on, with the blocks" declare_backup 1 'mode: AsyncUpload'
 must "the namespace and the blocks are synced" or_status wait_condition Synced 180
+must "the large file is made COLD" make_cold /large
+replicas=$((replicas - 4))
+check "its four blocks leave the DataNode" \
+  or_status wait_for 120 "the eviction" prints "$replicas" replica_count
+check "the backup cannot be switched off" fails_with leaveStore declare_backup 1 'mode: Disabled'
 log "status.backup.blocks: $(mdc_field .status.backup.blocks)"
 must "the cluster is deleted with every volume" delete_everything
 
 # With takeover, the new cluster does not wait for the lease of the deleted one to end.
-must "three servers are created to restore it" declare_backup 3 'mode: Recovery, takeover: true'
+must "three servers and a worker are created to restore it" \
+  declare_backup 3 'mode: Recovery, takeover: true' 1
 must "the Hadoop client starts for them" start_client
 must "the restore says FINISH" or_status wait_condition Recovered 180
 must "the cluster becomes ready" or_status wait_ready 300
+check "the worker becomes ready" or_status wait_condition WorkersReady 120
+check "the pods pass the restricted Pod Security level" pods_are_restricted
 check "its DataNode is empty" prints 0 replica_count
 check "each file has the same SHA-256 over hdfs://" files_are_intact hdfs
 check "each file has the same SHA-256 over webhdfs://" files_are_intact webhdfs
-must "the cluster is made writable" declare_backup 3 'mode: AsyncUpload, takeover: true'
-check "the DataNode gets the replicas back" \
+check "the worker has served them" worker_has_served
+must "the cluster is made writable" declare_backup 3 'mode: AsyncUpload, takeover: true' 1
+check "the DataNode gets the replicas back, except those of the COLD file" \
   or_status wait_for 180 "the replicas" prints "$replicas" replica_count
 check "the backup continues" or_status wait_condition Synced 180
+check "the COLD file has the same SHA-256" large_file_is_intact /large
 
 must "deleteVolumesAfterDrain is set" set_delete_after_drain true
 must "the cluster is drained and deleted" or_status delete_cluster

@@ -3,6 +3,7 @@
 # works without a KDC.
 # With METAFS_FULL, they have three servers and DataNodes, and lose their leaders. A third cluster
 # then gets TLS, another authority and another key, while clients write.
+# With METAFS_SECURE_WORKERS, both get a worker. That needs MinIO, which other lanes use too.
 set -euo pipefail
 # The page uses this namespace.
 export METAFS_NAMESPACE=default METAFS_NAME=staged
@@ -12,6 +13,8 @@ source "$(dirname "$(readlink -f "$0")")/../cluster/metafs.sh"
 source "$LIB/writers.sh"
 # shellcheck source=SCRIPTDIR/../cluster/firewall.sh
 source "$LIB/firewall.sh"
+# shellcheck source=SCRIPTDIR/../cluster/minio.sh
+source "$LIB/minio.sh"
 # The KDC runs on this machine, at the address of the local control plane.
 if own_cluster; then exit 0; fi
 
@@ -29,6 +32,7 @@ delete_samples() {
 }
 cleanup() {
   ignore_policies
+  if [[ -n ${METAFS_SECURE_WORKERS:-} ]]; then delete_minio; fi
   kill "$(cat "$REALM_DIR/pid")"
   rm -rf "$REALM_DIR"
   delete_samples
@@ -93,6 +97,20 @@ policies_keep_clients_from_the_open_ports() {
   mentions 100000 in_sample team 'hadoop fs -tail swebhdfs://team/numbers'
   ignore_policies
 }
+worker_serves_a_cold_file() {
+  local NAME=$1 blocks="enabled: true, tiering: true, evictionDelaySeconds: 0"
+  blocks+=", workers: {replicas: 1, $SMALL}"
+  patch_cluster "spec: {$(s3_spec "$NAME" "mode: AsyncUpload, blocks: {$blocks}")}"
+  wait_condition WorkersReady 180
+  enforce_policies
+  in_sample "$NAME" 'hadoop org.apache.hadoop.hdfs.tools.StoragePolicyAdmin \
+    -setStoragePolicy -path /numbers -policy COLD'
+  wait_for 180 "the eviction" prints 1 mdc_field .status.backup.blocks.onlyInStore
+  has_numbers "$NAME"
+  mentions 100000 in_sample "$NAME" "hadoop fs -tail swebhdfs://$NAME/numbers"
+  worker_has_served
+  ignore_policies
+}
 
 must "a KDC starts" start_kdc
 METAFS_E2E_RESULTS=$RESULTS "$E2E/docs/run" kubernetes docs/operate/security.md
@@ -107,6 +125,12 @@ for sample in lake team; do
 done
 check "without a KDC, the policies close the ports that authenticate nobody" \
   policies_keep_clients_from_the_open_ports
+if [[ -n ${METAFS_SECURE_WORKERS:-} ]]; then
+  must "MinIO starts" start_minio
+  for sample in lake team; do
+    check "a worker of $sample serves a COLD file" worker_serves_a_cold_file "$sample"
+  done
+fi
 check "a wrong principal is named, and reaches no pod" wrong_principal_reaches_no_pod
 if [[ -z ${METAFS_FULL:-} ]]; then exit 0; fi
 
