@@ -37,15 +37,16 @@ pub fn objects(cluster: &ValidatedCluster, config_hash: &str) -> Option<Box<Work
 }
 
 fn deployment(cluster: &ValidatedCluster, spec: &BlockWorkers, config_hash: &str) -> Deployment {
-    // One of several may go first, because its successor may need its place.
+    // One of several goes first, because its successor may need its place.
     let rolling_update = Some(RollingUpdateDeployment {
-        max_surge: Some(IntOrString::Int(1)),
+        max_surge: Some(IntOrString::Int((spec.replicas == 1).into())),
         max_unavailable: Some(IntOrString::Int((spec.replicas > 1).into())),
     });
     let spec = DeploymentSpec {
         replicas: Some(spec.replicas.into()),
         selector: pod::labelled(workers::selector(&cluster.name)),
         strategy: Some(DeploymentStrategy { type_: Some("RollingUpdate".into()), rolling_update }),
+        min_ready_seconds: Some(5),
         revision_history_limit: Some(3),
         template: template(cluster, spec, config_hash),
         ..DeploymentSpec::default()
@@ -68,9 +69,9 @@ fn template(cluster: &ValidatedCluster, spec: &BlockWorkers, config_hash: &str) 
 
 fn container(cluster: &ValidatedCluster, spec: &BlockWorkers) -> Container {
     let server = |ordinal| names::pod(&cluster.name, ordinal);
-    // A certificate of the user need not name the Services.
+    // A certificate of the user need not name the Services. Any server names the leader.
     let address = |ordinal| format!("{}:{}", host(cluster, &server(ordinal)), names::ADMIN_PORT);
-    let servers = Vec::from_iter((0..cluster.replicas).map(address)).join(",");
+    let servers = Vec::from_iter((0..cluster.replicas.min(3)).map(address)).join(",");
     Container {
         name: workers::CONTAINER.into(),
         command: Some(vec![

@@ -91,7 +91,7 @@ async fn admitted_spec(
     let accepted = record.accepted_for(resource).map(|accepted| accepted.generation);
     let checked = || {
         let cluster = validate(resource, settings, record.clone())?;
-        only_copies::check(resource, &cluster).map(|()| cluster)
+        only_copies::check(resource, &cluster, settings, record).map(|()| cluster)
     };
     let rejection = match unreadable.map_or_else(checked, Err) {
         Err(invalid) => Rejection::from(&invalid),

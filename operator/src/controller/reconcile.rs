@@ -333,6 +333,14 @@ fn requeue_delay(
     poll: Duration,
 ) -> Duration {
     let StepContext { cluster, fetched, view, .. } = step_context;
+    let are_workers_changing = match &view.workers {
+        Some(workers) => {
+            !workers.is_rolled_out
+                || workers.pods.len() != workers.wanted
+                || workers.error.is_some()
+        }
+        None => fetched.workers.deployment.is_some(),
+    };
     let is_rejected = blockers.object_error.is_some();
     match decision {
         _ if cluster.paused && !cluster.repairs_while_paused => poll,
@@ -347,6 +355,8 @@ fn requeue_delay(
         Decision { housekeeping, .. } if housekeeping.contains(&Housekeeping::PutSettings) => {
             AFTER_STEP
         }
+        // Deployments are not watched, so that clusters without workers need no right to them.
+        _ if are_workers_changing => WHILE_UNREADY.min(poll),
         Decision { reason: Reason::Ready, .. } => poll,
         _ => WHILE_UNREADY.min(poll),
     }

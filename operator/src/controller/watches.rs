@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
+use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Service, ServiceAccount};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
@@ -41,7 +41,6 @@ pub async fn run(
     Controller::new(context.watched::<GuardedCluster>(), all)
         .with_config(config)
         .owns(context.watched::<StatefulSet>(), managed())
-        .owns(context.watched::<Deployment>(), managed())
         .watches(context.watched(), managed(), by_owner::<ConfigMap>(context.clone()))
         .watches(context.watched(), managed(), by_owner::<Service>(context.clone()))
         .watches(context.watched(), managed(), by_owner::<ServiceAccount>(context.clone()))

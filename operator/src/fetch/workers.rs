@@ -22,7 +22,11 @@ pub struct FetchedWorkers {
 pub async fn fetch(client: &Client, cluster: &ValidatedCluster) -> Result<FetchedWorkers, Error> {
     let name = names::deployment(&cluster.name);
     let deployments: Api<Deployment> = Api::namespaced(client.clone(), &cluster.namespace);
-    let live = deployments.get_opt(&name).await.context(|| format!("reading Deployment {name}"))?;
+    let live = match deployments.get_opt(&name).await {
+        // Roles from before 0.3.0 lack this right. If workers are declared, applying reports it.
+        Err(kube::Error::Api(status)) if status.code == 403 => None,
+        other => other.context(|| format!("reading Deployment {name}"))?,
+    };
     let Some(live) = live.filter(|live| is_managed(&live.metadata, &cluster.name)) else {
         return Ok(FetchedWorkers::default());
     };

@@ -306,7 +306,7 @@ pub fn validate(
         installation: config.installation.clone(),
         cluster_domain: config.cluster_domain.clone(),
         settings,
-        keeps_credentials: only_copies::keeps_credentials(cluster),
+        keeps_credentials: backup.is_some() && only_copies::keeps_credentials(cluster),
         backup,
         restore_roles: cluster.annotations().contains_key(metafs_crds::RESTORE_ROLES_ANNOTATION),
     })

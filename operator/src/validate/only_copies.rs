@@ -5,14 +5,17 @@
 
 use metafs_crds::{BlockBackupStatus, MetadataCluster, MetadataClusterSpec, TablestoreMode};
 
-use super::ValidatedCluster;
 use super::invalid::Invalid;
+use super::{ValidatedCluster, fallback};
+use crate::config::Settings;
+use crate::upgrade_record::UpgradeRecord;
 
-/// The last status of the block backup, if it does not rule out blocks that only the store has.
-fn needed_store(resource: &MetadataCluster) -> Option<&BlockBackupStatus> {
-    let blocks = resource.status.as_ref()?.backup.as_ref()?.blocks.as_ref()?;
-    // The count is absent while a new leader counts.
-    (blocks.tiering == Some(true) || blocks.only_in_store != Some(0)).then_some(blocks)
+fn last_status(resource: &MetadataCluster) -> Option<&BlockBackupStatus> {
+    resource.status.as_ref()?.backup.as_ref()?.blocks.as_ref()
+}
+
+fn is_needed(store: &BlockBackupStatus) -> bool {
+    store.tiering == Some(true) || store.only_in_store > Some(0)
 }
 
 fn confirms(spec: &MetadataClusterSpec, store: &BlockBackupStatus) -> bool {
@@ -21,29 +24,43 @@ fn confirms(spec: &MetadataClusterSpec, store: &BlockBackupStatus) -> bool {
         && section.blocks.as_ref().is_some_and(|blocks| blocks.leave_store == store.location)
 }
 
-/// Whether the pods keep their credentials if the user's Secret, or a key in it, disappears.
+/// Whether the pods keep their credentials if the user's Secret, or a key in it, disappears. They
+/// do so after a confirmed move too, because they copy the objects from the former store.
 pub fn keeps_credentials(resource: &MetadataCluster) -> bool {
-    needed_store(resource).is_some_and(|store| !confirms(&resource.spec, store))
+    // The count is absent while a new leader counts.
+    last_status(resource).is_some_and(|store| is_needed(store) || store.borrowed_blocks != Some(0))
 }
 
 /// Checks a spec that is not accepted yet. `cluster` is the result of its validation.
 ///
 /// # Errors
 /// The spec leaves a needed store, and neither it nor the last accepted spec confirms this.
-pub fn check(resource: &MetadataCluster, cluster: &ValidatedCluster) -> Result<(), Invalid> {
-    let Some(store @ BlockBackupStatus { location: Some(location), .. }) = needed_store(resource)
+pub fn check(
+    resource: &MetadataCluster,
+    cluster: &ValidatedCluster,
+    config: &Settings,
+    record: &UpgradeRecord,
+) -> Result<(), Invalid> {
+    let Some(store @ BlockBackupStatus { location: Some(location), .. }) =
+        last_status(resource).filter(|store| is_needed(store))
     else {
         return Ok(());
     };
-    let accepted = cluster.upgrade_record.accepted_for(resource);
+    let accepted = record.accepted_for(resource);
     let is_allowed = confirms(&resource.spec, store)
         || accepted.is_some_and(|last| {
             last.generation == cluster.generation || confirms(&last.spec, store)
         });
+    // The location does not show the endpoint.
+    let last_place = fallback::last_accepted(resource, config, record)
+        .and_then(|last| last.settings.backup()?.block_place())
+        .filter(|place| place.to_string() == *location);
     let stays = cluster.settings.backup().is_some_and(|backup| {
         let continues = backup.mode != TablestoreMode::Disabled
             && backup.includes_blocks()
-            && backup.block_place().is_some_and(|place| place.to_string() == *location);
+            && backup.block_place().is_some_and(|place| {
+                place.to_string() == *location && last_place.is_none_or(|last| last.is_same(&place))
+            });
         // A restored cluster does not upload yet, and may go on in any way.
         continues || !store.enabled
     });
@@ -64,7 +81,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::upgrade_record::{AcceptedSpec, UpgradeRecord};
+    use crate::upgrade_record::AcceptedSpec;
     use crate::validate::tests::{config, resource};
     use crate::validate::validate;
 
@@ -88,7 +105,16 @@ mod tests {
         next.status.get_or_insert_default().backup = serde_json::from_value(backup).unwrap();
         next.metadata.generation = Some(100);
         let record = UpgradeRecord { accepted: AcceptedSpec::of(&last), ..Default::default() };
-        check(&next, &validate(&next, &config(), record).unwrap()).is_ok()
+        check(&next, &validate(&next, &config(), record.clone()).unwrap(), &config(), &record)
+            .is_ok()
+    }
+
+    #[test]
+    fn another_endpoint_is_another_store() {
+        let at = |endpoint| with("s3", json!({ "bucket": "b", "endpoint": endpoint }));
+        let needed = json!({ "enabled": true, "onlyInStore": 1 });
+        assert!(allows(&needed, &at("https://one.example"), &at("https://one.example/")));
+        assert!(!allows(&needed, &at("https://one.example"), &at("https://two.example")));
     }
 
     #[test]
@@ -105,13 +131,14 @@ mod tests {
             for needed in [
                 json!({ "enabled": true, "onlyInStore": 0, "tiering": true }),
                 json!({ "enabled": true, "onlyInStore": 1 }),
-                json!({ "enabled": true }),
             ] {
                 assert!(!allows(&needed, &unconfirmed, &next), "{needed} {next}");
                 assert!(allows(&needed, &leave(LOCATION), &next), "{needed} {next}");
                 assert!(allows(&needed, &next, &unconfirmed), "undoing {next}");
             }
             assert!(allows(&json!({ "enabled": true, "onlyInStore": 0 }), &unconfirmed, &next));
+            // With a mistyped bucket, the leader never has a count.
+            assert!(allows(&json!({ "enabled": true }), &unconfirmed, &next));
             let restored = json!({ "enabled": false, "onlyInStore": 1 });
             assert_eq!(allows(&restored, &unconfirmed, &next), next != json!({}), "{next}");
         }

@@ -67,7 +67,8 @@ async fn workers_are_created_reported_and_removed() {
         workers.find(|pod| pod.annotations().contains_key(annotation)).ok_or("none")
     })
     .await;
-    let ready = json!({ "status": { "conditions": [{ "type": "Ready", "status": "True" }] } });
+    let mut ready = json!({ "status": { "conditions": [{ "type": "Ready", "status": "True" }] } });
+    ready["status"]["conditions"][0]["lastTransitionTime"] = json!("2026-01-01T00:00:00Z");
     pods.patch_status(&pod.name_any(), &Default::default(), &Patch::Merge(ready)).await.unwrap();
     until_workers(&harness, "Ready").await;
     let objects = || async {
@@ -115,7 +116,7 @@ async fn pods_keep_a_store_with_only_copies_until_the_user_confirms() {
 
     change_blocks(&harness, json!({ "leaveStore": LOCATION })).await;
     harness.ready("demo").await;
-    assert!(!has_keys().await);
+    assert!(has_keys().await, "the objects are copied from the former store");
     assert_eq!(sent(), "s3://b/p/blocks");
     harness.finish(vec![operator]).await;
 }

@@ -35,7 +35,12 @@ pub fn backup(
         status.latest_restorable_time = window.and_then(|window| time(window.latest_ms));
         status.restored = reported.recovery().and_then(restored);
         status.existing_backup = None;
+        let last_count = status.blocks.and_then(|last| last.only_in_store);
         status.blocks = reported.blocks().map(blocks::fields);
+        if let Some(blocks) = &mut status.blocks {
+            // These blocks stay guarded while a new leader counts.
+            blocks.only_in_store = blocks.only_in_store.or(last_count.filter(|count| *count > 0));
+        }
     }
     if let Some(verification) = reported.verification() {
         status.last_verified_time = verification.last_success_ms.and_then(time);
