@@ -32,8 +32,12 @@ final class DelayProxy {
       to.socket().setTcpNoDelay(true);
       ByteBuffer buffer = ByteBuffer.allocateDirect(256 << 10);
       while (from.read(buffer.clear()) >= 0) {
-        if (delayMs > 0) Thread.sleep(delayMs);
-        for (buffer.flip(); buffer.hasRemaining(); ) bytes.addAndGet(to.write(buffer));
+        if (delayMs > 0) {
+          Thread.sleep(delayMs);
+        }
+        for (buffer.flip(); buffer.hasRemaining(); ) {
+          bytes.addAndGet(to.write(buffer));
+        }
       }
     }
     return null;

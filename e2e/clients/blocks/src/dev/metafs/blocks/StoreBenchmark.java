@@ -135,14 +135,20 @@ final class StoreBenchmark {
   private void readFromDatanode() throws Exception {
     String address = cluster.running().get(0).address();
     Usage datanode = Usage.of(List.of("-Ddfs.datanode.address=" + address));
-    for (int warmUp = 0; warmUp < 2; warmUp++) read(cluster.client.fs, FILES);
-    for (int turn = 0; turn < turns; turn++) readFrom("DataNode", datanode);
+    for (int warmUp = 0; warmUp < 2; warmUp++) {
+      read(cluster.client.fs, FILES);
+    }
+    for (int turn = 0; turn < turns; turn++) {
+      readFrom("DataNode", datanode);
+    }
   }
 
   /** Leaves a restored cluster without DataNodes, which reads its blocks through the proxy. */
   private void restore(int files) throws Exception {
     servers.change("backup drain");
-    for (Node node : cluster.running()) node.stop();
+    for (Node node : cluster.running()) {
+      node.stop();
+    }
     for (int turn = 0; turn < turns; turn++) {
       servers.destroy();
       long start = System.nanoTime();
@@ -192,7 +198,9 @@ final class StoreBenchmark {
     long start = System.nanoTime();
     for (int file = 0; file < files; file++) {
       try (var in = fs.open(new Path("/" + file))) {
-        for (int part = 0; part < fileMib; part++) in.readFully(buffer);
+        for (int part = 0; part < fileMib; part++) {
+          in.readFully(buffer);
+        }
       }
     }
     return files * fileMib / secondsSince(start);
@@ -211,7 +219,9 @@ final class StoreBenchmark {
         double before = leader.cpuSeconds();
         writeSmallFiles(writes);
         eventually(() -> assertTrue(metric(host, "uploaded_blocks_total") >= goal));
-        if (turn > 0) sample(isOn ? "on" : "off", 1000 * (leader.cpuSeconds() - before) / writes);
+        if (turn > 0) {
+          sample(isOn ? "on" : "off", 1000 * (leader.cpuSeconds() - before) / writes);
+        }
         cluster.client.fs.delete(new Path("/small"), true);
         cluster.awaitExactReplicas();
       }
@@ -229,7 +239,9 @@ final class StoreBenchmark {
       writes.add(
           pool.schedule(() -> cluster.client.write(path, 3, 4096), at, TimeUnit.MICROSECONDS));
     }
-    for (Future<?> write : writes) write.get();
+    for (Future<?> write : writes) {
+      write.get();
+    }
     pool.shutdown();
   }
 

@@ -32,7 +32,9 @@ record StoreDirectory(File root) {
           assertTrue(root.createNewFile());
         });
     TimeUnit.SECONDS.sleep(seconds);
-    if (isEmptied) FileUtil.fullyDeleteContents(away);
+    if (isEmptied) {
+      FileUtil.fullyDeleteContents(away);
+    }
     assertTrue(root.delete());
     eventually(
         () -> {
