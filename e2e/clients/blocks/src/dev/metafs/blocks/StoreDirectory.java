@@ -46,7 +46,9 @@ record StoreDirectory(File root) {
   /** A write that was under way may have created the directory again. */
   private void moveLateWrites(File away) throws IOException {
     Path late = Path.of(root + ".late");
-    if (!root.renameTo(late.toFile())) return;
+    if (!root.renameTo(late.toFile())) {
+      return;
+    }
     for (Path file : files(late)) {
       Path target = away.toPath().resolve(late.relativize(file));
       Files.createDirectories(target.getParent());
