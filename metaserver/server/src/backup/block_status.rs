@@ -107,7 +107,9 @@ fn combine(
     let (checked, oldest) =
         report.as_ref().map_or((None, None), |own| (own.checked, own.waiting_since));
     let lag = oldest.map_or(Duration::ZERO, |since| now.duration_since(since));
-    let counting = is_watched && (checked.is_none() || verification.verified_ms.is_none());
+    // Without uploads, some blocks may still be only in the store.
+    let counting = ((is_watched || last.is_some()) && checked.is_none())
+        || (is_watched && verification.verified_ms.is_none());
     let keeps_up = checked.is_some_and(|(_, time)| lag.max(now.duration_since(time)) < SYNCED)
         && report.as_ref().is_some_and(|report| !report.has_backlog);
     let counts = report.map(|report| report.status).unwrap_or_default();
