@@ -8,6 +8,7 @@
 //! - `reader` and `writer`: read and write one object.
 //! - [`garbage`]: deletes the objects that are no longer needed.
 //! - [`ObjectServer`]: reads objects for clients.
+//! - [`StoreProbe`]: whether a worker sees the leader's store.
 //! - [`Worker`]: does the leader's jobs, within the bandwidth of its `pacer`.
 
 pub mod garbage;
@@ -16,6 +17,7 @@ mod pacer;
 mod reader;
 mod serving;
 mod shelf;
+mod sight;
 #[cfg(test)]
 mod tests;
 mod worker;
@@ -23,4 +25,5 @@ mod writer;
 
 pub use serving::ObjectServer;
 pub use shelf::{Buckets, Shelf};
+pub use sight::StoreProbe;
 pub use worker::Worker;

@@ -8,11 +8,17 @@ use std::time::Duration;
 
 use futures::TryStreamExt as _;
 use metafs_frontend::block_store::BlockStore as _;
+use metafs_frontend::catalog::{Catalog, Entry, Question, Recency};
+use metafs_frontend::replicas::BlockAccess;
 use metafs_hadoop_client::block_digest::{BlockDigest, BlockSums};
 use metafs_hadoop_client::transfer::framing::CHECKSUM;
+use metafs_namespace::FsError;
 use metafs_namespace::block_backup::{Era, Eras, Mark};
 use metafs_namespace::blocks::{Block, FileBlock};
-use metafs_namespace::settings::{BlockPlace, DirectoryLocation};
+use metafs_namespace::settings::{
+    BackupMode, BackupSettings, BlockBackupSettings, BlockPlace, DirectoryLocation, Location,
+};
+use metafs_types::block_jobs::{Job, JobResult, Sight, Task, WorkRequest};
 use tempfile::TempDir;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -20,7 +26,7 @@ use crate::layout::FRAME;
 use crate::pacer::Pacer;
 use crate::reader::{Object, ObjectError};
 use crate::writer::ObjectWriter;
-use crate::{Buckets, ObjectServer, Shelf};
+use crate::{Buckets, ObjectServer, Shelf, StoreProbe, Worker};
 
 struct Store {
     dir: TempDir,
@@ -186,4 +192,65 @@ async fn a_former_store_without_the_blocks_mark_may_be_gone() {
         let found = Object::find((&store.buckets, &store.eras), (block, mark), Duration::ZERO);
         assert_eq!(found.await.unwrap_err() == ObjectError::Absent, era == 1);
     }
+}
+
+#[tokio::test]
+async fn a_worker_that_sees_less_than_the_leader_refuses_to_work() {
+    let store = Store::new();
+    let probe = StoreProbe::new(store.buckets.clone());
+    while probe.look(&store.eras, Sight::Store).await != Sight::Store {}
+    assert_eq!(probe.compare(&store.eras, Sight::Store).await, Ok(()));
+    assert!(probe.compare(&store.eras, Sight::Verified).await.unwrap_err().contains("mount"));
+    store.shelf().set_verified_ms(1).await.unwrap();
+    while probe.look(&store.eras, Sight::Verified).await != Sight::Verified {}
+    assert_eq!(probe.compare(&store.eras, Sight::Verified).await, Ok(()));
+
+    fs::remove_dir_all(store.dir.path()).unwrap();
+    let new = StoreProbe::new(store.buckets.clone());
+    assert!(new.compare(&store.eras, Sight::Store).await.unwrap_err().contains("cannot read"));
+    // An outage is the store's problem.
+    assert_eq!(new.compare(&store.eras, Sight::Nothing).await, Ok(()));
+}
+
+/// A worker's entry, and the block as the leader has it.
+struct Lagging(Entry, FileBlock);
+
+#[async_trait::async_trait]
+impl Catalog for Lagging {
+    fn access(&self) -> Result<BlockAccess, FsError> {
+        Ok(BlockAccess::default())
+    }
+
+    fn audits(&self) -> bool {
+        false
+    }
+
+    async fn look_up(&self, _: Question, recency: Recency) -> Result<Entry, FsError> {
+        let current = Entry { block: Some(self.1.clone()), ..self.0.clone() };
+        Ok(if recency == Recency::Current { current } else { self.0.clone() })
+    }
+}
+
+#[tokio::test]
+async fn an_upload_whose_block_has_changed_publishes_nothing() {
+    let store = Store::new();
+    let (row, former) = (store.put(1, 100).await, store.eras.all[0].clone());
+    let location = Location::Directory(former.place.directory.clone().unwrap());
+    let mut settings = BackupSettings::new(BackupMode::AsyncUpload, location, "p".into());
+    settings.blocks = Some(BlockBackupSettings { enabled: true, ..Default::default() });
+    let backup = Eras::new(Vec::new(), Some(&settings)).backup;
+    let eras = Eras::new(vec![former.clone(), Era { name: 11, backup, ..former }], Some(&settings));
+    let entry =
+        Entry { pool: "p".into(), eras, uploads: true, block: Some(row.clone()), datanode: None };
+    let job = Job { block: row.block, mark: row.mark, task: Task::Upload { era: 1, source: None } };
+    let request = WorkRequest { jobs: vec![job], ..Default::default() };
+    let object = store.dir.path().join("p/blocks/000000000000000b/01/1-7-100");
+    let worker = Worker::new(store.buckets.clone());
+
+    let changed = FileBlock::committed(Block { generation_stamp: 8, ..row.block });
+    assert_eq!(worker.run(&Lagging(entry.clone(), changed), &request).await, [JobResult::Outdated]);
+    assert!(!object.exists());
+    let stored = JobResult::Stored(Mark::of(&row.block, 1));
+    assert_eq!(worker.run(&Lagging(entry, row), &request).await, [stored]);
+    assert!(object.exists());
 }

@@ -94,6 +94,10 @@ impl WorkerConfig {
         crate::security::complete(&mut own.security, file, &name, advertise)?;
         let host = given.host.map_or_else(|| own.listen.ip(&name, file), Ok)?;
         let at = |given: Option<u16>, port| SocketAddr::new(host, given.unwrap_or(port));
+        if (1..1024).contains(&given.port.unwrap_or(own.listen.rpc)) {
+            let reason = "must be at least 1024: on lower ports, Hadoop's clients skip SASL";
+            return Err(file.invalid("listen.rpc", reason).into());
+        }
         Ok(Self {
             servers,
             address: given.address.or(own.address).unwrap_or(host),
@@ -136,10 +140,11 @@ mod tests {
                     security: {tls: {certFile: a, keyFile: b, caFile: c}}}";
         crate::check(text).unwrap();
         let servers = vec!["[::1]:8031".into()];
-        let config = parse(text, WorkerOverrides { servers, port: Some(3), ..Default::default() });
+        let config =
+            parse(text, WorkerOverrides { servers, port: Some(3000), ..Default::default() });
         let config = config.unwrap();
         assert_eq!(config.key_file, Path::new("/etc/metafs/key"));
-        assert_eq!((config.data.port(), config.admin.port()), (3, 2));
+        assert_eq!((config.data.port(), config.admin.port()), (3000, 2));
         assert_eq!(config.address.to_string(), "10.0.0.1");
         assert_eq!(config.tls.unwrap().1, "worker.example.com");
     }
@@ -154,6 +159,7 @@ mod tests {
             ("{keyFile: k, servers: ['http://a:1']}", "servers:"),
             ("{servers: ['a:1']}", "keyFile:"),
             ("{keyFile: k, servers: ['a:1'], address: a}", "address:"),
+            ("{keyFile: k, servers: ['a:1'], listen: {rpc: 1004}}", "listen.rpc:"),
             (tls, "advertise:"),
         ] {
             let error = parse(text, WorkerOverrides::default()).unwrap_err();

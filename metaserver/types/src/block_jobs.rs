@@ -60,6 +60,8 @@ pub enum JobResult {
 pub struct WorkRequest {
     /// The id of the leader's cluster.
     pub cluster: String,
+    /// What the leader sees. A worker that sees less refuses the request.
+    pub sight: Sight,
     /// For a member: the separate workers that answer.
     pub separate: Vec<SeparateWorker>,
     /// A member applies the log up to this index first.
@@ -91,4 +93,16 @@ pub struct SeparateWorker {
     pub admin: SocketAddr,
     /// Where it serves blocks to clients.
     pub data: SocketAddr,
+}
+
+/// What a process sees of the newest era, from the least to the most.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Sight {
+    /// The store fails, or has not answered yet.
+    #[default]
+    Nothing,
+    /// The store answers.
+    Store,
+    /// It also has the object with the time of the last verification.
+    Verified,
 }

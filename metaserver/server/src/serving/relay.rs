@@ -86,6 +86,18 @@ async fn send(
     })
 }
 
+/// Returns how a client reaches the member with the web address `other`, if it has `called` this
+/// one by its `own` name. Behind a Service, a proxy or a port forward, it may reach no other member.
+pub(crate) fn same_way(called: &str, own: &str, https: Option<u16>, other: &str) -> Option<String> {
+    if called.eq_ignore_ascii_case(own) {
+        return Some(other.to_owned());
+    }
+    // Members do not know each other's ports for HTTPS. With one configuration, those are equal.
+    let ((host, port), (other, other_port)) = (own.rsplit_once(':')?, other.rsplit_once(':')?);
+    let https = https.filter(|_| port == other_port)?;
+    called.eq_ignore_ascii_case(&format!("{host}:{https}")).then(|| format!("{other}:{https}"))
+}
+
 #[cfg(test)]
 mod tests {
     use metafs_namespace::{Mutation, Settings};
@@ -104,23 +116,6 @@ mod tests {
         assert_eq!(relayed(Op::RestartLeases), None);
         assert_eq!(decode("AAAA"), None);
     }
-}
-
-/// Returns how a client reaches the member with the web address `other`, if it has `called` this
-/// one by its `own` name. Behind a Service, a proxy or a port forward, it may reach no other member.
-pub(crate) fn same_way(called: &str, own: &str, https: Option<u16>, other: &str) -> Option<String> {
-    if called.eq_ignore_ascii_case(own) {
-        return Some(other.to_owned());
-    }
-    // Members do not know each other's ports for HTTPS. With one configuration, those are equal.
-    let ((host, port), (other, other_port)) = (own.rsplit_once(':')?, other.rsplit_once(':')?);
-    let https = https.filter(|_| port == other_port)?;
-    called.eq_ignore_ascii_case(&format!("{host}:{https}")).then(|| format!("{other}:{https}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
 
     #[test]
     fn only_a_client_that_uses_the_names_of_members_is_sent_to_another_one() {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use metafs_admin_api::block_jobs::{WorkReply, WorkRequest};
 use metafs_backup::StoreError;
-use metafs_block_store::{Buckets, ObjectServer, Worker};
+use metafs_block_store::{Buckets, ObjectServer, StoreProbe, Worker};
 use metafs_frontend::Backend;
 use metafs_frontend::catalog::LocalCatalog;
 use metafs_namespace::block_backup::Eras;
@@ -24,6 +24,7 @@ pub(crate) struct BlockBackup {
     pub buckets: Arc<Buckets>,
     pub objects: ObjectServer,
     worker: Worker,
+    pub probe: StoreProbe,
     pub announced: Mutex<AnnouncedWorkers>,
     /// The number of separate workers that answer this leader.
     pub separate_workers: AtomicU64,
@@ -68,6 +69,7 @@ impl BlockBackup {
         Self {
             objects: ObjectServer::new(buckets.clone()),
             worker: Worker::new(buckets.clone()),
+            probe: StoreProbe::new(buckets.clone()),
             announced: Mutex::default(),
             separate_workers: AtomicU64::default(),
             relaying: Mutex::default(),
@@ -88,7 +90,7 @@ impl BlockBackup {
 impl ServerState {
     /// Does jobs of the leader. The error says why this server is no worker now.
     pub(crate) async fn work(&self, request: WorkRequest) -> Result<WorkReply, String> {
-        let BlockBackup { backend, worker, objects, announced, .. } = self.block_backup();
+        let BlockBackup { backend, worker, objects, announced, probe, .. } = self.block_backup();
         let serving = self.node().zip(backend.get().and_then(Weak::upgrade));
         let (node, backend) = serving.ok_or("the server does not serve clients")?;
         if request.jobs.is_empty() && super::block_ids::leader_term(node).is_none() {
@@ -102,9 +104,12 @@ impl ServerState {
         if tokio::time::timeout(APPLY_TIMEOUT, wait).await != Ok(true) {
             return Err("the server is behind the leader".into());
         }
-        let serves =
-            backend.settings().and_then(|_| backend.applied(|view| Ok(view.check_readable()?)));
-        serves.map_err(|error| error.message)?;
+        backend.settings().map_err(|error| error.message)?;
+        let eras = backend.applied(|view| {
+            view.check_readable()?;
+            Ok(view.eras()?)
+        });
+        probe.compare(&eras.map_err(|error| error.message)?, request.sight).await?;
         let results = worker.run(&LocalCatalog::new(backend), &request).await;
         let (port, doubted) = (self.config().rpc.port(), objects.take_doubts());
         Ok(WorkReply { port, results, doubted, is_leaving: false })

@@ -11,7 +11,7 @@ use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use metafs_admin_api::block_jobs::{JobResult, Task, WorkReply, WorkRequest};
 use metafs_admin_api::{Credentials, ErrorCode};
-use metafs_block_store::{ObjectServer, Worker};
+use metafs_block_store::{ObjectServer, StoreProbe, Worker};
 use parking_lot::Mutex;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -74,6 +74,9 @@ pub(super) struct WorkerState {
     pub peers: Arc<Peers>,
     pub worker: Worker,
     pub objects: ObjectServer,
+    pub probe: StoreProbe,
+    /// Why the last call of the leader was refused, if the `probe` was the cause.
+    pub store_problem: Mutex<Option<String>>,
     pub data_port: u16,
     pub batches: Semaphore,
     pub leaving: CancellationToken,
@@ -89,6 +92,9 @@ impl WorkerState {
     fn obstacle(&self) -> Option<String> {
         if self.leaving.is_cancelled() {
             return Some("the worker is stopping".into());
+        }
+        if let Some(problem) = self.store_problem.lock().clone() {
+            return Some(problem);
         }
         let is_used = self.last_call.lock().is_some_and(|at| at.elapsed() < READY_TIME);
         let uncalled = || "the leader has not called the worker's admin port".into();
@@ -116,6 +122,9 @@ async fn work(State(state): Shared, body: Bytes) -> Result<Json<WorkReply>, Admi
     let catalog = state.catalog.of_cluster(&request.cluster).ok_or_else(|| {
         AdminError::new(ErrorCode::Unavailable, "it has no answer from this cluster's leader")
     })?;
+    let compared = state.probe.compare(&catalog.eras(), request.sight).await;
+    *state.store_problem.lock() = compared.clone().err();
+    compared.map_err(|why| AdminError::new(ErrorCode::Unavailable, why))?;
     *state.last_call.lock() = Some(Instant::now());
     let _turn = if request.jobs.is_empty() { None } else { state.batches.acquire().await.ok() };
     let results = state.worker.run(&catalog, &request).await;

@@ -29,6 +29,8 @@ const HEARTBEAT: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// How long a question waits for a leader. Hadoop's client waits for 60 s.
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// Without an answer for so long, the worker leaves its jobs and readers to others.
+const SILENCE: Duration = Duration::from_secs(5);
 /// Failures are logged after this time, and then at this interval.
 const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -41,6 +43,8 @@ struct Known {
     cluster: String,
     access: Option<BlockAccess>,
     audits: bool,
+    eras: Eras,
+    time: Option<Instant>,
     /// Set if a request has failed since.
     failure: Option<String>,
 }
@@ -68,13 +72,18 @@ impl RemoteCatalog {
         (this, asker.run(questions))
     }
 
-    /// Returns the catalog for the jobs of a cluster; `None`: the worker does not belong to it.
+    /// Returns the catalog for the jobs of a cluster; `None`: it has not answered lately.
     ///
     /// A restored cluster may have the key and the addresses of its original.
     pub fn of_cluster(&self, cluster: &str) -> Option<Self> {
         let known = self.known.lock();
-        let belongs = known.access.is_some() && known.cluster == cluster;
+        let belongs =
+            known.time.is_some_and(|at| at.elapsed() < SILENCE) && known.cluster == cluster;
         belongs.then(|| Self { cluster: Some(cluster.to_owned()), ..self.clone() })
+    }
+
+    pub fn eras(&self) -> Eras {
+        self.known.lock().eras.clone()
     }
 
     /// Why the last request has failed, if it has.
@@ -176,9 +185,10 @@ impl Asker {
         ensure!(reply.answers.len() == waiting.len(), "{server} has not answered each question");
         let access = Some(BlockAccess::open(reply.access, &self.keyring)?);
         let (cluster, audits) = (reply.cluster.clone(), reply.audits);
-        *self.known.lock() = Known { cluster, access, audits, failure: None };
+        let (eras, time) = (Eras::new(reply.eras, reply.backup.as_ref()), Some(Instant::now()));
+        *self.known.lock() =
+            Known { cluster, access, audits, eras: eras.clone(), time, failure: None };
         self.servers.voters = reply.voters;
-        let eras = Eras::new(reply.eras, reply.backup.as_ref());
         for ((_, sender), Answer { block, mark, datanode }) in waiting.drain(..).zip(reply.answers)
         {
             let block = block.map(|block| FileBlock { mark, ..block });

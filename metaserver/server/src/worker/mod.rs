@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::bail;
-use metafs_block_store::{Buckets, ObjectServer, Worker};
+use metafs_block_store::{Buckets, ObjectServer, StoreProbe, Worker};
 use metafs_config::WorkerConfig;
 use metafs_consensus::KeyFile;
 use metafs_frontend::security::Keyring;
@@ -93,6 +93,8 @@ async fn serve(config: WorkerConfig, mut registry: Registry) -> anyhow::Result<(
     let state = Arc::new(WorkerState {
         catalog,
         peers,
+        probe: StoreProbe::new(buckets.clone()),
+        store_problem: Default::default(),
         worker: Worker::new(buckets),
         objects,
         data_port: data_at.port(),

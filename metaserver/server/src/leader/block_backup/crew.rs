@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use metafs_admin_api::block_jobs::SeparateWorker;
+use metafs_namespace::settings::MIN_BANDWIDTH;
 
 /// A possible worker, with the address of its admin API. The preferred kind comes first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,6 +25,12 @@ impl Crew {
     pub fn working(&self) -> impl Iterator<Item = (&Address, &Option<SocketAddr>)> {
         let best = self.answering.keys().next().map(std::mem::discriminant);
         self.answering.iter().take_while(move |(own, _)| Some(std::mem::discriminant(*own)) == best)
+    }
+
+    /// Those of them that share a limit of bandwidth.
+    pub fn sharing(&self, limit: Option<u64>) -> impl Iterator<Item = &Address> {
+        let count = limit.map_or(usize::MAX, |limit| (limit / MIN_BANDWIDTH).max(1) as usize);
+        self.working().map(|(address, _)| address).take(count)
     }
 
     pub fn separate(&self) -> Vec<SeparateWorker> {
@@ -48,5 +55,7 @@ mod tests {
             crew.answering.extend(added.iter().map(|address| (address.clone(), None)));
             assert_eq!(Vec::from_iter(crew.working().map(|(address, _)| address.clone())), added);
         }
+        let limits = [Some(1), Some(2 * MIN_BANDWIDTH - 1), Some(2 * MIN_BANDWIDTH), None];
+        assert_eq!(limits.map(|limit| crew.sharing(limit).count()), [1, 1, 2, 2]);
     }
 }

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
-use metafs_admin_api::block_jobs::{Job, JobResult, WorkReply, WorkRequest};
+use metafs_admin_api::block_jobs::{Job, JobResult, Sight, WorkReply, WorkRequest};
 use metafs_datanodes::{Datanodes, Lane};
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
@@ -132,7 +132,7 @@ impl Link {
             sleep(PAUSE).await;
         }
         if matches!(self.address, Address::Separate(_)) && !is_leaving {
-            tracing::warn!(failure, "a worker has announced itself, but does not answer");
+            tracing::warn!(failure, "a worker has announced itself, but takes no work");
         }
     }
 
@@ -153,7 +153,8 @@ impl Link {
         loop {
             let (planned, datanodes) =
                 (server.block_backup().planned.notified(), server.datanodes());
-            let works = self.crew.lock().working().any(|(own, _)| *own == self.address);
+            let limit = self.bandwidth().filter(|_| matches!(lane, Lane::Fresh | Lane::Backlog));
+            let works = self.crew.lock().sharing(limit).any(|own| *own == self.address);
             let jobs = if works { datanodes.take_jobs(lane) } else { Vec::new() };
             if jobs.is_empty() {
                 planned.await;
@@ -175,18 +176,27 @@ impl Link {
         }
     }
 
+    /// The limit for all uploads together.
+    fn bandwidth(&self) -> Option<u64> {
+        self.member.node.settings()?.backup.as_ref()?.blocks.as_ref()?.max_bytes_per_second
+    }
+
     async fn call(&self, jobs: Vec<Job>) -> Result<WorkReply, String> {
         let Member { server, node } = &self.member;
-        let limit = node
-            .settings()
-            .and_then(|all| all.backup.as_ref()?.blocks.as_ref()?.max_bytes_per_second);
-        let workers = self.crew.lock().working().count().max(1) as u64;
+        let (shared, limit) = (server.block_backup(), self.bandwidth());
+        let eras = node.view(|view| view.eras()).flatten().map_err(|error| error.to_string())?;
+        let is_verified = shared.verification.lock().verified_ms.is_some();
+        let expected =
+            if is_verified && !jobs.is_empty() { Sight::Verified } else { Sight::Nothing };
+        let sight = shared.probe.look(&eras, expected).await;
+        let workers = self.crew.lock().sharing(limit).count().max(1) as u64;
         let is_told = jobs.is_empty() && matches!(self.address, Address::Member(_));
         let request = WorkRequest {
             cluster: node.cluster_id().unwrap_or_default(),
             separate: if is_told { self.crew.lock().separate() } else { Vec::new() },
             index: node.applied_index(),
             bytes_per_second: limit.map(|limit| limit / workers),
+            sight,
             jobs,
         };
         let client = match &self.address {
