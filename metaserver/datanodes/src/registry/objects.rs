@@ -106,6 +106,8 @@ impl Datanodes {
         let doubt = |board: &mut JobBoard| {
             board.doubted.insert_all(ids);
             board.doubted.insert_all(&board.absent);
+            // Some of these have no mark, so no listing is compared with them.
+            board.doubted.insert_all(&board.found);
         };
         self.with_board(doubt).is_some()
     }
