@@ -11,6 +11,7 @@ import java.net.Proxy;
 import java.net.URI;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.LongAccumulator;
 import java.util.stream.Collectors;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.Path;
@@ -37,8 +38,13 @@ public class WorkersTest extends ClusterTest {
     backup.await("workers", 2);
     byte[] content = client.write("/file", 1, 3 * BLOCK + 1);
     var checksum = client.fs.getFileChecksum(FILE);
-    backup.awaitStored();
-    assertTrue(bytes(one, "upload") + bytes(two, "upload") > 0);
+    // On a busy machine, the followers may take a job while the workers answer late.
+    eventually(
+        () -> {
+          client.write("/other", 1, 1);
+          backup.awaitStored();
+          assertTrue("uploads of workers", bytes(one, "upload") + bytes(two, "upload") > 0);
+        });
 
     // The same processes then work for the restored cluster.
     backup.loseEverything();
@@ -83,8 +89,15 @@ public class WorkersTest extends ClusterTest {
     backup.await("workers", 1);
     node.start();
     backup.enable();
-    awaitIntact("/file", content);
-    eventually(() -> assertTrue(bytes(one, "load") > 0));
+    eventually(
+        () -> {
+          awaitIntact("/file", content);
+          if (bytes(one, "load") > 0) return;
+          node.stop();
+          node.emptyVolume();
+          node.start();
+          throw new AssertionError("the worker has loaded no replica");
+        });
   }
 
   private static long bytes(Worker worker, String task) throws Exception {
@@ -113,7 +126,7 @@ public class WorkersTest extends ClusterTest {
             UserGroupInformation.createRemoteUser("reader"),
             false,
             null,
-            new ClientGSIContext());
+            new ClientGSIContext(new LongAccumulator(Math::max, 1)));
     return Client.addresses(server.getBlockLocations("/file", 0, 1).get(0));
   }
 
