@@ -32,6 +32,8 @@ pub struct BackupFacts {
     pub uploader: Option<String>,
     /// That other cluster deletes the objects that only this one needs.
     pub is_fenced: bool,
+    /// The leader has not verified the store, so it cannot tell whether workers see the same one.
+    pub is_unverified: bool,
     /// The next step gets, or earlier ones got, all changes of blocks up to this log index.
     pub index: u64,
 }

@@ -93,7 +93,7 @@ fn table_json(prefix: &str, contents: &Contents, owner_is_alive: bool) -> Value 
         "owner": { "clusterId": owner.id, "name": owner.name, "alive": owner_is_alive },
         "backup": backup.as_ref().map(describe),
         "replaced": Vec::from_iter(replaced),
-        "blockDirectories": Vec::from_iter(eras),
+        "newestBlockDirectories": Vec::from_iter(eras),
     })
 }
 

@@ -114,7 +114,7 @@ fn report(
     let objects = match (has_verified, blocks.enabled) {
         (true, _) => {
             "The objects of blocks were listed, and a sample was read. Any that were missing or \
-             changed were uploaded again.\n"
+             changed were uploaded again, except those of deleted files without a replica.\n"
         }
         (false, true) => "No objects of blocks were checked.\n",
         (false, false) => "",

@@ -80,7 +80,9 @@ fn backup_facts(server: &ServerState, node: &Replica) -> BackupFacts {
     let phase = server.backup().upload().map(|upload| upload.phase);
     let is_fenced = matches!(phase, Some(BackupExists | Fenced));
     let is_foreign = is_fenced || phase == Some(WaitingForOwner);
+    let verification = server.block_backup().verification.lock().clone();
     BackupFacts {
+        is_unverified: verification.verified_ms.is_none() || verification.error.is_some(),
         uploader: node.cluster_id().filter(|_| !is_foreign),
         is_fenced,
         index: node.applied_index(),

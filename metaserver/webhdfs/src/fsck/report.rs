@@ -242,6 +242,11 @@ impl Totals {
         }
         if self.shows_store {
             lines.push(format!(" Blocks only in the store:\t{}", self.only_in_store));
+            if self.only_in_store > 0 {
+                lines.push(
+                    " (fsck does not read the store; metactl status shows whether it works)".into(),
+                );
+            }
             lines.push(format!(" Blocks not in the store:\t{}", self.not_in_store));
         }
         let readable = blocks.count - missing.count - corrupt.count;

@@ -49,7 +49,8 @@ impl Backup {
             post(self, id, false)?;
         }
         for (lane, mut ready) in ready.into_iter().enumerate() {
-            let is_held_up = lane == Lane::Evict as usize && self.evictions.is_congested();
+            let is_held_up = lane == Lane::Evict as usize
+                && (self.evictions.is_congested() || self.facts.is_unverified);
             let mut turns = 0..if is_held_up { 0 } else { STEP };
             while ready < READY_BYTES
                 && turns.next().is_some()

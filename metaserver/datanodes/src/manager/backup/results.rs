@@ -109,7 +109,9 @@ impl Backup {
                 return None;
             }
         };
-        if let (JobResult::Stored(read), Task::Check) = (&result, &task) {
+        if let (JobResult::Stored(read), Task::Check) = (&result, &task)
+            && !self.facts.is_unverified
+        {
             self.evictions.record_read(id, *read, now);
         }
         let exists = result != JobResult::Absent;

@@ -35,8 +35,11 @@ fn enable(cluster: &mut Cluster) {
 }
 
 fn inform(cluster: &mut Cluster) {
-    let facts =
-        BackupFacts { uploader: Some("cluster".into()), is_fenced: false, index: cluster.index };
+    let facts = BackupFacts {
+        uploader: Some("cluster".into()),
+        index: cluster.index,
+        ..Default::default()
+    };
     cluster.servers[cluster.leader].manager.as_mut().unwrap().set_backup_facts(facts);
 }
 
