@@ -69,6 +69,11 @@ impl Located {
         prefix.context("pass --prefix; `metactl backup list` shows the prefixes")
     }
 
+    /// Whether it is the backup in the settings of the cluster.
+    pub fn is_of_cluster(&self) -> bool {
+        self.cluster_prefix.is_some() && self.cluster_prefix.as_deref() == self.one_prefix().ok()
+    }
+
     pub fn open(&self) -> anyhow::Result<AnyStore> {
         Ok(self.stores.open(self.one_prefix()?))
     }

@@ -122,6 +122,9 @@ pub async fn run(
         }
         Action::Delete { selector, with_blocks } => {
             let located = store.locate_one(&connection).await?;
+            if with_blocks && located.is_of_cluster() {
+                objects::check_unused(&connection.connect()?).await?;
+            }
             output.confirm(manage::delete(&located, &selector, with_blocks).await?)
         }
         Action::Reinstate(selector) => {

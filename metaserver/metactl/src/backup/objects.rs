@@ -8,6 +8,7 @@ use metafs_namespace::settings::{Identity, Location};
 use super::locate::Located;
 use super::manage::count_deleted;
 use super::retry::retry;
+use crate::cluster_client::ClusterClient;
 
 /// Checks that the user has asked for the deletion of the objects, if there are any.
 pub fn confirm(objects: Option<&BlockObjects>, with_blocks: bool) -> anyhow::Result<()> {
@@ -19,6 +20,17 @@ pub fn confirm(objects: Option<&BlockObjects>, with_blocks: bool) -> anyhow::Res
              them too"
         );
     }
+    Ok(())
+}
+
+/// Refuses if a cluster that has released its backup still depends on the objects.
+pub async fn check_unused(cluster: &ClusterClient) -> anyhow::Result<()> {
+    let blocks = cluster.leader().await?.0.backup.and_then(|backup| backup.blocks);
+    ensure!(
+        blocks.is_none_or(|blocks| blocks.enabled || blocks.only_in_store == 0),
+        "this cluster has blocks that are only in the store: wait until they have replicas again. \
+         To lose them, name the backup with --store"
+    );
     Ok(())
 }
 

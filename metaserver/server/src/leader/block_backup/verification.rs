@@ -75,8 +75,9 @@ fn published(member: &Member) -> MutexGuard<'_, Verification> {
 }
 
 async fn run(member: Member, plan: Plan) {
+    let mut was_emptied = false;
     loop {
-        let (result, ended) = (look(&member, &plan).await, Instant::now());
+        let (result, ended) = (look(&member, &plan, &mut was_emptied).await, Instant::now());
         let Err(error) = result else {
             published(&member).error = None;
             while ended.elapsed() < PAUSE && !published(&member).is_requested {
@@ -101,18 +102,24 @@ fn needs_store(member: &Member) -> bool {
     member.server.datanodes().backup_report().is_some_and(|report| report.status.only_in_store > 0)
 }
 
-async fn look(member: &Member, plan: &Plan) -> Result<(), StoreError> {
+async fn look(member: &Member, plan: &Plan, was_emptied: &mut bool) -> Result<(), StoreError> {
     verify_if_due(member, plan).await?;
     if plan.open.is_some() || !needs_store(member) {
         return Ok(());
     }
-    // Without uploads, no other request would show that the store is down.
+    // Without uploads, no other request would show that the store is down or emptied.
     let (last, mut result) = (plan.eras.all.len().saturating_sub(1) as u32, Ok(()));
     for shelf in member.server.block_backup().buckets.shelves(&plan.eras, last)? {
         match shelf.verified_ms().await {
-            Ok(Some(_)) => return Ok(()),
+            Ok(Some(_)) => {
+                *was_emptied = false;
+                return Ok(());
+            }
             other => result = result.and(other.map(drop)),
         }
+    }
+    if result.is_ok() && !std::mem::replace(was_emptied, true) {
+        published(member).is_requested = true;
     }
     result
 }

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.util.Arrays;
 import java.util.List;
+import org.apache.hadoop.fs.FileUtil;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.hdfs.protocol.LocatedBlock;
 import org.junit.Before;
@@ -103,6 +104,23 @@ public class TieringTest extends ClusterTest {
     client.fs.setStoragePolicy(new Path("/file"), "COLD");
     awaitReplicas("/file", 0);
     client.assertContent("/file", content);
+  }
+
+  @Test
+  public void drillNoticesAnEmptiedStore() throws Exception {
+    cluster.addEmbedded(1);
+    backup.enable();
+    client.write("/file", 1, 700);
+    backup.awaitStored();
+    String id = servers.leaderStatus().get("clusterId").asText();
+    backup.loseEverything();
+    backup.restore();
+    Servers.assertField(backup.losses(), "filesWithLostBlocks", 0);
+    String delete = "backup delete --with-blocks " + id;
+    Throwable refusal = assertThrows(Throwable.class, () -> servers.metactl(delete));
+    assertTrue(refusal.toString(), refusal.toString().contains("only in the store"));
+    assertTrue(FileUtil.fullyDeleteContents(backup.store));
+    servers.awaitBlocks("missing", 1);
   }
 
   @Test
