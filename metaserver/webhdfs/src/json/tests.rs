@@ -152,7 +152,7 @@ fn small_documents_match_hadoop() {
         "{\"ErasureCodingPolicies\":{\"ErasureCodingPolicyInfo\":null}}"
     );
     assert_eq!(
-        text(storage_policy()),
+        text(storage_policy(0)),
         "{\"BlockStoragePolicy\":{\"copyOnCreateFile\":false,\"creationFallbacks\":[],\
          \"id\":7,\"name\":\"HOT\",\"replicationFallbacks\":[\"ARCHIVE\"],\
          \"storageTypes\":[\"DISK\"]}}"

@@ -92,7 +92,9 @@ public class WorkersTest extends ClusterTest {
     eventually(
         () -> {
           awaitIntact("/file", content);
-          if (bytes(one, "load") > 0) return;
+          if (bytes(one, "load") > 0) {
+            return;
+          }
           node.stop();
           node.emptyVolume();
           node.start();
