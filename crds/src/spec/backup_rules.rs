@@ -150,9 +150,10 @@ pub fn only_copies_stay_in_reach() -> Rule {
         leaves("oldSelf"),
     ];
     Rule::new(allowed.join(" || ")).message(
-        "the store may have the only copy of blocks, so the block backup cannot end or move: set \
-         blocks.tiering to false and wait until status.backup.blocks.onlyInStore is 0, or confirm \
-         the change by setting blocks.leaveStore to the value of status.backup.blocks.location",
+        "the store may have the only copy of blocks, so the block backup cannot end or move: in \
+         spec.backup or spec.tablestore, set blocks.tiering to false and wait until \
+         status.backup.blocks.onlyInStore is 0, or confirm the change by setting blocks.leaveStore \
+         to the value of status.backup.blocks.location",
     )
 }
 
