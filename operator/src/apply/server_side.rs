@@ -40,8 +40,9 @@ struct AppliedObject {
     hash: u64,
     /// The resource version that resulted.
     version: Option<String>,
-    /// When the API server last returned this version.
-    read_at: Instant,
+    /// When a read or the watch has confirmed this version. The answer to the write does not count:
+    /// the watch may have reported a later change before that answer arrived.
+    read_at: Option<Instant>,
 }
 
 impl Applier {
@@ -70,6 +71,8 @@ impl Applier {
         let mut applied = self.applied();
         if applied.get(&key).is_some_and(|known| known.version != object.resource_version()) {
             applied.remove(&key);
+        } else if let Some(known) = applied.get_mut(&key) {
+            known.read_at.get_or_insert_with(Instant::now);
         }
     }
 
@@ -87,10 +90,9 @@ impl Applier {
     {
         let key = ObjectKey::new(object)?;
         let hash = hash(object)?;
-        let unchanged = self
-            .applied()
-            .get(&key)
-            .is_some_and(|known| known.hash == hash && known.read_at.elapsed() < READ_INTERVAL);
+        let unchanged = self.applied().get(&key).is_some_and(|known| {
+            known.hash == hash && known.read_at.is_some_and(|at| at.elapsed() < READ_INTERVAL)
+        });
         if unchanged {
             return Ok(());
         }
@@ -134,7 +136,7 @@ impl Applier {
         let applied = api.patch(name, &params, &Patch::Apply(&object)).await;
         let applied = applied.context(|| format!("applying {kind} {name}"))?;
         let version = applied.resource_version();
-        let entry = AppliedObject { cluster, hash, version, read_at: Instant::now() };
+        let entry = AppliedObject { cluster, hash, version, read_at: None };
         self.applied().insert(key, entry);
         Ok(applied)
     }
@@ -145,7 +147,7 @@ impl Applier {
         let known = applied.get_mut(key);
         let known = known.filter(|known| known.hash == hash && known.version == version);
         let Some(known) = known else { return false };
-        known.read_at = Instant::now();
+        known.read_at = Some(Instant::now());
         true
     }
 }
@@ -246,6 +248,17 @@ mod tests {
         applier.ensure(&wanted).await.unwrap();
         let requests = ["GET configmaps/demo-config", "PATCH configmaps/demo-config by force"];
         assert_eq!(api.requests(), requests);
+        assert_eq!(api.get::<ConfigMap>("demo-config")["data"], json!(wanted.data));
+    }
+
+    #[tokio::test]
+    async fn a_change_whose_report_has_overtaken_the_write_is_undone() {
+        let api = FakeApi::default();
+        let (applier, wanted) = (Applier::new(api.client()), config_map());
+        applier.ensure(&wanted).await.unwrap();
+        // Its report has found nothing to invalidate.
+        api.change::<ConfigMap>("demo-config", |object| object["data"] = json!({}));
+        applier.ensure(&wanted).await.unwrap();
         assert_eq!(api.get::<ConfigMap>("demo-config")["data"], json!(wanted.data));
     }
 
