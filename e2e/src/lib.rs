@@ -25,6 +25,7 @@
 //! - [`sample`] writes and reads what a release has stored. [`archive`] packs its directories.
 //! - [`tree`] and [`directories`] generate large namespaces for `metactl import`.
 //! - [`load`] generates load over WebHDFS, on [`paths`]. [`procfs`] measures the servers.
+//! - A [`flood`] is one user who sends as many large listings as the servers answer.
 //! - A [`simulated_datanode`] reports blocks, and stores nothing.
 
 pub mod addresses;
@@ -37,6 +38,7 @@ pub mod datanodes;
 pub mod directories;
 pub mod disk;
 pub mod faults;
+pub mod flood;
 pub mod formats;
 pub mod hadoop;
 pub mod healing;

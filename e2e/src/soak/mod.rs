@@ -3,6 +3,7 @@
 //! `e2e/soak` runs a campaign for as long as you like. The tests run each for a minute, except
 //! `upgrade`, which needs the programs of the last release.
 
+mod flooder;
 mod losses;
 mod members;
 mod sessions;
@@ -15,6 +16,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, ensure};
 use metafs_admin_api::NodeId;
 
+use self::flooder::Flooder;
+pub use self::flooder::Intensity;
 use crate::cluster::{Cluster, Options, TIMEOUT};
 use crate::faults::{self, Fault, FaultStats};
 use crate::server::Server;
@@ -103,7 +106,12 @@ fn print_line(line: std::fmt::Arguments<'_>) {
 /// Runs a campaign for about `length`. The same seed gives the same faults.
 ///
 /// If it fails, the logs of the cluster have been printed.
-pub async fn run(campaign: Campaign, seed: u64, length: Duration) -> anyhow::Result<()> {
+pub async fn run(
+    campaign: Campaign,
+    seed: u64,
+    length: Duration,
+    flood: Intensity,
+) -> anyhow::Result<()> {
     let name = campaign.name();
     let minutes = length.as_secs_f64() / 60.0;
     print_line(format_args!(
@@ -117,13 +125,22 @@ pub async fn run(campaign: Campaign, seed: u64, length: Duration) -> anyhow::Res
             // Half of the seeds run with an observer that answers reads.
             let observers = usize::from(seed % 2 == 1);
             let options = Options { observers, spares: 1, ..capabilities.options() };
-            run_rounds(options, &faults, seed, length).await
+            run_rounds(options, &faults, seed, length, flood).await
         }
         Campaign::Power => {
             let options = Options { simulated_disks: true, ..Options::default() };
-            run_rounds(options, &faults::POWER_FAULTS, seed, length).await
+            run_rounds(
+                options,
+                &faults::POWER_FAULTS,
+                seed,
+                length,
+                Intensity { connections: 0, ..flood },
+            )
+            .await
         }
-        Campaign::Sessions => sessions::run(Capabilities::detect().await?, seed, length).await,
+        Campaign::Sessions => {
+            sessions::run(Capabilities::detect().await?, seed, length, flood).await
+        }
         Campaign::Upgrade => upgrade::run(seed, length).await,
     };
     let seconds = start.elapsed().as_secs();
@@ -152,7 +169,7 @@ pub async fn run_in_test(campaign: Campaign) {
     let variable = |name| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let seed = variable("METAFS_SOAK_SEED").unwrap_or_else(|| u64::from(rand::random::<u32>()));
     let length = Duration::from_secs(variable("METAFS_SOAK_SECONDS").unwrap_or(60));
-    if let Err(error) = run(campaign, seed, length).await {
+    if let Err(error) = run(campaign, seed, length, Intensity::GENTLE).await {
         panic!("{error:#}");
     }
 }
@@ -182,17 +199,20 @@ async fn run_rounds(
     faults: &[Fault],
     seed: u64,
     length: Duration,
+    flood: Intensity,
 ) -> anyhow::Result<String> {
     let mut cluster = Cluster::formed(options).await?;
-    let result = run_rounds_on(&mut cluster, faults, seed, length).await;
+    let mut flooder = Flooder::new(&cluster, flood).await?;
+    let result = run_rounds_on(&mut cluster, &mut flooder, faults, seed, length).await;
     if result.is_err() {
         cluster.show_logs();
     }
-    result.map(|totals| totals.to_string())
+    result.map(|totals| totals.to_string() + &flooder.summary())
 }
 
 async fn run_rounds_on(
     cluster: &mut Cluster,
+    flooder: &mut Flooder,
     faults: &[Fault],
     seed: u64,
     length: Duration,
@@ -210,14 +230,16 @@ async fn run_rounds_on(
         let seed = seed.wrapping_add(round);
         let recorder = Recorder::new(&format!("/round-{round}"), &mut cluster.client()).await?;
         let timeout = ROUND + TIMEOUT * 8;
-        let running = run_round(cluster, spare.as_mut(), &recorder, faults, seed, left.min(ROUND));
+        let running =
+            run_round(cluster, flooder, spare.as_mut(), &recorder, faults, seed, left.min(ROUND));
         let Totals { faults, joined, clients, .. } = tokio::time::timeout(timeout, running)
             .await
             .with_context(|| format!("round {round} did not end within {timeout:?}"))?
             .with_context(|| format!("round {round} (seed {seed})"))?;
         print_line(format_args!(
-            "  {:>5} s  round {round}: {faults}, {joined} joined; {clients}",
-            start.elapsed().as_secs()
+            "  {:>5} s  round {round}: {faults}, {joined} joined; {clients}{}",
+            start.elapsed().as_secs(),
+            flooder.summary()
         ));
         totals.rounds += 1;
         totals.faults += faults;
@@ -229,7 +251,7 @@ async fn run_rounds_on(
             let recorder =
                 Recorder::new(&format!("/losses-{round}"), &mut cluster.client()).await?;
             let survived =
-                tokio::time::timeout(timeout, run_losses(cluster, &recorder, seed)).await;
+                tokio::time::timeout(timeout, run_losses(cluster, flooder, &recorder, seed)).await;
             let what = || format!("the losses after round {round} (seed {seed})");
             totals.clients += survived.with_context(what)?.with_context(what)?;
             totals.losses += 1;
@@ -245,6 +267,7 @@ async fn run_rounds_on(
 /// Runs clients during faults. Then repairs all faults and checks everything.
 async fn run_round(
     cluster: &mut Cluster,
+    flooder: &mut Flooder,
     spare: Option<&mut Server>,
     recorder: &Recorder,
     possible: &[Fault],
@@ -255,6 +278,7 @@ async fn run_round(
     let steps = faults::schedule(seed, length, possible);
     let endpoints = Endpoints::of(cluster);
     let members = cluster.servers().iter().map(|server| server.admin().clone()).collect();
+    flooder.start()?;
     let stop = AtomicBool::new(false);
     let additional_member = async {
         match spare {
@@ -275,6 +299,7 @@ async fn run_round(
         server.wait_for_admin_api(TIMEOUT).await?;
     }
     cluster.wait_until_ready().await?;
+    flooder.stop().await?;
     let clients = recorder.verify(&mut cluster.client()).await?;
     cluster.wait_until_converged().await?;
     ensure!(intact_nodes(cluster).await? == nodes, "these faults have damaged a volume");
@@ -295,6 +320,7 @@ async fn intact_nodes(cluster: &Cluster) -> anyhow::Result<Vec<NodeId>> {
 /// Runs clients while a member is damaged, and while a majority is lost. Then checks everything.
 async fn run_losses(
     cluster: &mut Cluster,
+    flooder: &mut Flooder,
     recorder: &Recorder,
     seed: u64,
 ) -> anyhow::Result<Stats> {
@@ -310,7 +336,9 @@ async fn run_losses(
         recorder.run_clients(CLIENTS, &endpoints, seed).await;
         Ok(())
     };
+    flooder.start()?;
     tokio::try_join!(clients, losses)?;
+    flooder.stop().await?;
     let clients = recorder.verify(&mut cluster.client()).await?;
     cluster.wait_until_converged().await?;
     // As an administrator would. Each status adds up these files, which is slow on such a disk.

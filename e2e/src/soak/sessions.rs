@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 
+use super::flooder::{Flooder, Intensity};
 use super::{Capabilities, ROUND, print_line};
 use crate::cluster::{Cluster, Options, TIMEOUT};
 use crate::faults::{self, FaultStats};
@@ -20,10 +21,11 @@ pub(super) async fn run(
     capabilities: Capabilities,
     seed: u64,
     length: Duration,
+    flood: Intensity,
 ) -> anyhow::Result<String> {
     let options = Options { observers: 1, ..capabilities.options() };
     let mut cluster = Cluster::formed(options).await?;
-    let result = run_on(&mut cluster, capabilities, seed, length).await;
+    let result = run_on(&mut cluster, capabilities, seed, length, flood).await;
     if result.is_err() {
         cluster.show_logs();
     }
@@ -35,13 +37,15 @@ async fn run_on(
     capabilities: Capabilities,
     seed: u64,
     length: Duration,
+    flood: Intensity,
 ) -> anyhow::Result<String> {
     let observer = cluster.servers().len() - 1;
     cluster.wait_for_roles(&[observer]).await?;
+    let mut flooder = Flooder::new(cluster, flood).await?;
     let servers = cluster.servers().iter().map(|server| server.rpc_address()).collect();
     let sessions = Sessions::new(KEYS, servers, vec![observer]).await?;
     let faults = async {
-        let result = run_rounds(cluster, &sessions, capabilities, seed, length).await;
+        let result = run_rounds(cluster, &mut flooder, &sessions, capabilities, seed, length).await;
         sessions.stop();
         result
     };
@@ -52,11 +56,12 @@ async fn run_on(
     cluster.wait_until_converged().await?;
     let stats = sessions.stats();
     ensure!(stats.writes > 100 && stats.msyncs > 10, "too few calls succeeded: {stats:?}");
-    Ok(format!("{faults}; {stats}"))
+    Ok(format!("{faults}; {stats}{}", flooder.summary()))
 }
 
 async fn run_rounds(
     cluster: &mut Cluster,
+    flooder: &mut Flooder,
     sessions: &Sessions,
     capabilities: Capabilities,
     seed: u64,
@@ -71,6 +76,7 @@ async fn run_rounds(
             break;
         }
         let steps = faults::schedule(seed.wrapping_add(round), left.min(ROUND), &possible);
+        flooder.start()?;
         stats += faults::inject(cluster, &steps).await?;
         for server in cluster.servers_mut() {
             server.wait_for_admin_api(TIMEOUT).await?;
@@ -83,10 +89,12 @@ async fn run_rounds(
             Ok((sessions.stats().observer_reads > before + 100).then_some(()))
         })
         .await?;
+        flooder.stop().await?;
         print_line(format_args!(
-            "  {:>5} s  round {round}: {stats}; {}",
+            "  {:>5} s  round {round}: {stats}; {}{}",
             start.elapsed().as_secs(),
-            sessions.stats()
+            sessions.stats(),
+            flooder.summary()
         ));
     }
     Ok(stats)
