@@ -4,11 +4,11 @@
 //! for a few million files.
 
 use std::net::{IpAddr, SocketAddr, TcpStream};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::addresses;
 use crate::daemon::Daemon;
-use crate::hadoop::{Hadoop, Site};
+use crate::hadoop::{self, Hadoop, Site};
 use crate::security::{self, Security};
 use crate::server::ports;
 
@@ -32,6 +32,16 @@ const OBSERVER_SETTINGS: &[(&str, &str)] = &[
     ("dfs.ha.tail-edits.period", "0ms"),
 ];
 
+/// Adds a buffered audit log to the usual logging. The path of its file follows.
+const AUDIT_LOGGING: &str = "
+log4j.logger.org.apache.hadoop.hdfs.server.namenode.FSNamesystem.audit=INFO,audit
+log4j.additivity.org.apache.hadoop.hdfs.server.namenode.FSNamesystem.audit=false
+log4j.appender.audit=org.apache.log4j.FileAppender
+log4j.appender.audit.BufferedIO=true
+log4j.appender.audit.layout=org.apache.log4j.PatternLayout
+log4j.appender.audit.layout.ConversionPattern=%d{ISO8601} %p %c{2}: %m%n
+log4j.appender.audit.File=";
+
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     /// Whether a second NameNode runs as an observer.
@@ -40,6 +50,8 @@ pub struct Options {
     pub network: Option<[u8; 3]>,
     /// Adds or replaces settings of `hdfs-site.xml`.
     pub site: Vec<(String, String)>,
+    /// A file for the audit log. Without it, that log is off.
+    pub audit_log: Option<PathBuf>,
     /// Turns on Kerberos and HTTPS.
     pub security: Option<security::Options>,
 }
@@ -81,6 +93,12 @@ impl NameNode {
             .with(&[("dfs.namenode.name.dir", "file://${hadoop.tmp.dir}/${dfs.ha.namenode.id}")])
             .with(&options.site);
         let hadoop = Hadoop::configure(&dir.join("daemons"), site).await?;
+        if let Some(file) = &options.audit_log {
+            let usual = hadoop::script().with_file_name("conf/log4j.properties");
+            let text =
+                std::fs::read_to_string(usual)? + &format!("{AUDIT_LOGGING}{}\n", file.display());
+            std::fs::write(hadoop.dir().join("log4j.properties"), text)?;
+        }
         let (active, observer) = (namenodes[0], options.observer.then_some(namenodes[1]));
 
         let journalnodes = start_journalnodes(&hadoop, journals).await?;

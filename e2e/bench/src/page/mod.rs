@@ -27,7 +27,7 @@ pub struct Args {
 
 pub fn run(args: &Args) -> anyhow::Result<()> {
     let results = Results::read(&args.results)?;
-    let Tables { regions, missing } = Tables::of(&results);
+    let Tables { regions, complete, missing } = Tables::of(&results);
     for (_, text) in &regions {
         println!("{text}");
     }
@@ -42,9 +42,13 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
     }
     if let Some(path) = &args.write {
         ensure!(!results.quick, "the page takes no figures from a smoke run");
-        ensure!(missing.is_empty(), "the page is unchanged, because figures are missing");
-        write(path, &markdown::replace_regions(read(path)?, &regions)?)?;
-        write(&path.with_file_name(chart::FILE), &chart)?;
+        ensure!(!complete.is_empty(), "the page is unchanged, because figures are missing");
+        write(path, &markdown::replace_regions(read(path)?, &complete)?)?;
+        let names = Vec::from_iter(complete.iter().map(|(name, _)| *name));
+        if names.contains(&"machine") {
+            write(&path.with_file_name(chart::FILE), &chart)?;
+        }
+        eprintln!("The page has new figures for: {}", names.join(" "));
     }
     Ok(())
 }
@@ -80,6 +84,22 @@ mod tests {
         let page = markdown::replace_regions(page, &Tables::of(&results).regions)?;
         assert!(page.contains("| mkdirs | 1,000 | fine | 3,000 | **3.00** |"), "{page}");
         assert!(chart::draw(&results).contains(">3,000 (3.00×)<"));
+        Ok(())
+    }
+
+    #[test]
+    fn a_separate_part_is_written_alone_and_names_its_machine() -> anyhow::Result<()> {
+        let directory = tempfile::tempdir()?;
+        let results = directory.path().to_owned();
+        save(&results, "1.json", false, 2e3)?;
+        let mix = read(&results.join("1.json"))?.replace("mkdirs", "production mix");
+        write(&results.join("2.json"), &mix)?;
+        let (page, old) =
+            (results.join("page.md"), "<!-- begin namenode -->1<!-- end namenode -->");
+        write(&page, &format!("{old}<!-- begin mix --><!-- end mix -->"))?;
+        run(&Args { results, write: Some(page.clone()) })?;
+        let page = read(&page)?;
+        assert!([old, "**2.00**", "A machine."].iter().all(|text| page.contains(text)), "{page}");
         Ok(())
     }
 

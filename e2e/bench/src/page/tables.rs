@@ -43,8 +43,34 @@ const WEBHDFS: &[Line] = &[
     ("large", "getfilestatus", "WebHDFS: status of a random file among a million"),
     ("large", "count of", "WebHDFS: content summary of a million files, one client"),
     ("large", "restart after kill", "start of a follower with a million files, after `kill -9`"),
-    ("failover", "kill -9 of the leader", "`kill -9` of the leader to the next write"),
 ];
+
+const FAILOVER: &[Line] =
+    &[("failover", "kill -9 of the leader", "`kill -9` of the leader to the next write")];
+
+const FLOOD: &[Line] = &[
+    ("flood", "flood of 200 x 4: read", "200 × 4: p99 of the other user's reads, ms"),
+    ("flood", "flood of 200 x 4: write", "200 × 4: p99 of the other user's writes, ms"),
+    ("flood", "flood of 200 x 4: listings", "200 × 4: listings per second"),
+    ("flood", "flood of 1000 x 8: read", "1,000 × 8: p99 of the other user's reads, ms"),
+    ("flood", "flood of 1000 x 8: write", "1,000 × 8: p99 of the other user's writes, ms"),
+    ("flood", "flood of 1000 x 8: listings", "1,000 × 8: listings per second"),
+];
+
+const FLOOD_COUNTS: &[Line] = &[
+    ("flood", "flood of 200 x 4: failures", "200 × 4: failed calls in all turns"),
+    ("flood", "flood of 1000 x 8: failures", "1,000 × 8: failed calls in all turns"),
+    ("flood", "flood of 200 x 4: new terms", "200 × 4: elections (new terms) in all turns"),
+    ("flood", "flood of 1000 x 8: new terms", "1,000 × 8: elections (new terms) in all turns"),
+];
+
+const ENGINES: &[Line] = &[
+    ("engines", "engines: listing", "listing of 1,000 files"),
+    ("engines", "engines: located listing", "listing of 1,000 files with locations, 8 clients"),
+    ("engines", "engines: getBlockLocations", "getBlockLocations of a file with a block"),
+];
+
+const MIX: &[Line] = &[("mix", "production mix", "calls of the mix")];
 
 const MEMORY: &[Line] =
     &[("large", "memory of a server with", "memory of the largest server with a million files")];
@@ -63,6 +89,9 @@ const BACKUP: &[Line] = &[
     ("backup", "undelete of", "`metactl undelete` of them"),
 ];
 
+/// Parts with a region of the same name. The other regions and the chart change only together.
+const SEPARATE: [&str; 4] = ["failover", "flood", "engines", "mix"];
+
 const RATES_HEADER: &str = "\
 | operations per second | NameNode | lock | metafs | ratio | in turns | p50 ms | p99 ms | CPU µs |
 |---|--:|---|--:|--:|--:|--:|--:|--:|
@@ -72,7 +101,9 @@ const BACKUP_HEADER: &str = "| measurement | Tablestore | S3 |\n|---|--:|--:|\n"
 
 pub struct Tables {
     /// The name and the text of each marked region.
-    pub regions: [(&'static str, String); 4],
+    pub regions: [(&'static str, String); 8],
+    /// The regions that have all their figures, and may go into the page.
+    pub complete: Vec<(&'static str, String)>,
     /// The parts that lack a result.
     pub missing: BTreeSet<&'static str>,
 }
@@ -96,21 +127,51 @@ impl Tables {
         };
         let rates = lines(RATES, &|name| compared(results.row(name)?));
         let rpc = lines(RPC, &|name| alone(results.row(name)?));
-        let webhdfs =
-            lines(WEBHDFS, &|name| Some(figure(name)? + " | " + &results.figure(name)?.note));
+        let noted = |name: &str| Some(figure(name)? + " | " + &results.figure(name)?.note);
+        let webhdfs = lines(WEBHDFS, &noted);
         let memory = lines(MEMORY, &|name| Some(figure(name)? + " |"));
         let backup = lines(BACKUP, &|name| {
             let cells = [figure(name), figure(&format!("S3: {name}"))];
             (cells != [None, None]).then(|| cells.map(Option::unwrap_or_default).join(" | "))
         });
+        let failover = lines(FAILOVER, &noted);
+        let flood = lines(FLOOD, &|name| compared(results.row(name)?))
+            + &lines(FLOOD_COUNTS, &|name| counted(results.row(name)?));
+        let engines = lines(ENGINES, &|name| compared(results.row(name)?));
+        let mix = lines(MIX, &|name| compared(results.row(name)?));
+        let turns = |lines: &[Line]| {
+            let samples = results.row(lines[0].1).and_then(|row| row.samples.get(&System::Metafs));
+            format!("\nTurns of each system: {}.\n", samples.map_or(0, Vec::len))
+        };
+        let flood_header = RATES_HEADER.replace("operations per second", "connections × calls");
         let regions = [
             ("machine", format!("![{}]({})\n\n{}", chart::TITLE, chart::FILE, results.machine)),
             ("namenode", format!("{RATES_HEADER}{rates}")),
             ("alone", format!("{ALONE_HEADER}{rpc}{webhdfs}{memory}")),
             ("backup", format!("{BACKUP_HEADER}{backup}")),
+            ("failover", format!("{ALONE_HEADER}{failover}")),
+            ("flood", format!("{flood_header}{flood}{}", turns(FLOOD))),
+            ("engines", format!("{RATES_HEADER}{engines}{}", turns(ENGINES))),
+            ("mix", format!("{RATES_HEADER}{mix}{}", turns(MIX))),
         ];
-        Self { regions, missing }
+        let has_common = missing.iter().all(|part| SEPARATE.contains(part));
+        // The top of the page may describe another machine or version.
+        let machine = if has_common { String::new() } else { format!("\n{}", results.machine) };
+        let complete = regions
+            .iter()
+            .filter(|(name, _)| !missing.contains(name) && (has_common || SEPARATE.contains(name)))
+            .map(|(name, text)| (*name, format!("{text}{machine}")))
+            .collect();
+        Self { regions, complete, missing }
     }
+}
+
+/// Adds up the turns.
+fn counted(row: &Row) -> Option<String> {
+    let sum = |system| {
+        Some(row.samples.get(&system)?.iter().map(|sample| sample.value).sum::<f64>().to_string())
+    };
+    Some(format!("{} | | {} | | | | |", sum(row.peer()).unwrap_or_default(), sum(System::Metafs)?))
 }
 
 fn p50_ms(sample: &Sample) -> Option<f64> {

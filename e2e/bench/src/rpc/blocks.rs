@@ -4,22 +4,17 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use futures::future::try_join_all;
 use metafs_e2e::cluster::{SUPERUSER, TIMEOUT};
 use metafs_e2e::rpc::{Connection, Session, create_request};
-use metafs_e2e::simulated_datanode::Reporter;
 use metafs_rpc::proto::hdfs::{
-    AddBlockRequestProto, AddBlockResponseProto, BlockProto, CompleteRequestProto,
-    CompleteResponseProto, CreateRequestProto, CreateResponseProto, ExtendedBlockProto,
+    AddBlockRequestProto, AddBlockResponseProto, CompleteRequestProto, CompleteResponseProto,
+    CreateRequestProto, CreateResponseProto, ExtendedBlockProto,
 };
-use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::time::Instant;
 
+use super::datanodes::{DATANODES, DataNodes};
 use super::load::{Outcome, Shared, Until, measure};
 use super::target::Target;
-
-/// Each block has a replica on each DataNode.
-const DATANODES: u32 = 3;
 
 /// Time between the reports of a block and each call of complete.
 ///
@@ -33,27 +28,17 @@ pub async fn run(
     clients: usize,
     until: Until,
 ) -> anyhow::Result<Outcome> {
-    let (mut reporters, mut queues) = (Vec::new(), Vec::new());
-    for server in target.rpc_addresses() {
-        for number in 0..DATANODES {
-            let (queue, blocks) = unbounded_channel();
-            let session = Session::new(SUPERUSER).with_login(target.login("dn"));
-            reporters.push(Reporter::in_session(session, number, 1, server).await?.run(blocks));
-            queues.push(queue);
-        }
-    }
+    let datanodes = DataNodes::register(target).await?;
     let shared = Rc::new(Shared::default());
     let (mut writers, pids) = (Vec::new(), target.pids());
     for number in 0..clients {
         // The login is not part of the measurement.
         let session = Session::new(SUPERUSER).with_login(target.login(SUPERUSER));
         let connection = Connection::open(&session, target.active).await?;
-        let (root, queues, shared) = (root.to_owned(), queues.clone(), Rc::clone(&shared));
-        writers.push(write_files(session, root, number, connection, queues, shared));
+        let (root, datanodes, shared) = (root.to_owned(), datanodes.clone(), Rc::clone(&shared));
+        writers.push(write_files(session, root, number, connection, datanodes, shared));
     }
-    // The reporters end with the last client.
-    drop(queues);
-    Ok(tokio::try_join!(measure(writers, &shared, until, &pids), try_join_all(reporters))?.0)
+    measure(writers, &shared, until, &pids).await
 }
 
 /// Writes files until the load is stopped. Returns their number.
@@ -62,7 +47,7 @@ async fn write_files(
     root: String,
     client: usize,
     mut connection: Connection,
-    reporters: Vec<UnboundedSender<BlockProto>>,
+    datanodes: DataNodes,
     shared: Rc<Shared>,
 ) -> anyhow::Result<u64> {
     let session = &mut session;
@@ -78,10 +63,7 @@ async fn write_files(
         let AddBlockResponseProto { block } = connection.call(session, "addBlock", &add).await??;
         ensure!(block.locs.len() == DATANODES as usize, "too few DataNodes in {block:?}");
         let last = ExtendedBlockProto { num_bytes: Some(512), ..block.b };
-        let ExtendedBlockProto { block_id, generation_stamp: gen_stamp, num_bytes, .. } = last;
-        for reporter in &reporters {
-            reporter.send(BlockProto { block_id, gen_stamp, num_bytes })?;
-        }
+        datanodes.report(&last)?;
 
         let AddBlockRequestProto { src, client_name, .. } = add;
         let complete = CompleteRequestProto { src, client_name, last: Some(last), file_id };

@@ -39,6 +39,11 @@ pub enum Destination {
 
 /// The operations of a client. Each consists of one or more calls.
 pub trait OperationSource {
+    /// The user of the client, unless it has a login.
+    fn user(&self) -> &'static str {
+        SUPERUSER
+    }
+
     /// Appends the request of an operation's first call. Returns `None` if there are no more
     /// operations.
     fn first_call(&self, number: u64, request: &mut Vec<u8>) -> Option<(Rc<Method>, Destination)>;
@@ -79,12 +84,13 @@ impl Stream {
         address: SocketAddr,
         encoder: &RequestEncoder,
         login: Option<&Login>,
+        user: &str,
     ) -> anyhow::Result<Self> {
         let stream = TcpStream::connect(address).await.context("cannot connect")?;
         stream.set_nodelay(true)?;
         let (login, user) = match login {
             Some(login) => (login.activate()?, Some(login.principal)),
-            None => (rpc::Login::Simple, Some(SUPERUSER)),
+            None => (rpc::Login::Simple, Some(user)),
         };
         let options = Options { user, ..Options::new(CLIENT_PROTOCOL, encoder.client_id(), login) };
         let mut connection = rpc::Connection::open(stream, options).await?;
@@ -145,9 +151,10 @@ impl<S: OperationSource> Connection<S> {
         shared: Rc<Shared>,
     ) -> anyhow::Result<Self> {
         let encoder = RequestEncoder::default();
-        let active = Stream::connect(config.active, &encoder, config.login.as_ref()).await?;
+        let (login, user) = (config.login.as_ref(), source.user());
+        let active = Stream::connect(config.active, &encoder, login, user).await?;
         let observer = match config.observer {
-            Some(address) => Some(Stream::connect(address, &encoder, config.login.as_ref()).await?),
+            Some(address) => Some(Stream::connect(address, &encoder, login, user).await?),
             None => None,
         };
         let slots = (0..config.window).map(|_| None).collect();

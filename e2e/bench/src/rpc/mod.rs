@@ -12,11 +12,13 @@
 //! - [`load`] runs many clients and measures them. Each is a [`connection`].
 //! - [`workloads`] decides which calls they make.
 //! - [`requests`] encodes the calls, and [`responses`] decodes the answers, both with little CPU.
-//! - [`blocks`] has clients that write blocks, and simulated DataNodes report them.
+//! - [`blocks`] has clients that write blocks, and simulated [`datanodes`] report them.
+//! - [`warehouse`] has the clients of query engines.
 
 pub mod blocks;
 pub mod compare;
 pub mod connection;
+pub mod datanodes;
 pub mod floor;
 pub mod load;
 pub mod namenode;
@@ -26,6 +28,7 @@ pub mod requests;
 pub mod responses;
 pub mod target;
 pub mod throughput;
+pub mod warehouse;
 pub mod workloads;
 
 use std::net::SocketAddr;

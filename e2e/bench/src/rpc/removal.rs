@@ -12,7 +12,7 @@ use metafs_rpc::proto::hdfs::{
     DeleteRequestProto, DeleteResponseProto, FsPermissionProto, MkdirsRequestProto,
 };
 
-use super::target::{System, Target};
+use super::target::{Setup, System, Target};
 use crate::idle;
 
 const USER: &str = "ordinary";
@@ -40,7 +40,7 @@ pub struct Args {
 pub async fn run(args: Args) -> anyhow::Result<()> {
     println!("\n| an ordinary user's `rm -r` | each round |\n|---|---|");
     for system in args.system {
-        let target = Target::start(system, false, None, &args.data_dir).await?;
+        let target = Target::start(system, Setup::Plain, None, &args.data_dir).await?;
         make(target.active, SUPERUSER, 0o777, ["/home".to_owned()]).await?;
         make(target.active, USER, 0o755, ["/home/own".to_owned()]).await?;
         for (shape, paths, depth) in SHAPES {

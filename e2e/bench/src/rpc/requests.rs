@@ -47,19 +47,20 @@ impl Method {
     }
 }
 
-/// Appends a string field. `write` appends its value. Tags are below 16, values below 128 bytes.
+/// Appends a string field. `write` appends its value. The tag is below 16.
 pub fn put_text(request: &mut Vec<u8>, tag: u8, write: impl FnOnce(&mut Vec<u8>)) {
     request.push(tag << 3 | 2);
     let start = request.len();
     request.push(0);
     write(request);
     let length = request.len() - start - 1;
-    request[start] =
-        u8::try_from(length).ok().filter(|length| *length < 0x80).unwrap_or_else(|| {
-            // All paths of the benchmark are short.
-            debug_assert!(false, "a string of {length} bytes");
-            0
-        });
+    if let Ok(short @ ..0x80) = u8::try_from(length) {
+        request[start] = short;
+    } else {
+        let mut encoded = Vec::new();
+        prost::encoding::encode_varint(length as u64, &mut encoded);
+        request.splice(start..=start, encoded);
+    }
 }
 
 /// Appends a number field. The tag is below 16.
@@ -132,6 +133,13 @@ mod tests {
     use metafs_rpc::proto::hdfs::RenameRequestProto;
 
     use super::*;
+
+    #[test]
+    fn a_long_string_has_a_length_of_several_bytes() {
+        let (mut request, text) = (Vec::new(), "a".repeat(128));
+        put_text(&mut request, 1, |out| out.extend_from_slice(text.as_bytes()));
+        assert_eq!(request, text.encode_to_vec());
+    }
 
     #[test]
     fn a_call_has_the_same_content_as_one_encoded_by_prost() {

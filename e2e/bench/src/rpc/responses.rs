@@ -46,7 +46,7 @@ pub enum Field<'a> {
 }
 
 /// Removes the first field from an encoded message. Returns `None` at the end.
-fn next_field<'a>(message: &mut &'a [u8]) -> anyhow::Result<Option<(u64, Field<'a>)>> {
+pub fn next_field<'a>(message: &mut &'a [u8]) -> anyhow::Result<Option<(u64, Field<'a>)>> {
     if message.is_empty() {
         return Ok(None);
     }
@@ -69,6 +69,14 @@ pub fn find_field<'a>(mut message: &'a [u8], tag: u64) -> anyhow::Result<Option<
         }
     }
     Ok(None)
+}
+
+/// Follows the first field with each tag into nested messages.
+pub fn find_nested<'a>(message: &'a [u8], tags: &[u64]) -> anyhow::Result<&'a [u8]> {
+    tags.iter().try_fold(message, |message, tag| match find_field(message, *tag)? {
+        Some(Field::Bytes(inner)) => Ok(inner),
+        _ => bail!("field {tag} is missing"),
+    })
 }
 
 /// Parses the response at the start of `input`. Returns its length, or `None` if it is incomplete.

@@ -6,19 +6,71 @@ use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
 use clap::ValueEnum;
+use futures::future::try_join_all;
 use metafs_admin_api::Role;
 use metafs_e2e::binaries::Programs;
 use metafs_e2e::cluster::{Cluster, Options, SUPERUSER, TIMEOUT};
 use metafs_e2e::namenode::{self, NameNode};
-use metafs_e2e::procfs;
 use metafs_e2e::sasl::{Kerberos, Login};
 use metafs_e2e::security::{self, Security};
 use metafs_e2e::server::{Server, Timings};
 use metafs_e2e::wait::eventually;
+use metafs_e2e::{flood, procfs};
 use metafs_namespace::Settings;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 use tokio::process::Command;
+
+use super::datanodes::DataNodes;
+use super::warehouse::USERS;
+
+/// The name of the NameNode's audit log.
+const AUDIT_LOG: &str = "hdfs-audit.log";
+
+/// With shorter queues, the flood would block the threads that read the other user's calls.
+const FAIR_QUEUE: &[(&str, &str)] = &[
+    ("ipc.8020.callqueue.impl", "org.apache.hadoop.ipc.FairCallQueue"),
+    ("ipc.8020.scheduler.impl", "org.apache.hadoop.ipc.DecayRpcScheduler"),
+    // Hadoop's default. More handlers would compete with the other user's for the cores.
+    ("dfs.namenode.handler.count", "10"),
+    ("ipc.server.handler.queue.size", "4000"),
+    ("ipc.server.listen.queue.size", "4096"),
+];
+
+/// Lets the NameNode close a file before its block is reported, so that no client calls twice.
+const EARLY_CLOSE: &[(&str, &str)] = &[("dfs.namenode.file.close.num-committed-allowed", "1")];
+
+/// How a system is configured.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Setup {
+    Plain,
+    Observer,
+    /// The NameNode has FairCallQueue.
+    Fair,
+    /// DataNodes are registered all the time.
+    Blocks,
+    /// Like `Blocks`, with an audit log.
+    Production,
+}
+
+impl Setup {
+    pub fn has_datanodes(self) -> bool {
+        matches!(self, Self::Blocks | Self::Production)
+    }
+
+    fn namenode_settings(self) -> Vec<(String, String)> {
+        let settings = match self {
+            Self::Plain | Self::Observer => return Vec::new(),
+            Self::Fair => FAIR_QUEUE,
+            Self::Blocks | Self::Production => EARLY_CLOSE,
+        };
+        // Otherwise the NameNode starts a shell to find the groups of a user.
+        let users = USERS.map(|user| format!("{user}=users")).join(";");
+        let groups = format!("{SUPERUSER}=supergroup;{}=users;{users}", flood::USER);
+        let groups = [("hadoop.user.group.static.mapping.overrides", groups.as_str())];
+        settings.iter().chain(&groups).map(|&(name, value)| (name.into(), value.into())).collect()
+    }
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize, ValueEnum)]
 #[serde(rename_all = "camelCase")]
@@ -40,6 +92,9 @@ pub enum System {
 /// A running system.
 pub struct Target {
     pub system: System,
+    pub setup: Setup,
+    /// Empty unless the setup has DataNodes.
+    pub datanodes: DataNodes,
     /// RPC address of the active server.
     pub active: SocketAddr,
     /// RPC address of the observer.
@@ -59,21 +114,47 @@ impl Target {
     /// Starts a system with its data in `base`.
     pub async fn start(
         system: System,
-        has_observer: bool,
+        setup: Setup,
         kerberos: Option<Kerberos>,
         base: &Path,
     ) -> anyhow::Result<Self> {
         std::fs::create_dir_all(base)
             .with_context(|| format!("cannot create {}", base.display()))?;
-        match system {
+        let mut target = match system {
             System::NameNode | System::NameNodeFine => {
-                start_namenode(system, has_observer, kerberos, base).await
+                start_namenode(system, setup, kerberos, base).await
             }
-            System::Metafs | System::Baseline => {
-                start_metafs(system, has_observer, kerberos, base).await
-            }
-            System::MetafsOpen => start_metafs(system, has_observer, None, base).await,
+            System::Metafs | System::Baseline => start_metafs(system, setup, kerberos, base).await,
+            System::MetafsOpen => start_metafs(system, setup, None, base).await,
+        }?;
+        if setup.has_datanodes() {
+            target.datanodes = DataNodes::register(&target).await?;
         }
+        Ok(target)
+    }
+
+    /// The newest term of Raft. Each election begins a new one. `None` for the NameNode.
+    pub async fn term(&self) -> anyhow::Result<Option<u64>> {
+        let Running::Metafs(cluster) = &self.running else { return Ok(None) };
+        let statuses = try_join_all(cluster.servers().iter().map(Server::status)).await?;
+        Ok(statuses.iter().map(|status| status.term).max())
+    }
+
+    /// Fails if the NameNode writes no audit log. Warns if metafs has dropped lines of its log.
+    pub async fn check_audit_log(&self) -> anyhow::Result<()> {
+        match &self.running {
+            Running::NameNode(_, dir) => {
+                ensure!(dir.path().join(AUDIT_LOG).metadata()?.len() > 0, "the audit log is empty");
+            }
+            Running::Metafs(cluster) => {
+                let (_, text) = cluster.server(cluster.leader().await?).health("/metrics").await?;
+                let counts = text.lines().filter(|line| line.starts_with("metafs_log_dropped"));
+                for count in counts.filter(|line| !line.ends_with(" 0")) {
+                    eprintln!("WARNING: the audit log is incomplete: {count}");
+                }
+            }
+        }
+        Ok(())
     }
 
     pub fn security(&self) -> Option<&Security> {
@@ -124,6 +205,7 @@ impl Target {
 
     /// Stops the system and deletes its data.
     pub async fn stop(self) -> anyhow::Result<()> {
+        drop(self.datanodes);
         match self.running {
             Running::NameNode(namenode, _dir) => namenode.stop().await?,
             Running::Metafs(mut cluster) => {
@@ -155,7 +237,7 @@ fn security_options(kerberos: &Kerberos) -> security::Options {
 
 async fn start_namenode(
     system: System,
-    has_observer: bool,
+    setup: Setup,
     kerberos: Option<Kerberos>,
     base: &Path,
 ) -> anyhow::Result<Target> {
@@ -164,10 +246,16 @@ async fn start_namenode(
         _ => "GlobalFSNamesystemLock",
     };
     let lock = format!("org.apache.hadoop.hdfs.server.namenode.fgl.{lock}");
-    let site = vec![("dfs.namenode.lock.model.provider.class".to_owned(), lock.clone())];
-    let security = kerberos.as_ref().map(security_options);
-    let options = namenode::Options { observer: has_observer, network: None, site, security };
+    let mut site = setup.namenode_settings();
+    site.push(("dfs.namenode.lock.model.provider.class".to_owned(), lock.clone()));
     let dir = TempDir::with_prefix_in("namenode-", base)?;
+    let options = namenode::Options {
+        observer: setup == Setup::Observer,
+        network: None,
+        site,
+        audit_log: (setup == Setup::Production).then(|| dir.path().join(AUDIT_LOG)),
+        security: kerberos.as_ref().map(security_options),
+    };
     let namenode = NameNode::start(dir.path(), options).await?;
     let (active, observer) = (namenode.rpc_address(), namenode.observer_address());
     let processes = namenode.processes();
@@ -175,13 +263,16 @@ async fn start_namenode(
     let (_, pid) = processes.first().context("there is no process")?;
     let objects = jcmd(*pid, "GC.class_histogram -all").await?;
     ensure!(objects.contains(&lock), "the NameNode does not use {lock}");
+    let is_fair = objects.contains("ipc.FairCallQueue");
+    ensure!(is_fair || setup != Setup::Fair, "the NameNode does not use FairCallQueue");
     let running = Running::NameNode(Box::new(namenode), dir);
-    Ok(Target { system, active, observer, processes, running, kerberos })
+    let datanodes = DataNodes::default();
+    Ok(Target { system, setup, datanodes, active, observer, processes, running, kerberos })
 }
 
 async fn start_metafs(
     system: System,
-    has_observer: bool,
+    setup: Setup,
     kerberos: Option<Kerberos>,
     base: &Path,
 ) -> anyhow::Result<Target> {
@@ -193,8 +284,7 @@ async fn start_metafs(
     let settings = Settings {
         generation: 1,
         superuser: SUPERUSER.into(),
-        // As in Hadoop by default.
-        audit_log: false,
+        audit_log: setup == Setup::Production,
         ..Settings::default()
     };
     let options = Options {
@@ -209,7 +299,7 @@ async fn start_metafs(
     let cluster = Cluster::formed(options).await.context("the cluster does not start")?;
     let leader = cluster.leader().await?;
     let mut observer = None;
-    if has_observer {
+    if setup == Setup::Observer {
         let follower = cluster.server(cluster.follower().await?);
         let observers = [follower.name()].into();
         let settings = Settings { generation: 2, observers, ..settings };
@@ -225,5 +315,6 @@ async fn start_metafs(
     let mut processes: Vec<_> = cluster.servers().iter().filter_map(process).collect();
     processes.rotate_left(leader);
     let running = Running::Metafs(Box::new(cluster));
-    Ok(Target { system, active, observer, processes, running, kerberos })
+    let datanodes = DataNodes::default();
+    Ok(Target { system, setup, datanodes, active, observer, processes, running, kerberos })
 }

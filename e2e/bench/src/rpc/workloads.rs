@@ -334,7 +334,7 @@ impl OperationSource for ClientWorkload {
 }
 
 /// Checks a response whose only field is a boolean.
-fn expect_true(response: &[u8]) -> anyhow::Result<()> {
+pub fn expect_true(response: &[u8]) -> anyhow::Result<()> {
     match find_field(response, 1)? {
         Some(Field::Number(1)) => Ok(()),
         _ => bail!("the result is false"),
@@ -342,7 +342,7 @@ fn expect_true(response: &[u8]) -> anyhow::Result<()> {
 }
 
 /// Returns the file id in the response to create.
-fn file_id(response: &[u8]) -> anyhow::Result<u64> {
+pub fn file_id(response: &[u8]) -> anyhow::Result<u64> {
     let Some(Field::Bytes(status)) = find_field(response, 1)? else { bail!("no file status") };
     let Some(Field::Number(id)) = find_field(status, 13)? else { bail!("no file id") };
     Some(id).filter(|id| *id > 0).context("the file id is 0")

@@ -35,7 +35,7 @@ pub struct Args {
     /// Operations per second of all clients together. The default is as many as are answered.
     #[arg(long)]
     pub rate: Option<f64>,
-    /// Groups of rows to measure. The default is all.
+    /// Groups of rows to measure. The default is all up to large.
     #[arg(long, value_enum, value_delimiter = ',')]
     pub only: Vec<Group>,
     /// The systems to measure. Of two NameNodes, the better one counts in each row.
@@ -51,7 +51,7 @@ pub struct Args {
     /// Number of files for NNThroughputBenchmark. The default is 20000, and 60000 for reads.
     #[arg(long)]
     pub throughput_files: Option<u64>,
-    /// Number of files in the large tree.
+    /// Number of files in the large tree, and in that of the mix.
     #[arg(long, default_value_t = 1_000_000)]
     pub files: u64,
     /// File for the JSON. The default is metafs-rpc-bench.json beside this program.
@@ -69,7 +69,7 @@ fn protection(name: &str) -> Result<Protection, &'static str> {
 }
 
 /// Groups of rows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, ValueEnum)]
 pub enum Group {
     /// Writes by 64 clients.
     Writes,
@@ -85,6 +85,16 @@ pub enum Group {
     Observer,
     /// Content summary and memory with a large tree. Only in the first round.
     Large,
+    /// One user floods the server with large listings, and another makes small calls.
+    Flood,
+    /// Listings of 1,000 files with blocks.
+    Listings,
+    /// Listings of 1,000 files with the locations of their blocks.
+    LocatedListings,
+    /// getBlockLocations of files with a block.
+    Locations,
+    /// 95% reads by ordinary users in a large tree with blocks, with the audit log on.
+    Mix,
 }
 
 /// The size of a run.
@@ -132,7 +142,7 @@ impl Args {
     }
 
     pub fn includes(&self, group: Group) -> bool {
-        self.only.is_empty() || self.only.contains(&group)
+        (self.only.is_empty() && group <= Group::Large) || self.only.contains(&group)
     }
 
     pub fn rounds(&self) -> u32 {

@@ -11,11 +11,12 @@ use crate::rpc::connection::{ConnectionConfig, run_load};
 use crate::rpc::load::{Outcome, Until};
 use crate::rpc::report::{Goals, Report, Sample};
 use crate::rpc::target::{System, Target};
+use crate::rpc::warehouse::Read;
 use crate::rpc::workloads::{FILES_PER_DIRECTORY, FileNames, Operation, Workload};
 use crate::rpc::{blocks, floor, throughput};
 
 /// Number of clients in the rows with many clients.
-const CLIENTS: usize = 64;
+pub const CLIENTS: usize = 64;
 
 /// Number of operations in flight on each connection while the large tree is created.
 const TREE_WINDOW: u32 = 4;
@@ -34,11 +35,11 @@ const THROUGHPUT_GOALS: Goals = Goals::rate(1.1, None);
 
 /// One turn of a running system.
 pub struct Turn<'a> {
-    args: &'a Args,
-    scale: Scale,
-    target: &'a Target,
+    pub(super) args: &'a Args,
+    pub(super) scale: Scale,
+    pub(super) target: &'a Target,
     /// Each turn has directories of its own.
-    number: u32,
+    pub(super) number: u32,
     report: &'a mut Report,
 }
 
@@ -56,10 +57,23 @@ impl<'a> Turn<'a> {
             Group::Throughput => self.measure_throughput().await,
             Group::Observer => self.measure_mixed().await,
             Group::Large => self.measure_large().await,
+            Group::Flood => self.measure_floods().await,
+            Group::Listings => self.measure_engine("listing", Read::Listing).await,
+            Group::LocatedListings => {
+                self.measure_engine("located listing", Read::LocatedListing).await
+            }
+            Group::Locations => self.measure_engine("getBlockLocations", Read::Locations).await,
+            Group::Mix => self.measure_production().await,
         }
     }
 
-    fn config(&self) -> ConnectionConfig {
+    /// The warm-up and the duration of a load that the common warm-up lacks.
+    pub(super) fn times(&self, first_warm_up: Duration) -> (Duration, Duration) {
+        let Until::Time { warm_up, duration } = self.scale.until else { return Default::default() };
+        (if self.number == 0 { first_warm_up } else { warm_up }, duration)
+    }
+
+    pub(super) fn config(&self) -> ConnectionConfig {
         ConnectionConfig {
             login: self.target.login(SUPERUSER),
             active: self.target.active,
@@ -87,7 +101,7 @@ impl<'a> Turn<'a> {
         outcome.with_context(|| format!("{operation:?}"))
     }
 
-    fn add(&mut self, name: &str, unit: &'static str, goals: Goals, sample: Sample) {
+    pub(super) fn add(&mut self, name: &str, unit: &'static str, goals: Goals, sample: Sample) {
         let is_secure_rate = self.args.protection.is_some() && goals.at_least.is_some();
         let goals = if is_secure_rate { SECURE_GOALS } else { goals };
         self.report.add(name, unit, goals, self.target.system, sample);

@@ -3,6 +3,8 @@
 //! The speed of a machine drifts. So the systems run side by side and get the load in short turns.
 
 mod args;
+mod engines;
+mod flood;
 mod groups;
 
 use std::path::PathBuf;
@@ -15,7 +17,7 @@ pub use self::args::Args;
 use self::args::Group;
 use self::groups::{Turn, WARM_UP_TURNS};
 use super::report::Report;
-use super::target::{System, Target};
+use super::target::{Setup, System, Target};
 use crate::idle;
 
 /// Groups that need no observer.
@@ -25,12 +27,16 @@ const WITHOUT_OBSERVER: &[Group] =
 const WITH_OBSERVER: &[Group] = &[Group::Observer];
 /// Groups that need a system without any other files.
 const LARGE: &[Group] = &[Group::Large];
+/// Groups that share a tree of large directories.
+const ENGINES: &[Group] = &[Group::Listings, Group::LocatedListings, Group::Locations];
 
 /// Maximum time after a turn for the compactions and garbage collections that it has caused.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs the comparison, prints the table and writes the JSON.
 pub async fn run(args: Args) -> anyhow::Result<()> {
+    let has_users = args.only.iter().any(|group| *group > Group::Large);
+    ensure!(!has_users || args.protection.is_none(), "these groups do not work with --protection");
     let executable = std::env::current_exe().context("cannot find the running executable")?;
     let directory = executable.parent().context("the executable is in no directory")?;
     let mut comparison = Comparison {
@@ -64,12 +70,15 @@ impl Comparison {
         systems.sort();
         systems.dedup();
         for round in 0..self.args.rounds() {
-            self.start_and_measure(&systems, WITHOUT_OBSERVER).await?;
+            self.start_and_measure(&systems, Setup::Plain, WITHOUT_OBSERVER).await?;
+            self.start_and_measure(&systems, Setup::Fair, &[Group::Flood]).await?;
+            self.start_and_measure(&systems, Setup::Blocks, ENGINES).await?;
+            self.start_and_measure(&systems, Setup::Production, &[Group::Mix]).await?;
             for system in &systems {
                 // Hadoop's observer is never idle, so no other system may run beside it.
-                self.start_and_measure(&[*system], WITH_OBSERVER).await?;
+                self.start_and_measure(&[*system], Setup::Observer, WITH_OBSERVER).await?;
                 if round == 0 {
-                    self.start_and_measure(&[*system], LARGE).await?;
+                    self.start_and_measure(&[*system], Setup::Plain, LARGE).await?;
                 }
             }
             systems.rotate_left(1);
@@ -81,6 +90,7 @@ impl Comparison {
     async fn start_and_measure(
         &mut self,
         systems: &[System],
+        setup: Setup,
         groups: &[Group],
     ) -> anyhow::Result<()> {
         let selected: Vec<_> = groups.iter().filter(|group| self.args.includes(**group)).collect();
@@ -90,11 +100,15 @@ impl Comparison {
         let mut targets = Vec::new();
         for system in systems {
             eprintln!("{system:?}: starting");
-            let (has_observer, kerberos) = (groups == WITH_OBSERVER, self.kerberos.clone());
-            targets.push(Target::start(*system, has_observer, kerberos, &self.data_dir).await?);
+            let target =
+                Target::start(*system, setup, self.kerberos.clone(), &self.data_dir).await?;
+            eprintln!("{system:?}: process ids, the active server first: {:?}", target.pids());
+            targets.push(target);
         }
-        // Creating the large tree is a warm-up itself.
-        if groups != LARGE {
+        // Creating a tree is a warm-up itself.
+        if setup.has_datanodes() {
+            self.take_turns(&targets, 1, async |turn| turn.fill_warehouse().await).await?;
+        } else if groups != LARGE {
             self.take_turns(&targets, WARM_UP_TURNS, async |turn| turn.warm_up().await)
                 .await
                 .context("warm-up")?;
