@@ -2727,7 +2727,7 @@ spec:
                 properties:
                   electionMaxMs:
                     default: 3000
-                    description: Longest election timeout in milliseconds. A failover takes about this long if the leader's process has ended, and up to twice as long if its machine or the network has failed.
+                    description: Longest election timeout in milliseconds. A failover takes up to twice as long if the leader's machine or the network has failed. A leader whose process has crashed is replaced at once.
                     format: int64
                     maximum: 120000
                     minimum: 200

@@ -530,8 +530,9 @@ pub struct Raft {
     #[schemars(range(min = 100, max = 60000))]
     pub election_min_ms: u32,
 
-    /// Longest election timeout in milliseconds. A failover takes about this long if the leader's
-    /// process has ended, and up to twice as long if its machine or the network has failed.
+    /// Longest election timeout in milliseconds. A failover takes up to twice as long if the
+    /// leader's machine or the network has failed. A leader whose process has crashed is replaced
+    /// at once.
     #[serde(default = "default_election_max")]
     #[schemars(range(min = 200, max = 120000))]
     pub election_max_ms: u32,

@@ -298,6 +298,8 @@ async fn a_leader_transfers_its_leadership_when_it_gets_sigterm() {
                 Ok(statuses.iter().any(|(_, status)| status.role == Role::Active).then_some(()))
             })
             .await?;
+            let successor = cluster.server(cluster.leader().await?);
+            ensure!(successor.metric("metafs_raft_early_elections_total").await? == 0.0);
             client.create(&format!("/after-{round}"), b"x", false).await?;
             cluster.server_mut(leader).start()?;
             cluster.server_mut(leader).wait_for_admin_api(TIMEOUT).await?;

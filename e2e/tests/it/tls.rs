@@ -12,7 +12,7 @@ use metafs_admin_api::{
 };
 use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_cluster, with_stopped_cluster};
 use metafs_e2e::replication::purge_logs;
-use metafs_e2e::server::{Server, ports};
+use metafs_e2e::server::{Server, Timings, ports};
 use metafs_e2e::wait::eventually;
 use metafs_tls::{Issued, Mode, Pem, Tls, Usage, describe, issue, issue_authority};
 use serde_json::{Value, json};
@@ -347,6 +347,25 @@ async fn every_admin_route_rejects_and_audits_each_wrong_caller_and_changes_noth
         ensure!(state().await? == before);
         let error = metactl(server, &["--no-tls", "status"]).await.err().context("accepted")?;
         ensure!(error.to_string().contains("allowSignedAdminCalls is false"), "{error}");
+        Ok(())
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_killed_leader_is_replaced_without_an_election_timeout() {
+    // Longer than the test may take.
+    let timings = Timings { heartbeat_ms: 100, election_min_ms: 500_000, election_max_ms: 600_000 };
+    with_stopped_cluster(Options { timings, ..Options::default() }, TIMEOUT * 4, async |cluster| {
+        form(cluster, &certificate(&authority()?, &hosts(cluster))?).await?;
+        cluster.client().mkdirs("/before").await?;
+        // The server that has formed the cluster leads it.
+        cluster.server_mut(0).kill().await?;
+        cluster.client().mkdirs("/after").await?;
+        cluster.client().list("/before").await?;
+        let others = cluster.servers()[1..].iter();
+        let counts = others.map(|server| server.metric("metafs_raft_early_elections_total"));
+        ensure!(try_join_all(counts).await?.iter().sum::<f64>() == 1.0);
         Ok(())
     })
     .await;

@@ -42,6 +42,7 @@ pub use fatal::FatalReason;
 pub use machine::{Observers, OnProgress, Pace, StateMachine, Verdict, spawn_verification};
 pub use metafs_cluster_key::{KeyError, KeyFile};
 pub use net::Transport;
+pub use net::message::Candidacy;
 pub use net::protocol::version as protocol_version;
 pub use node::{
     Applied, ClusterError, LogLimits, MAX_COMMAND, Member, Node, NodeConfig, PeerProgress,

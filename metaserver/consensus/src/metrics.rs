@@ -16,6 +16,7 @@ pub struct ConsensusMetrics {
     pub apply_entries: Histogram,
     pub leader_changes: Counter,
     pub elections: Counter,
+    pub early_elections: Counter,
     pub snapshots_sent: Counter,
     pub snapshots_received: Counter,
     pub network_sent_bytes: Counter,
@@ -38,6 +39,7 @@ impl Default for ConsensusMetrics {
             apply_entries: entries(),
             leader_changes: Counter::default(),
             elections: Counter::default(),
+            early_elections: Counter::default(),
             snapshots_sent: Counter::default(),
             snapshots_received: Counter::default(),
             network_sent_bytes: Counter::default(),
@@ -89,6 +91,11 @@ impl ConsensusMetrics {
             "elections",
             "Elections that this member has started",
             self.elections.clone(),
+        );
+        raft.register(
+            "early_elections",
+            "Elections that this member has started at once, because the leader's process was gone",
+            self.early_elections.clone(),
         );
         raft.register(
             "snapshots_sent",

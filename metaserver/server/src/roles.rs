@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use metafs_admin_api::Role;
-use metafs_consensus::{Member, RaftRole, Status};
+use metafs_consensus::{Candidacy, Member, RaftRole, Status};
 use metafs_namespace::Settings;
 use metafs_namespace::settings::DeclaredRole;
 
@@ -95,6 +95,16 @@ fn decide(observed: Observed) -> Decision {
     Decision {
         may_campaign: is_leader || since_leader_contact >= election_max * CAMPAIGN_AFTER,
         hands_over: is_leader,
+    }
+}
+
+/// Ranks this member for the early election after a crash of the leader.
+fn candidacy(observed: Observed) -> Candidacy {
+    match observed {
+        Observed { is_unfit: true, .. } => Candidacy::Unfit,
+        Observed { declared: DeclaredRole::Observer, .. } => Candidacy::Observer,
+        Observed { lacks_reports: true, .. } => Candidacy::Unprepared,
+        _ => Candidacy::Ready,
     }
 }
 
@@ -210,6 +220,7 @@ pub fn initialise(node: &Replica, election_max: Duration) {
         lacks_reports: false,
     };
     node.set_campaigning(decide(observed).may_campaign);
+    node.set_candidacy(candidacy(observed));
 }
 
 /// Applies the decisions, and updates the lag metrics, until the server stops.
@@ -244,6 +255,7 @@ pub async fn run(
                 || server.member_authentication().read(|known| known.has_fitter_voter()),
             lacks_reports: status.members.len() > 1 && lacks_reports(&server),
         };
+        node.set_candidacy(candidacy(observed));
         let Decision { may_campaign, hands_over } = decide(observed);
         if campaigning != Some(may_campaign) {
             if may_campaign && observed.declared == DeclaredRole::Observer && !is_leader {
@@ -306,6 +318,16 @@ mod tests {
         let since_leader_contact = Duration::from_millis(600);
         assert!(decide(Observed { since_leader_contact, ..damaged }).may_campaign);
         assert!(decide(Observed { is_leader: true, ..damaged }).hands_over);
+    }
+
+    #[test]
+    fn the_worst_property_of_a_member_is_its_rank_in_an_early_election() {
+        let lacking = Observed { lacks_reports: true, ..observer() };
+        assert_eq!(candidacy(Observed { is_unfit: true, ..lacking }), Candidacy::Unfit);
+        assert_eq!(candidacy(lacking), Candidacy::Observer);
+        let standby = Observed { declared: DeclaredRole::Standby, ..lacking };
+        assert_eq!(candidacy(standby), Candidacy::Unprepared);
+        assert_eq!(candidacy(Observed { lacks_reports: false, ..standby }), Candidacy::Ready);
     }
 
     #[test]

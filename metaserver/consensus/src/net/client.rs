@@ -28,7 +28,9 @@ use super::append_stream::{
     Rpc, StreamConfig, append, failing_stream, network_error, range, rpc_error, stream_result,
 };
 use super::connection::{CallError, Connection, Link};
-use super::message::{self, AppendAnswer, TransferMessage, VoteAnswer, VoteMessage, request};
+use super::message::{
+    self, AppendAnswer, LossReport, TransferMessage, VoteAnswer, VoteMessage, request,
+};
 use crate::codec::VoteCode;
 use crate::machine::StateMachine;
 use crate::machine::adapter::{NodeSnapshot, SnapshotData};
@@ -88,6 +90,19 @@ impl Peers {
         let vote: Option<VoteCode> =
             message::decode("current vote", &body).map_err(io::Error::from)?;
         Ok(vote.map(Vote::from))
+    }
+
+    /// Asks a member whether `leader` is gone ([`request::REPORT_LOSS`]). Connects if needed.
+    pub async fn report_loss(
+        &self,
+        target: u64,
+        peer: &Peer,
+        leader: Vote,
+    ) -> Result<Option<LossReport>, CallError> {
+        let body =
+            message::encode("lost leader", &VoteCode::from(leader)).map_err(io::Error::from)?;
+        let answer = self.links(target, peer).control.call(request::REPORT_LOSS, &body).await?;
+        Ok(message::decode("report of a loss", &answer).map_err(io::Error::from)?)
     }
 
     /// Sends encoded high-water marks to a member. Fails at once if not connected.

@@ -238,7 +238,7 @@ pub async fn dial(context: &Context, to: u64, addr: &str) -> Result<Stream, Hand
 
 /// Starts attempts until one of them ends. The former address of a restarted member may never
 /// answer, and each attempt looks the name up again. Earlier ones go on, for slow networks.
-async fn first_answer<F: Future>(mut attempt: impl FnMut() -> F) -> F::Output {
+pub(super) async fn first_answer<F: Future>(mut attempt: impl FnMut() -> F) -> F::Output {
     let mut attempts = FuturesUnordered::new();
     loop {
         attempts.push(attempt());

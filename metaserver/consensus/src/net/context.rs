@@ -10,13 +10,14 @@ use std::time::{Duration, Instant};
 use metafs_cluster_key::KeyFile;
 use metafs_tls::Tls;
 use parking_lot::Mutex;
-use tokio::sync::watch;
 
+use super::LostLeader;
+use super::message::Candidacy;
 use crate::high_water::HighWaterMarks;
 use crate::identity::Identity;
 use crate::metrics::ConsensusMetrics;
 use crate::space::Space;
-use crate::types::{LogId, Vote};
+use crate::types::LogId;
 
 pub struct Context {
     pub identity: Arc<Identity>,
@@ -31,6 +32,7 @@ pub struct Context {
     pub transfers: SnapshotTransfers,
     pub leader_contact: LeaderContact,
     pub lost_leader: LostLeader,
+    pub candidacy: Mutex<Candidacy>,
     pub advertised_commit: AdvertisedCommit,
     pub high_water: Arc<HighWaterMarks>,
     /// Returns the last log entry that this node has.
@@ -147,40 +149,6 @@ impl LeaderContact {
     /// The cluster's time as it was last set; 0 if it is unknown.
     pub fn time(&self) -> i64 {
         self.time_ms.load(Ordering::Relaxed)
-    }
-}
-
-/// The leader whose connection to this node has closed, until the failover has ended.
-#[derive(Debug, Default)]
-pub struct LostLeader(watch::Sender<Option<Vote>>);
-
-impl LostLeader {
-    pub fn set(&self, leader: Vote) {
-        self.0.send_replace(Some(leader));
-    }
-
-    pub fn clear(&self) {
-        self.0.send_if_modified(|lost| lost.take().is_some());
-    }
-
-    pub fn is_lost(&self) -> bool {
-        self.0.borrow().is_some()
-    }
-
-    /// Waits until a leader is lost, and returns its vote.
-    pub async fn wait_lost(&self) -> Vote {
-        let mut lost = self.0.subscribe();
-        loop {
-            if let Some(leader) = *lost.borrow_and_update() {
-                return leader;
-            }
-            // The channel is open, as `self` is its sender.
-            let _ = lost.changed().await;
-        }
-    }
-
-    pub async fn wait_cleared(&self) {
-        let _ = self.0.subscribe().wait_for(Option::is_none).await;
     }
 }
 

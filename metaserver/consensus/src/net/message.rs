@@ -41,6 +41,9 @@ pub mod request {
     pub const GET_VOTE: u8 = 25;
     /// The body has encoded high-water marks. The answer is empty.
     pub const HIGH_WATER: u8 = 26;
+    /// Asks whether a leader is gone. The body is its vote; the answer is an optional
+    /// [`LossReport`](super::LossReport). From format 5 on.
+    pub const REPORT_LOSS: u8 = 27;
 }
 
 /// Answer types.
@@ -57,6 +60,7 @@ pub mod answer {
 type Decoded<T> = Result<T, CodecError>;
 
 form!(AppendAnswer);
+form!(LossReport);
 form!(Manifest);
 form!(SnapshotAnswer);
 form!(TransferMessage);
@@ -236,6 +240,27 @@ impl From<TransferMessage> for TransferLeaderRequest<TypeConfig> {
     fn from(m: TransferMessage) -> Self {
         Self::new(m.from.into(), m.to, m.last.map(Into::into))
     }
+}
+
+/// How well a voter would lead after an early election, with the worst first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Candidacy {
+    /// It only votes.
+    Unfit,
+    /// It would hand the leadership over.
+    Observer,
+    /// A standby that cannot serve all calls yet.
+    Unprepared,
+    #[default]
+    Ready,
+}
+
+/// A voter's statement that the leader is gone.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LossReport {
+    /// The voter's last log entry.
+    pub last: Option<LogIdCode>,
+    pub candidacy: Candidacy,
 }
 
 /// Describes a snapshot: the state that it contains, and its files.

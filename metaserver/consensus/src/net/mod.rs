@@ -14,6 +14,7 @@ pub mod connection;
 mod context;
 pub mod frame;
 pub mod handshake;
+pub(crate) mod lost_leader;
 pub mod message;
 pub mod pacing;
 pub mod protocol;
@@ -23,6 +24,7 @@ pub(crate) mod testing;
 pub mod transport;
 
 pub use context::{
-    AdvertisedCommit, Context, LeaderContact, LostLeader, PurgeTarget, ReplicationError,
-    SnapshotTransfer, SnapshotTransfers, Transport,
+    AdvertisedCommit, Context, LeaderContact, PurgeTarget, ReplicationError, SnapshotTransfer,
+    SnapshotTransfers, Transport,
 };
+pub use lost_leader::LostLeader;

@@ -22,6 +22,7 @@ use super::admission::Admission;
 use super::connection::write_frames;
 use super::frame::{self, Frame, MAX_FRAME};
 use super::handshake::{self, HandshakeError};
+use super::lost_leader::{self, Caller};
 use super::message::{
     self, AppendAnswer, SnapshotAnswer, TransferMessage, VoteAnswer, VoteMessage, answer, request,
 };
@@ -123,7 +124,9 @@ impl Server {
         let (reader, writer) = stream.into_split();
         let (answers, queue) = mpsc::channel(QUEUE_LENGTH);
         let writing = tokio::spawn(write_frames(queue, writer, self.context.metrics.clone()));
-        let mut session = Session { server: self, answers, stream: None, incoming: None };
+        let caller = Caller::new(self.context.clone(), peer);
+        let mut session =
+            Session { server: self, caller: &caller, answers, stream: None, incoming: None };
         let mut reader = BufReader::with_capacity(32 << 10, reader);
         let mut was_used = false;
         let result = loop {
@@ -144,12 +147,9 @@ impl Server {
         if tokio::time::timeout(self.context.request_timeout, writing).await.is_err() {
             tracing::debug!(peer, "could not write the last answers");
         }
-        // Not earlier: a heartbeat that was still being handled would undo it. A connection
-        // without requests only asked for the format version.
-        if let Some(vote) =
-            self.log.vote().filter(|vote| was_used && vote.leader_id.node_id == peer)
-        {
-            self.context.lost_leader.set(vote);
+        // A connection without requests only asked for the format version.
+        if let Some(vote) = self.log.vote().filter(|_| was_used) {
+            caller.close(vote);
         }
         result
     }
@@ -177,6 +177,7 @@ impl Server {
 /// A connection after the handshake.
 struct Session<'a> {
     server: &'a Server,
+    caller: &'a Arc<Caller>,
     answers: mpsc::Sender<Vec<u8>>,
     stream: Option<AppendStream>,
     /// The snapshot that is being received, with its number.
@@ -236,10 +237,15 @@ impl Session<'_> {
             | request::SNAPSHOT_DATA
             | request::SNAPSHOT_FILE_END
             | request::SNAPSHOT_FINISH => self.handle_snapshot(frame).await,
-            request::APPEND | request::VOTE | request::PRE_VOTE | request::TRANSFER => {
+            request::APPEND
+            | request::VOTE
+            | request::PRE_VOTE
+            | request::TRANSFER
+            | request::REPORT_LOSS => {
                 let (raft, answers) = (self.server.raft.clone(), self.answers.clone());
-                let context = self.server.context.clone();
+                let (context, caller) = (self.server.context.clone(), self.caller.clone());
                 tokio::spawn(async move {
+                    let _caller = caller;
                     let panics = &context.metrics.connection_panics;
                     let handled = handle_single(&raft, &context, frame.kind, frame.body);
                     let result = catch_panic(panics, handled).await;
@@ -282,7 +288,9 @@ impl Session<'_> {
         let results = self.server.raft.stream_append(input);
         let (answers, context) = (self.answers.clone(), self.server.context.clone());
         let panics = context.metrics.connection_panics.clone();
+        let caller = self.caller.clone();
         let answering = async move {
+            let _caller = caller;
             let mut results = std::pin::pin!(results);
             while let Some(result) = results.next().await {
                 if let Ok(Ok(_) | Err(StreamAppendError::Conflict(_))) = &result {
@@ -295,9 +303,8 @@ impl Session<'_> {
                     message::encode("answer", &AppendAnswer::from(result))
                         .map_err(|e| e.to_string())
                 });
-                if reply(&answers, id, body).await.is_err() {
-                    return;
-                }
+                // Also after the connection has closed, the caller counts until the last result.
+                let _ = reply(&answers, id, body).await;
             }
         };
         tokio::spawn(async move { catch_panic(&panics, answering).await });
@@ -412,6 +419,10 @@ async fn handle_single(
                 _ => raft.pre_vote(rpc.into()).await,
             };
             message::encode("answer", &VoteAnswer::from(response.map_err(|e| text(&e))?))
+        }
+        request::REPORT_LOSS => {
+            let leader: VoteCode = message::decode("lost leader", &body).map_err(|e| text(&e))?;
+            message::encode("answer", &lost_leader::report(raft, context, leader.into()).await)
         }
         _ => {
             let rpc: TransferMessage = message::decode("transfer", &body).map_err(|e| text(&e))?;

@@ -45,6 +45,7 @@ pub fn context(identity: Identity, key: Arc<KeyFile>) -> Context {
         transfers: SnapshotTransfers::default(),
         leader_contact: LeaderContact::default(),
         lost_leader: LostLeader::default(),
+        candidacy: Default::default(),
         advertised_commit: AdvertisedCommit::default(),
         purge_target: PurgeTarget::default(),
         high_water: Arc::default(),

@@ -141,6 +141,7 @@ impl Node {
             transfers: SnapshotTransfers::default(),
             leader_contact: LeaderContact::default(),
             lost_leader: LostLeader::default(),
+            candidacy: Mutex::default(),
             advertised_commit: AdvertisedCommit::default(),
             purge_target: PurgeTarget::default(),
             high_water: log.high_water().clone(),
@@ -211,11 +212,11 @@ impl Node {
         let role_watcher =
             watch_role(raft.clone(), machine.clone(), timings, metrics, fatal.clone(), roles);
         node.spawn("the role watcher", role_watcher);
-        let high_water = high_water::run(raft.clone(), peers, context.clone(), timings);
+        let high_water = high_water::run(raft.clone(), peers.clone(), context.clone(), timings);
         node.spawn("the sender of high-water marks", high_water);
         let campaigns = node.campaigns.clone();
         let failover =
-            Failover { raft: raft.clone(), context: context.clone(), timings, campaigns };
+            Failover { raft: raft.clone(), context: context.clone(), peers, timings, campaigns };
         node.spawn("the failover", failover.run());
         node.spawn("maintenance", Maintenance { raft, log, machine, context, limits, fatal }.run());
         Ok(node)
@@ -422,13 +423,13 @@ async fn watch_role(
     fatal: Fatal,
     (role, raft_role): (watch::Sender<RoleState>, Arc<RwLock<RaftRole>>),
 ) {
-    let mut server = raft.server_metrics();
+    let (mut server, mut complete) = (raft.server_metrics(), raft.metrics());
     let mut applied = machine.applied();
     let mut previous: Option<(Option<u64>, u64)> = None;
     let mut tick = tokio::time::interval(timings.election_max() / 4);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
-        let raft_metrics = raft.metrics().borrow_watched().clone();
+        let raft_metrics = complete.borrow_watched().clone();
         if let Err(e) = &raft_metrics.running_state {
             return fatal.raft_has_stopped(e.to_string()).await;
         }
@@ -457,16 +458,21 @@ async fn watch_role(
             }
             changed
         });
+        // The complete metrics change with each write, so they wake this task only while it waits
+        // for them. Openraft publishes them after the server metrics.
+        let is_outdated = {
+            let server = server.borrow_watched();
+            (server.vote, server.state) != (raft_metrics.vote, raft_metrics.state)
+                || server.membership_config != raft_metrics.membership_config
+        };
         let is_running = tokio::select! {
             changed = server.changed() => changed.is_ok(),
             changed = applied.changed(), if unconfirmed => changed.is_ok(),
+            changed = complete.changed(), if unconfirmed || is_outdated => changed.is_ok(),
             _ = tick.tick() => true,
         };
         if !is_running {
             return fatal.raft_has_stopped("its core task ended without an error".into()).await;
         }
-        // Openraft publishes the complete metrics right after the server metrics, which have woken
-        // this task. If they are still missing after the yield, the next tick sees them.
-        tokio::task::yield_now().await;
     }
 }

@@ -127,7 +127,8 @@ impl Cluster {
         Self::new(count, limits, cluster_timings()).await
     }
 
-    async fn new(count: usize, limits: LogLimits, timings: Timings) -> Self {
+    /// Like [`Cluster::pristine_with`], with other timings.
+    pub async fn new(count: usize, limits: LogLimits, timings: Timings) -> Self {
         let root = tempfile::tempdir().unwrap();
         let key = root.path().join("key");
         std::fs::write(&key, KEY).unwrap();
@@ -146,12 +147,17 @@ impl Cluster {
     /// Like [`Cluster::formed`], with other timings.
     pub async fn formed_with(count: usize, timings: Timings) -> Self {
         let cluster = Self::new(count, LogLimits::default(), timings).await;
-        let voters: BTreeMap<u64, Peer> =
-            cluster.members.iter().map(|m| (m.node().id(), m.peer.clone())).collect();
-        cluster.members[0].node().initialise("test", voters).await.unwrap();
-        cluster.wait_agreed_leader().await;
-        cluster.propose(settings(1)).await.reply.unwrap();
+        cluster.form().await;
         cluster
+    }
+
+    /// Forms a cluster of all members through the first one, and applies its first settings.
+    pub async fn form(&self) {
+        let voters: BTreeMap<u64, Peer> =
+            self.members.iter().map(|m| (m.node().id(), m.peer.clone())).collect();
+        self.members[0].node().initialise("test", voters).await.unwrap();
+        self.wait_agreed_leader().await;
+        self.propose(settings(1)).await.reply.unwrap();
     }
 
     /// Starts one more member, which is not in the cluster yet.

@@ -16,6 +16,7 @@ use super::write::ProposeError;
 
 pub(super) use leadership::LeadershipChecker;
 pub(super) use lease::ReadLease;
+pub(super) use quorum::is_quorum;
 
 /// The log index that is applied at least, or why this node cannot serve reads.
 type ReadIndex = Result<u64, ProposeError>;

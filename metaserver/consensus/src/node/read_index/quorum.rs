@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 pub(super) type Voters = [BTreeSet<u64>];
 
 /// Whether `members` are a quorum.
-pub(super) fn is_quorum(voters: &Voters, members: &BTreeSet<u64>) -> bool {
+pub(in crate::node) fn is_quorum(voters: &Voters, members: &BTreeSet<u64>) -> bool {
     voters.iter().all(|set| set.intersection(members).count() > set.len() / 2)
 }
 
