@@ -1,6 +1,8 @@
 //! The parts of the spec that HDFS has as configuration properties. The servers apply them without
 //! a restart.
 
+use std::collections::BTreeMap;
+
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
@@ -79,7 +81,7 @@ pub struct User {
     pub groups: Vec<String>,
 }
 
-/// Limits of what clients can store.
+/// Limits of what clients can store, and their shares of a busy server.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct Limits {
@@ -112,6 +114,15 @@ pub struct Limits {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1099511627776_i64))]
     pub min_block_size_bytes: Option<u64>,
+
+    /// Weights from 1 to 100 by user name, such as {hbase: 10}. On a busy server, users get time in
+    /// proportion to their weights. A user that is not listed has the weight 1.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend(
+        "maxProperties" = 1000,
+        "additionalProperties" = {"type": "integer", "minimum": 1, "maximum": 100}
+    ))]
+    pub user_weights: BTreeMap<String, u32>,
 }
 
 /// Attributes of files whose creator sets none.
@@ -234,6 +245,7 @@ impl Default for Limits {
             max_xattrs_per_inode: default_max_xattrs(),
             max_xattr_size_bytes: default_max_xattr_size(),
             min_block_size_bytes: None,
+            user_weights: BTreeMap::new(),
         }
     }
 }

@@ -34,7 +34,8 @@ use crate::{
     ApiError, Authentication, CHALLENGE_HEADER, CompactRequest, ContinueRequest, DatanodesStatus,
     Done, ErrorCode, Format, FormatRequest, GiveUpRequest, GivenUp, HaltRequest, InitRequest,
     LearnerRequest, LogLevel, LostEnds, NodeId, NoticeRequest, Orphans, RoleRequest, SafeMode,
-    SetAsideRequest, Status, StoredBackup, TransferRequest, VERSION, VERSION_HEADER, VotersRequest,
+    SetAsideRequest, Status, StoredBackup, Top, TransferRequest, VERSION, VERSION_HEADER,
+    VotersRequest,
 };
 
 /// Maximum size of a response in bytes.
@@ -182,6 +183,11 @@ impl Client {
     /// Gets the fingerprints of the keys and certificates that the server has loaded.
     pub async fn credentials(&self) -> Result<Credentials, ClientError> {
         self.get_truncated("/v1/credentials").await
+    }
+
+    /// Gets who has caused the server's load in the last `minutes`.
+    pub async fn top(&self, minutes: u32) -> Result<Top, ClientError> {
+        self.get_truncated(&format!("/v1/top/{minutes}")).await
     }
 
     async fn get_truncated<A: DeserializeOwned>(&self, path: &str) -> Result<A, ClientError> {
@@ -453,6 +459,7 @@ impl Client {
         let limit = match path {
             "/v1/settings" | "/v1/datanodes" | "/v1/orphans" | "/v1/deletions/search" => MAX_LIST,
             "/v1/blocks/lost-ends" | "/v1/blocks/work" | "/v1/blocks/catalog" => MAX_LIST,
+            _ if path.starts_with("/v1/top/") => MAX_LIST,
             _ => MAX_RESPONSE,
         };
         self.read(response, limit).await

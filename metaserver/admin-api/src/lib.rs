@@ -12,6 +12,7 @@
 //! |---|---|---|
 //! | GET /v1/status | -> [`Status`] | every server |
 //! | GET /v1/credentials | -> [`Credentials`] | every server |
+//! | GET /v1/top/{minutes} | -> [`Top`] | every server |
 //! | POST /v1/init | [`InitRequest`] -> [`Done`] | a server with an unused volume |
 //! | POST /v1/learners | [`LearnerRequest`] -> [`Done`] | the leader |
 //! | PUT /v1/voters | [`VotersRequest`] -> [`Done`] | the leader |

@@ -19,6 +19,7 @@ mod settings_file;
 mod survivors;
 pub mod tls_options;
 mod token;
+mod top;
 mod undelete;
 mod verify;
 
@@ -71,6 +72,8 @@ enum Command {
     /// Shows DataNodes and blocks, assigns racks, and takes DataNodes out of service.
     #[command(subcommand)]
     Datanodes(datanodes::Command),
+    /// Shows the users, operations and caller contexts that cause the most load.
+    Top(top::Args),
     /// Shows the number of directories, files and bytes.
     Count,
     /// Shows the checksum of the namespace on each member, and the log index that it is for.
@@ -250,6 +253,7 @@ async fn run_command(cli: Cli, commit: &str) -> anyhow::Result<String> {
         Command::Datanodes(command) => {
             datanodes::run(&cluster.leader().await?.1, command, output).await
         }
+        Command::Top(args) => top::run(&cluster, args, output).await,
         Command::Count => {
             let (status, _) = cluster.leader().await?;
             let namespace = &status.namespace;

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::datanodes::{self, percent};
 use crate::facts::Facts;
+use crate::top_users;
 
 const NAMESYSTEM_CLASS: &str = "org.apache.hadoop.hdfs.server.namenode.FSNamesystem";
 const NAMENODE_CLASS: &str = "org.apache.hadoop.hdfs.server.namenode.NameNode";
@@ -74,7 +75,12 @@ fn namesystem(facts: &Facts) -> Attributes {
 
 fn namesystem_state(facts: &Facts) -> Attributes {
     let state = facts.safe_mode.map(|why| if why.is_empty() { "Operational" } else { "safeMode" });
-    vec![json!({ "FSState": state, "NumStaleDataNodes": stale(facts) }), shared(facts)]
+    let own = json!({
+        "FSState": state,
+        "NumStaleDataNodes": stale(facts),
+        "TopUserOpCounts": facts.load.as_deref().map(top_users::counts),
+    });
+    vec![own, shared(facts)]
 }
 
 /// The attributes that both FSNamesystem and FSNamesystemState have.
@@ -155,7 +161,7 @@ fn info(facts: &Facts) -> Attributes {
     vec![own, datanodes::lists(&facts.datanodes)]
 }
 
-fn rpc_activity(Facts { addresses, rpc, .. }: &Facts) -> Attributes {
+fn rpc_activity(Facts { addresses, rpc, waiting_calls, .. }: &Facts) -> Attributes {
     vec![json!({
         "tag.Context": "rpc",
         "tag.port": addresses.rpc_port.to_string(),
@@ -163,6 +169,7 @@ fn rpc_activity(Facts { addresses, rpc, .. }: &Facts) -> Attributes {
         "ReceivedBytes": rpc.received.get(),
         "SentBytes": rpc.sent.get(),
         "RpcProcessingTimeNumOps": rpc.calls().buckets().iter().sum::<u64>(),
+        "CallQueueLength": waiting_calls,
         "NumOpenConnections": rpc.port.open.get(),
         "NumDroppedConnections": rpc.port.rejected.get(),
     })]

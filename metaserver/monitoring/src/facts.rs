@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use metafs_datanodes::{BlockRisks, BlocksStatus, DatanodeInfo};
 use metafs_frontend::{Role, Space};
+use metafs_load::Load;
 use metafs_namespace::blocks::BlockPool;
 use metafs_namespace::reply::Totals;
 use metafs_namespace::{FsError, Settings};
@@ -23,8 +25,11 @@ pub trait Source: Send + Sync {
     /// What clients must know of the server's security, under Hadoop's names. It has no secret.
     fn security(&self) -> Vec<(&'static str, String)>;
 
+    /// Whether this user may see who causes the load.
+    fn shows_users_to<'a>(&'a self, user: &'a str) -> BoxFuture<'a, bool>;
+
     /// This may block.
-    fn facts(&self) -> Facts;
+    fn facts(&self, shows_users: bool) -> Facts;
 }
 
 pub struct Addresses {
@@ -61,4 +66,7 @@ pub struct Facts {
     pub excess_replicas: usize,
     pub blocks: Option<(BlocksStatus, BlockRisks)>,
     pub rpc: RpcMetrics,
+    pub waiting_calls: u64,
+    /// `None`: the visitor may not see it.
+    pub load: Option<Arc<Load>>,
 }

@@ -3,7 +3,7 @@
 //! Each server answers from what it knows, also without a leader.
 //!
 //! - `facts`: what the server supplies. The other modules are pure.
-//! - `beans`, `datanodes`: that state under a NameNode's names.
+//! - `beans`, `datanodes`, `top_users`: that state under a NameNode's names.
 //! - `jmx`, `object_name`: queries for beans, and their answers.
 //! - `conf`: the settings under Hadoop's names.
 
@@ -15,16 +15,19 @@ mod jmx;
 mod object_name;
 #[cfg(test)]
 mod tests;
+mod top_users;
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::{Query, State};
 use axum::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use axum::{Extension, Router};
+use metafs_auth::Visitor;
 use metafs_frontend::Role;
+use metafs_namespace::FsError;
 use tokio::sync::Mutex;
 
 pub use facts::{Addresses, Facts, Source};
@@ -58,11 +61,20 @@ fn first<'a>(parameters: &'a Parameters, name: &str) -> Option<&'a str> {
     parameters.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
 }
 
-async fn get_jmx(State(state): State<Monitoring>, Query(query): Query<Parameters>) -> Response {
+async fn get_jmx(
+    State(state): State<Monitoring>,
+    Query(query): Query<Parameters>,
+    visitor: Option<Extension<Result<Visitor, FsError>>>,
+) -> Response {
+    let shows_users = match visitor {
+        Some(Extension(Ok(visitor))) => state.source.shows_users_to(&visitor.identity.user).await,
+        _ => false,
+    };
     let turn = state.turn.lock_owned().await;
     let built = tokio::task::spawn_blocking(move || {
         let _turn = turn;
-        jmx::answer(&state.source.facts(), first(&query, "qry"), first(&query, "get"))
+        let facts = state.source.facts(shows_users);
+        jmx::answer(&facts, first(&query, "qry"), first(&query, "get"))
     });
     match built.await {
         Ok(built) => answer(JSON, built),

@@ -26,6 +26,8 @@ fn facts() -> Facts {
         excess_replicas: 0,
         blocks: None,
         rpc: Default::default(),
+        waiting_calls: 0,
+        load: None,
     }
 }
 

@@ -93,6 +93,9 @@ pub const RUNNING_TIME: Feature = Feature { format: Format::V5, name: "The runni
 /// The backup contains the settings, and [`crate::Settings::inherit`] takes them from it.
 pub const SETTINGS_IN_BACKUP: Feature = Feature { format: Format::V5, name: "inherit" };
 
+/// [`crate::Settings::user_weights`].
+pub const USER_WEIGHTS: Feature = Feature { format: Format::V5, name: "userWeights" };
+
 /// A finished restore can begin again, to load what its backup has gained since.
 pub const RESUMED_RESTORE: Feature = Feature { format: Format::V5, name: "A resumed restore" };
 

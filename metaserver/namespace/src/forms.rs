@@ -15,7 +15,7 @@ use crate::features::{
     ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_BACKUP, BLOCK_FLOOR,
     DIFFERENCES, EMPTY_TRASH, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE,
     ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP, STORAGE_POLICY, TIERS, TOKENS,
-    TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
+    TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_WEIGHTS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -41,6 +41,7 @@ form!(Settings {
     6 => backup since BACKUP_SETTINGS,
     7 => undelete since UNDELETE,
     8 => inherit since SETTINGS_IN_BACKUP,
+    9 => user_weights since USER_WEIGHTS,
 } from_format_1 heads::settings);
 form!(State {
     1 => format since Feature::FORMAT_VERSION,

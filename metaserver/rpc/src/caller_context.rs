@@ -1,5 +1,6 @@
 //! The caller context: a text in which a client names its job, and a Router names its client.
 
+use std::borrow::Cow;
 use std::net::IpAddr;
 
 use metafs_namespace::CallId;
@@ -24,6 +25,16 @@ pub(crate) fn text(given: &RpcCallerContextProto) -> Option<String> {
     let parts = [&given.context].into_iter().chain(&given.signature);
     let parts = parts.map(|part| String::from_utf8_lossy(part));
     (!given.context.is_empty()).then(|| Vec::from_iter(parts).join(":"))
+}
+
+/// The job that the client has named, without the fields of a Router, which differ in each call.
+pub(crate) fn job(given: &RpcCallerContextProto) -> Option<Cow<'_, str>> {
+    const KEYS: [&str; 5] = ["clientIp:", "clientPort:", "clientId:", "clientCallId:", "realUser:"];
+    let mut rest = &given.context[..];
+    while KEYS.iter().any(|key| rest.starts_with(key.as_bytes())) {
+        rest = rest.splitn(2, |byte| *byte == b',').nth(1)?;
+    }
+    (!rest.is_empty()).then(|| String::from_utf8_lossy(rest))
 }
 
 /// Returns the first value of a key. A Router puts its own fields before those of its client.

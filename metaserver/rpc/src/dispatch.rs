@@ -1,7 +1,13 @@
 //! Answers requests: finds the method, runs its handler, and records metrics and the audit log.
 
+use std::future::poll_fn;
+use std::pin::pin;
+use std::time::Duration;
+
 use bytes::Bytes;
 use metafs_auth::audit;
+use metafs_load::usage::Operation;
+use metafs_load::{Share, cost};
 use metafs_namespace::{Caller, ErrorKind};
 use tokio::time::Instant;
 
@@ -14,27 +20,57 @@ use crate::protocols::Protocol;
 use crate::server::RpcServer;
 use crate::{access, caller_context, go_client, wire};
 
-/// A finished call.
-pub(crate) struct Response {
-    /// The header of the request.
+/// A call that has arrived.
+pub(crate) struct Request {
     pub(crate) header: RpcRequestHeaderProto,
+    /// What follows the header.
+    pub(crate) frame: Bytes,
+    pub(crate) received: Instant,
+    /// Bytes that the connection has reserved for the call.
+    pub(crate) memory: usize,
+}
+
+/// A finished call, with the header and the memory of its request.
+pub(crate) struct Response {
+    pub(crate) header: RpcRequestHeaderProto,
+    pub(crate) memory: usize,
     pub(crate) result: CallResult,
 }
 
-/// Answers the request in `frame`, which follows `header`.
+/// Answers a request, and counts its cost. It must be polled in the turns of `share`.
 pub(crate) async fn answer(
     server: &RpcServer,
     context: &ConnectionContext,
-    header: RpcRequestHeaderProto,
-    frame: Bytes,
-    received: Instant,
+    share: &Share,
+    request: Request,
+    is_wrapped: bool,
 ) -> Response {
+    let mut total = Duration::ZERO;
+    let (method, result) = {
+        let mut call = pin!(run(server, context, share, &request, is_wrapped));
+        poll_fn(|cx| cost::poll_call(call.as_mut(), cx, &mut total)).await
+    };
+    let job = request.header.caller_context.as_deref().and_then(caller_context::job);
+    share.count(Operation::new(method.name, method.audit), job.as_deref(), total);
+    Response { header: request.header, memory: request.memory, result }
+}
+
+async fn run(
+    server: &RpcServer,
+    context: &ConnectionContext,
+    share: &Share,
+    &Request { ref header, ref frame, received, .. }: &Request,
+    is_wrapped: bool,
+) -> (Method, CallResult) {
     let _in_flight = server.metrics.in_flight.begin();
     let (method, audit) = (Method::UNKNOWN, AuditDetails::default());
     let settings = server.backend.settings();
-    let mut call = Call { server, context, header: &header, settings, method, audit };
+    if let Ok(settings) = &settings {
+        share.set_weight(settings.weight_of(&context.identity.user));
+    }
+    let mut call = Call { server, context, header, settings, method, audit };
     let result = loop {
-        let result = handle(&mut call, &frame).await;
+        let result = handle(&mut call, frame).await;
         let Some(client) = &context.go_client else { break result };
         let error = result.as_ref().err().and_then(|error| error.kind);
         if !client.repeats(error, received, Instant::now()) {
@@ -57,7 +93,8 @@ pub(crate) async fn answer(
         Err(_) => "refused",
     };
     server.metrics.calls.observe(method.name, outcome, received.elapsed());
-    Response { header, result }
+    cost::charge_transfer(frame.len() + result.as_ref().map_or(0, Vec::len), is_wrapped);
+    (method, result)
 }
 
 async fn handle(call: &mut Call<'_>, mut frame: &[u8]) -> CallResult {

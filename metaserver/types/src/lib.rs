@@ -22,6 +22,7 @@ mod restored_blocks;
 mod security;
 mod status;
 pub mod token;
+mod top;
 mod trash;
 mod undelete;
 pub mod verdict;
@@ -48,6 +49,7 @@ pub use status::{
     Build, Health, Leader, Member, MemberFields, MemberProgress, NamespaceStats, Phase, Role,
     Status,
 };
+pub use top::{Top, TopEntry};
 pub use trash::TrashStatus;
 pub use undelete::{
     DeletedTree, DeletionSearch, Deletions, ReleaseRequest, Released, UndeleteRequest,

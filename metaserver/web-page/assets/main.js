@@ -11,6 +11,7 @@ import { button, failure, iconButton } from "./lib/widgets.js";
 import { datanodes } from "./views/datanodes.js";
 import { deleted } from "./views/deleted.js";
 import { files } from "./views/files.js";
+import { load } from "./views/load.js";
 import { overview } from "./views/overview.js";
 import { runbook } from "./views/runbook.js";
 import { signIn } from "./views/sign-in.js";
@@ -22,6 +23,7 @@ const VIEWS = [
   { name: "space", title: "Space", show: space },
   { name: "deleted", title: "Deleted", show: deleted },
   { name: "datanodes", title: "DataNodes", show: datanodes },
+  { name: "load", title: "Load", show: load },
   { name: "runbooks", title: "Runbook", show: runbook },
 ];
 

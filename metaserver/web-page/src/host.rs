@@ -8,7 +8,7 @@ use metafs_frontend::groups::GroupSource;
 use metafs_frontend::{CommittedView, Role, Security};
 use metafs_namespace::{Caller, Failure, FsError, Mutation, Reply, Settings};
 use metafs_tls::Tls;
-use metafs_types::Status;
+use metafs_types::{Status, Top};
 
 /// The member that leads.
 #[derive(Clone, Debug)]
@@ -46,6 +46,9 @@ pub trait Host: Send + Sync + 'static {
 
     /// Returns the status of the member with this admin address; `None` if it does not answer.
     fn status_of<'a>(&'a self, admin: &'a str) -> BoxFuture<'a, Option<Status>>;
+
+    /// Returns each member's name, and its load in the last `minutes` if it answers.
+    fn loads(&self, minutes: u32) -> BoxFuture<'_, Vec<(String, Option<Top>)>>;
 
     /// Waits until this server has applied every write that was acknowledged before.
     fn catch_up(&self) -> BoxFuture<'_, Result<(), FsError>>;

@@ -13,6 +13,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use crate::cluster::activity::Activity;
+use crate::cluster::load::Load;
 use crate::cluster::overview::{self, Overview};
 use crate::cluster::storage;
 use crate::error::{self, invalid};
@@ -26,6 +27,7 @@ struct Page {
     host: Arc<dyn Host>,
     activity: Arc<Activity>,
     overview: Overview,
+    load: Load,
     reader: Reader,
     relay: Relay,
 }
@@ -33,7 +35,14 @@ struct Page {
 /// Returns the page, as the fallback of a router. Requests need the extension of [`Visitor`].
 pub fn router(host: Arc<dyn Host>, activity: Arc<Activity>) -> Router {
     let (reader, relay) = (Reader::new(host.clone()), Relay::new(host.clone()));
-    let page = Page { host, activity, overview: Overview::default(), reader, relay };
+    let page = Page {
+        host,
+        activity,
+        overview: Overview::default(),
+        load: Load::default(),
+        reader,
+        relay,
+    };
     Router::new().fallback(respond).with_state(Arc::new(page))
 }
 
@@ -90,7 +99,7 @@ fn parse<T: DeserializeOwned>(uri: &Uri) -> Result<T, FsError> {
 }
 
 async fn api(page: &Page, name: &str, request: Request) -> Result<Response, FsError> {
-    let Page { host, activity, overview, reader, relay } = page;
+    let Page { host, activity, overview, load, reader, relay } = page;
     let (mut head, body) = request.into_parts();
     let visitor = head.extensions.remove::<Result<Visitor, FsError>>();
     let visitor = &visitor.ok_or_else(|| invalid("The request has no user."))??;
@@ -106,6 +115,7 @@ async fn api(page: &Page, name: &str, request: Request) -> Result<Response, FsEr
     match (head.method.as_str(), name) {
         ("GET", "overview") => overview.get(&**host, relay, activity, visitor).await,
         ("GET", "activity") => Ok(Json(activity.samples()).into_response()),
+        ("GET", "load") => load.get(&**host, visitor, parse(&head.uri)?).await,
         ("GET", "local/credentials") => overview::own_credentials(&**host).await,
         ("GET", "local/storage") => overview::own_storage(&**host).await,
         ("GET", "local/datanodes") => storage::datanodes(host.datanodes(), &visitor.client),

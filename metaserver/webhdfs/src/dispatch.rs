@@ -5,6 +5,7 @@
 //! Large futures are boxed. Otherwise each request would have the size of the largest one, and
 //! copying it takes time.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -14,6 +15,8 @@ use http::{Method, Request, Response, StatusCode};
 use hyper::body::{Body as _, Incoming};
 use metafs_auth::{AuthMethod, Identity, Visitor, audit};
 use metafs_frontend::groups;
+use metafs_load::usage::Operation;
+use metafs_load::{Lane, Share, cost};
 use metafs_namespace::principal::check_name;
 use metafs_namespace::{Caller, ErrorKind, FsError};
 use metafs_ports::Client;
@@ -103,13 +106,22 @@ impl WebHdfsServer {
         Ok(identity)
     }
 
+    fn share(&self, identity: &Identity, origin: &Origin<'_>) -> Share {
+        let share = origin.client.load().share(Lane::Calls, identity.user.clone());
+        if let Ok(settings) = self.backend.settings() {
+            share.set_weight(settings.weight_of(&identity.user));
+        }
+        share
+    }
+
     async fn fsck(&self, request: &Parts, origin: &Origin<'_>) -> Result<Answer, WebHdfsError> {
         let params = Params::parse(request.uri.query().unwrap_or_default())?;
         // Old clients add groups after a comma.
         let ugi = params.get("ugi").and_then(|ugi| ugi.split(',').next());
         ugi.map(check_name).transpose()?;
         let identity = self.identify(&params, origin, ugi).await?;
-        fsck::start(self, request, &params, identity, origin.client).await
+        let share = self.share(&identity, origin);
+        fsck::start(self, request, &params, identity, origin.client, share).await
     }
 
     /// Passes a request to the pages, with its [`Visitor`]. In an open cluster, not every page
@@ -124,11 +136,18 @@ impl WebHdfsServer {
         }
         let pass = origin.sender.and_then(|sender| sender.pass(&*self.backend));
         let client = origin.client.clone();
+        // Load balancers probe that path.
+        let user = identity.as_ref().ok().filter(|_| request.uri().path() != "/isActive");
+        let share = user.map(|identity| self.share(identity, origin));
         let visitor = identity.map(|identity| Visitor { identity, client, pass });
         request.extensions_mut().insert(visitor.map_err(|error| {
             FsError::new(error.kind.unwrap_or(ErrorKind::AccessControl), error.message)
         }));
-        self.pages.respond(request).await
+        let page = pin!(self.pages.respond(request));
+        let Some(share) = share else { return page.await };
+        let (response, cost) = share.run(page).await;
+        share.count(Operation::new("webPage", None), None, cost);
+        response
     }
 
     async fn run(
@@ -145,7 +164,28 @@ impl WebHdfsServer {
         let params = Params::parse(parts.uri.query().unwrap_or_default())?;
         let op = Op::parse(verb, params.get("op"))?;
         *op_name = op.name();
-        let (identity, client) = (self.identify(&params, origin, None).await?, origin.client);
+        let identity = self.identify(&params, origin, None).await?;
+        let share = self.share(&identity, origin);
+        let work = pin!(async {
+            let answer = self.run_as((&identity, &share), op, params, parts, body, origin).await;
+            cost::charge_transfer(answer.as_ref().map_or(0, Answer::ready_bytes), origin.is_tls);
+            answer
+        });
+        let (answer, cost) = share.run(work).await;
+        share.count(op.counted_as(), None, cost);
+        answer
+    }
+
+    async fn run_as(
+        self: &Arc<Self>,
+        (identity, share): (&Identity, &Share),
+        op: Op,
+        params: Params<'_>,
+        parts: &Parts,
+        body: &mut Option<Incoming>,
+        origin: &Origin<'_>,
+    ) -> Result<Answer, WebHdfsError> {
+        let client = origin.client;
         let (path, settings) = (path_of(op, &parts.uri)?, self.backend.settings()?);
         let caller = groups::caller(
             self.backend.groups(),
@@ -168,7 +208,8 @@ impl WebHdfsServer {
             client,
             origin,
             tokens,
-            identity: &identity,
+            identity,
+            share,
             caller,
             settings,
         };
@@ -183,7 +224,7 @@ impl WebHdfsServer {
             if let Some(outcome) = Box::pin(destination::redirect(&call, data)).await.transpose() {
                 // A redirect is not audited: the request that takes the data is.
                 if audited && outcome.is_err() {
-                    self.log(op, &identity, &call.path, client, &outcome);
+                    self.log(op, identity, &call.path, client, &outcome);
                 }
                 return Ok(outcome?.answer);
             }
@@ -193,7 +234,7 @@ impl WebHdfsServer {
         }
         let path = call.path.clone();
         let outcome = self.dispatch(call, carries_data, body).await;
-        self.log(op, &identity, &path, client, &outcome);
+        self.log(op, identity, &path, client, &outcome);
         Ok(outcome?.answer)
     }
 

@@ -1,5 +1,6 @@
 //! Every request passes here. In a secure cluster, only those with valid credentials go further.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -8,6 +9,7 @@ use http::request::Parts;
 use http::{Request, Response, StatusCode};
 use hyper::body::Incoming;
 use metafs_auth::audit;
+use metafs_load::Lane;
 use metafs_namespace::ErrorKind;
 
 use crate::auth::credentials::Credentials;
@@ -83,7 +85,9 @@ impl WebHdfsServer {
         let params = Params::parse(head.uri.query().unwrap_or_default())?;
         let credentials = Credentials::find(route, params.get("delegation"), &head.headers);
         let peer = origin.client.peer().ip();
-        let sender = match Sender::verify(backend, route, credentials, &params, peer).await {
+        let verify = pin!(Sender::verify(backend, route, credentials, &params, peer));
+        let (verified, _) = origin.client.anonymous_share(Lane::Handshakes).run(verify).await;
+        let sender = match verified {
             Ok(sender) => sender,
             Err(error) => {
                 let result = metric_result(&error);

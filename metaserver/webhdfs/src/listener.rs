@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use hyper::service::service_fn;
+use metafs_load::Lane;
 use metafs_ports::http::{self, HttpLimits};
 use metafs_ports::port::{self, Handler, Port};
 use metafs_ports::{Connection, Connections};
@@ -104,11 +105,13 @@ impl WebPort {
         let (stream, is_tls) = match &self.encryption {
             None => (stream.into(), false),
             Some(encryption) => {
-                let accept = timeout(limits.header_timeout, Box::pin(encryption.accept(stream)));
+                let share = connection.client().anonymous_share(Lane::Handshakes);
+                let mut accept = Box::pin(encryption.accept(stream));
+                let accept = timeout(limits.header_timeout, share.run(accept.as_mut()));
                 let Some(accepted) = shutdown.run_until_cancelled(accept).await else {
                     return Ok(());
                 };
-                accepted??
+                accepted?.0?
             }
         };
         let origin = &Origin { client: connection.client(), is_tls, sender: None };

@@ -31,8 +31,6 @@ pub(crate) async fn page(
     start_after: &[u8],
 ) -> Result<Listing, FsError> {
     let limit = server.limits.list_page;
-    // A page takes milliseconds, and a client can ask for many without waiting for one.
-    tokio::task::yield_now().await;
     let listing = server
         .backend
         .query(Freshness::Linearizable, |view| {
@@ -62,12 +60,12 @@ pub(crate) async fn list_status(call: Call<'_>) -> Result<Outcome, WebHdfsError>
     let listing = StreamedListing {
         server: Arc::clone(call.server),
         client: call.client.clone(),
-        caller: call.caller,
-        path: call.path,
+        caller: call.caller.clone(),
+        path: call.path.clone(),
         parts,
     };
     let panics = call.server.metrics.port.panics.clone();
-    tokio::spawn(async move {
+    call.spawn(async move {
         catch_panic(&panics, listing.send(json, reservation, next)).await;
     });
     Ok(Outcome::new(Answer::JsonStream(Body::Stream(receiver))))
@@ -101,6 +99,8 @@ impl StreamedListing {
             if self.parts.send(Ok(part)).await.is_err() {
                 return;
             }
+            // Each page gets a turn of its own.
+            tokio::task::yield_now().await;
             reservation = self.client.reservation();
             if !reservation.resize_within(length, self.server.limits.memory_timeout).await {
                 let _ = self.parts.send(Err(io::Error::other("there is no memory"))).await;

@@ -1,6 +1,7 @@
 //! The table of operations: HTTP method, name, and name in HDFS's audit log.
 
 use http::Method;
+use metafs_load::usage::Operation;
 
 use crate::error::WebHdfsError;
 
@@ -140,6 +141,11 @@ pub fn operations() -> impl Iterator<Item = (&'static str, &'static str)> {
 }
 
 impl Op {
+    /// The name in `metactl top`.
+    pub(crate) fn counted_as(self) -> Operation {
+        Operation::new(self.name(), Some(self.audit_name()).filter(|name| !name.is_empty()))
+    }
+
     pub(crate) fn is_about_tokens(self) -> bool {
         matches!(
             self,

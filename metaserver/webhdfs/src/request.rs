@@ -7,8 +7,10 @@ use http::header::{CONTENT_TYPE, HeaderValue, LOCATION};
 use http::{HeaderMap, Response, StatusCode, Uri};
 use metafs_auth::Identity;
 use metafs_frontend::{Backend, Freshness};
+use metafs_load::Share;
 use metafs_namespace::{Caller, FsError, Settings, path};
 use metafs_ports::Client;
+use tokio::task::JoinHandle;
 
 use crate::auth::routes::PREFIX;
 use crate::auth::verify::{RedirectTokens, Sender};
@@ -60,6 +62,7 @@ pub(crate) struct Call<'a> {
     pub(crate) origin: &'a Origin<'a>,
     pub(crate) tokens: Option<Box<RedirectTokens>>,
     pub(crate) identity: &'a Identity,
+    pub(crate) share: &'a Share,
     /// The effective user, with groups and privileges.
     pub(crate) caller: Caller,
     pub(crate) settings: Arc<Settings>,
@@ -76,6 +79,14 @@ impl Call<'_> {
             && (self.origin.may_be_relayed()
                 || self.server.limits.relay_contents
                 || may_read_objects())
+    }
+
+    /// Continues the call in a task of its own, which runs in the user's turns too.
+    pub(crate) fn spawn<T: Send + 'static>(
+        &self,
+        work: impl Future<Output = T> + Send + 'static,
+    ) -> JoinHandle<T> {
+        tokio::spawn(self.share.clone().continue_call(self.op.counted_as(), Box::pin(work)))
     }
 
     pub(crate) fn backend(&self) -> &dyn Backend {
@@ -136,6 +147,15 @@ pub(crate) enum Answer {
 }
 
 impl Answer {
+    /// The length of the body, unless that is produced later.
+    pub(crate) fn ready_bytes(&self) -> usize {
+        match self {
+            Self::Json(json) => json.len(),
+            Self::Content(bytes) => bytes.len(),
+            _ => 0,
+        }
+    }
+
     /// Converts the answer to an HTTP response.
     ///
     /// # Errors

@@ -60,7 +60,7 @@ pub(crate) async fn run(call: Call<'_>, body: Incoming) -> Result<Outcome, WebHd
         body_failed: false,
     };
     let panics = call.server.metrics.port.panics.clone();
-    let task = tokio::spawn(async move { catch_panic(&panics, upload.run(operation)).await });
+    let task = call.spawn(async move { catch_panic(&panics, upload.run(operation)).await });
     task.await.ok().flatten().ok_or_else(stopped)??;
     Ok(outcome(&call))
 }

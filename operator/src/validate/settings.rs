@@ -45,7 +45,10 @@ impl SettingsSpec<'_> {
             max_xattrs_per_inode,
             max_xattr_size_bytes,
             min_block_size_bytes,
+            user_weights,
         } = self.limits;
+        Settings::check_weights(&user_weights)
+            .map_err(|error| Invalid::field("spec.limits.userWeights", error))?;
         let Defaults { replication, block_size_bytes } = self.defaults;
         let Leases { soft_limit_seconds, hard_limit_seconds } = self.leases;
         if hard_limit_seconds < soft_limit_seconds {
@@ -86,6 +89,7 @@ impl SettingsSpec<'_> {
             supergroup,
             groups: groups(users)?,
             proxy_users: proxy_rules(proxy_users)?,
+            user_weights,
             permissions_enabled: enabled,
             inline_limit: inline_limit_bytes,
             default_replication: replication,

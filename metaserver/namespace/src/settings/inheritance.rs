@@ -38,6 +38,7 @@ settings! {
         trash_checkpoint_interval_minutes "trashCheckpointIntervalMinutes",
         proxy_users "proxyUsers",
         undelete "undelete",
+        user_weights "userWeights",
     }
     // These name members, the store, a mode or a request of one cluster.
     own { generation, observers, roles_managed_by, forced_roles, tablestore, backup, inherit }

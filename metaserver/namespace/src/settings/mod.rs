@@ -143,6 +143,9 @@ pub struct Settings {
     /// backup. The list is emptied as soon as the cluster knows their values.
     #[serde(default, skip_serializing_if = "Vec::is_empty", with = "in_text_only")]
     pub inherit: Vec<String>,
+    /// How much of a busy server these users get, compared with others, whose weight is 1.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "in_text_only")]
+    pub user_weights: BTreeMap<String, u32>,
 }
 
 impl Default for Settings {
@@ -177,6 +180,7 @@ impl Default for Settings {
             backup: None,
             undelete: None,
             inherit: Vec::new(),
+            user_weights: BTreeMap::new(),
         }
     }
 }
@@ -216,6 +220,8 @@ impl Settings {
                 .check(name)
                 .or_else(|error| invalid(format!("proxyUsers is invalid: {error}")))?;
         }
+        Self::check_weights(&self.user_weights)
+            .or_else(|error| invalid(format!("userWeights is invalid: {error}")))?;
         let is_unknown = |name: &&String| Self::backed_up_names().all(|known| known != *name);
         if let Some(name) = self.inherit.iter().find(is_unknown) {
             return invalid(format!("inherit has {name:?}, which is no setting of a backup"));
@@ -226,6 +232,24 @@ impl Settings {
             (None, Some(backup)) => backup.check().or_else(invalid),
             (Some(_), Some(_)) => invalid("backup and tablestore are both set: remove one".into()),
         }
+    }
+
+    /// Checks [`Self::user_weights`].
+    ///
+    /// # Errors
+    /// A name or a weight is invalid.
+    pub fn check_weights(weights: &BTreeMap<String, u32>) -> Result<(), String> {
+        for (user, weight) in weights {
+            check_name(user).map_err(|error| error.message)?;
+            if !(1..=100).contains(weight) {
+                return Err(format!("the weight of {user} is {weight}, but must be from 1 to 100"));
+            }
+        }
+        Ok(())
+    }
+
+    pub fn weight_of(&self, user: &str) -> u32 {
+        self.user_weights.get(user).copied().unwrap_or(1)
     }
 
     /// The backup, from either form; `None`: there is none, and no change log for one.

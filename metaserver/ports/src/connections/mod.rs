@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use metafs_load::{Lane, Load, Share};
 use parking_lot::Mutex;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
@@ -50,6 +51,7 @@ pub struct Connections {
     last_reclaim_ms: AtomicU64,
     memory_used: Gauge,
     memory_refusals: Counter,
+    load: Arc<Load>,
 }
 
 #[derive(Debug, Default)]
@@ -103,12 +105,19 @@ impl Connections {
             last_reclaim_ms: AtomicU64::new(0),
             memory_used: Gauge::default(),
             memory_refusals: Counter::default(),
+            load: Arc::default(),
         })
+    }
+
+    /// Shares the server's time between the users of these connections.
+    pub fn load(&self) -> &Arc<Load> {
+        &self.load
     }
 
     /// Adds the metrics to `registry`.
     pub fn register(&self, registry: &mut Registry) {
         let registry = registry.sub_registry_with_prefix("metafs_clients");
+        registry.register_collector(Box::new(self.load.clone()));
         let limit = |value: usize| {
             let gauge: Gauge = Gauge::default();
             gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
@@ -267,6 +276,15 @@ impl Client {
     /// Returns the server's address.
     pub fn local(&self) -> SocketAddr {
         self.0.local
+    }
+
+    pub fn load(&self) -> &Arc<Load> {
+        &self.0.connections.load
+    }
+
+    /// Returns the share of the client's address, for work whose user is not known.
+    pub fn anonymous_share(&self, lane: Lane) -> Share {
+        self.load().share_of_address(lane, self.0.peer.ip())
     }
 
     /// Sets the task that serves the connection. Aborting it closes the connection.

@@ -1,17 +1,19 @@
 //! Serves the calls of a connection.
 //!
-//! A round reads what has arrived, starts the calls in it, collects the finished ones, and writes
-//! their responses together. Rounds follow each other until one has nothing to do.
+//! A round reads what has arrived, queues the calls in it, runs them in their user's turn, and
+//! writes their responses together. Rounds follow each other until one has nothing to do.
 
 use std::future::{Future, poll_fn};
 use std::io;
-use std::pin::pin;
+use std::sync::OnceLock;
+
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use metafs_frontend::Role;
+use metafs_load::{Lane, Share};
 use metafs_ports::burst::Burst;
 use metafs_ports::deadline::DeadlineTimer;
 use metafs_ports::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
@@ -19,14 +21,14 @@ use metafs_ports::{Client, MAX_REQUEST_COPIES, UNRESERVED_MEMORY};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::call_queue::CallQueue;
 use super::close_reason::CloseReason;
-use super::headers::{Report, parse_header, put_response, report_in};
-use super::in_progress::InProgress;
+use super::headers::{Report, lane_of, parse_header, put_response, report_in};
 use super::input::NextFrame;
 use super::transport::Transport;
 use crate::context::ConnectionContext;
 use crate::datanode_protocol::discard_incremental;
-use crate::dispatch::{self, Response};
+use crate::dispatch::{self, Request, Response};
 use crate::error::RpcError;
 use crate::proto::common::{RpcKindProto, RpcRequestHeaderProto};
 use crate::server::RpcServer;
@@ -34,9 +36,6 @@ use crate::wire;
 
 /// Bytes of responses that are written even if more responses are about to be ready.
 const WRITE_THRESHOLD: usize = 64 << 10;
-
-/// Bytes of responses after which the other connections get their turn.
-const TURN: usize = 64 << 10;
 
 /// Bytes of queued responses above which the connection accepts no more calls.
 const MAX_QUEUED: usize = 1 << 20;
@@ -51,27 +50,26 @@ const CALL_OVERHEAD: usize = 1 << 10;
 /// doubles.
 const SMALL_RESPONSE: usize = CALL_OVERHEAD / 2;
 
-/// A finished call: the memory that it used, and its response.
-type Finished = (usize, Response);
+/// The lanes of calls, in the order in which a connection serves them.
+const LANES: [Lane; 3] = [Lane::Datanodes, Lane::Urgent, Lane::Calls];
 
 struct CallLoop<'a, S, F> {
     transport: &'a mut Transport,
     server: &'a RpcServer,
     client: &'a Client,
-    /// Whether the client may send the reports of a DataNode.
-    is_datanode: bool,
+    context: &'a ConnectionContext,
     /// Creates the future of a call.
     start: S,
     burst: Burst,
     /// Whether the task has yielded in the middle of a round, before it writes.
     has_yielded: bool,
-    /// Bytes of the responses that were computed since the task last woke, also of dropped ones.
-    computed: usize,
     /// Whether all complete frames were taken from the input.
     needs_input: bool,
     /// Set while the frame that arrives is a report above the limit of other requests.
     large_report: Option<Report>,
-    in_progress: InProgress<F>,
+    /// The shares and the calls of the [`LANES`] that the client has used.
+    shares: &'a [OnceLock<Share>; 3],
+    queues: [Option<Box<CallQueue<'a, F>>>; 3],
     /// Bytes of memory that the calls in progress use.
     call_memory: usize,
     /// Set while the shared memory is exhausted. Then there is only one call at a time.
@@ -100,21 +98,21 @@ pub(super) async fn run(
     context: &ConnectionContext,
     shutdown: &CancellationToken,
 ) -> CloseReason {
-    let now = Instant::now();
+    let (now, shares) = (Instant::now(), Default::default());
+    let is_wrapped = transport.stream.wrapping.is_some();
     let mut calls = CallLoop {
         transport,
         server,
         client,
-        is_datanode: context.peer.is_datanode(),
-        start: |header, frame, received, memory| async move {
-            (memory, dispatch::answer(server, context, header, frame, received).await)
-        },
+        context,
+        start: |request, share| dispatch::answer(server, context, share, request, is_wrapped),
         burst: Burst::default(),
         has_yielded: false,
-        computed: 0,
+
         needs_input: false,
         large_report: None,
-        in_progress: InProgress::new(),
+        shares: &shares,
+        queues: Default::default(),
         call_memory: 0,
         memory_exhausted: false,
         idle_since: now,
@@ -138,19 +136,14 @@ pub(super) async fn run(
     .await
 }
 
-impl<S, F> CallLoop<'_, S, F>
+impl<'a, S, F> CallLoop<'a, S, F>
 where
-    S: Fn(RpcRequestHeaderProto, Bytes, Instant, usize) -> F,
-    F: Future<Output = Finished>,
+    S: Fn(Request, &'a Share) -> F + Copy,
+    F: Future<Output = Response>,
 {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<CloseReason> {
-        self.in_progress.on_wake();
-        self.computed = 0;
+        self.queues.iter_mut().flatten().for_each(|queue| queue.on_wake());
         loop {
-            if self.computed >= TURN {
-                // Unlike a plain wake-up, this lets the runtime look at the sockets first.
-                ready!(pin!(tokio::task::yield_now()).poll(cx));
-            }
             let progress = self.has_yielded || self.answer(cx);
             if progress && self.transport.output.queued_bytes() > 0 {
                 self.has_yielded = true;
@@ -159,7 +152,7 @@ where
             // A call that has to wait finishes together with others anyway.
             self.burst = Burst::default();
             self.has_yielded = false;
-            let was_full = !self.accepts_calls();
+            let (was_full, was_blocked) = (!self.accepts_calls(), self.is_blocked());
             self.write(cx);
             let idle = self.unanswered_calls() == 0;
             if self.activity.replace((idle, self.last_call)) != Some((idle, self.last_call)) {
@@ -169,10 +162,10 @@ where
                 self.idle_since = Instant::now();
                 continue;
             }
-            if progress || self.handle_timeout(cx) {
+            if progress || (was_blocked && !self.is_blocked()) || self.handle_timeout(cx) {
                 continue;
             }
-            if idle {
+            if self.transport.output.unsent_responses() == 0 {
                 self.transport.output.shrink();
                 self.reserve(0);
             }
@@ -193,19 +186,37 @@ where
             self.needs_input = false;
             self.burst.on_request();
         }
-        received | self.start_calls() | self.collect_responses(cx)
+        let mut progress = received;
+        while self.queue_calls() | self.run_calls(cx) {
+            progress = true;
+            if self.transport.output.queued_bytes() >= self.write_threshold() {
+                break;
+            }
+        }
+        progress
+    }
+
+    /// Returns whether responses wait for the client to read them.
+    fn is_blocked(&self) -> bool {
+        self.transport.output.deadline().is_some()
+    }
+
+    fn unfinished_calls(&self) -> usize {
+        self.queues.iter().flatten().map(|queue| queue.len()).sum()
     }
 
     /// Returns the number of calls in progress and of responses that are not sent yet.
     fn unanswered_calls(&self) -> usize {
-        self.in_progress.len() + self.transport.output.unsent_responses()
+        self.unfinished_calls() + self.transport.output.unsent_responses()
     }
 
     /// Returns whether the connection accepts one more call.
     fn accepts_calls(&self) -> bool {
         let single = self.memory_exhausted || self.transport.output.queued_bytes() > MAX_QUEUED;
         let max_calls = if single { 1 } else { self.server.limits.max_calls.max(1) };
-        self.close_reason.is_none() && self.unanswered_calls() < max_calls
+        self.close_reason.is_none()
+            && self.unanswered_calls() < max_calls
+            && !self.queues.iter().flatten().any(|queue| queue.is_full())
     }
 
     /// Reserves memory for everything that the connection holds, and for `more` bytes.
@@ -231,8 +242,8 @@ where
         length <= SMALL_RESPONSE || self.reserve(growth) || queued + length <= MAX_WITHOUT_MEMORY
     }
 
-    /// Starts the calls that have arrived. Returns false if there was no new input to examine.
-    fn start_calls(&mut self) -> bool {
+    /// Queues the calls that have arrived. Returns false if there was no new input to examine.
+    fn queue_calls(&mut self) -> bool {
         let mut examined = false;
         while !self.needs_input && self.accepts_calls() {
             examined = true;
@@ -240,7 +251,7 @@ where
                 Ok(NextFrame::Complete(frame)) => {
                     self.frame_timeout.finish();
                     self.transport.input.set_max_frame(self.server.limits.max_frame);
-                    self.start_call(frame);
+                    self.queue_call(frame);
                     self.large_report = None;
                 }
                 Ok(NextFrame::Incomplete) => {
@@ -253,7 +264,8 @@ where
                 }
                 Ok(NextFrame::TooLong(length)) => {
                     let (input, limits) = (&mut self.transport.input, &self.server.limits);
-                    let report = report_in(input.frame_head()).filter(|_| self.is_datanode);
+                    let report =
+                        report_in(input.frame_head()).filter(|_| self.context.peer.is_datanode());
                     let limit = report.map_or(limits.max_frame, |_| limits.max_report);
                     if length <= limit {
                         // This lasts until the frame is taken or rejected.
@@ -269,7 +281,7 @@ where
         examined
     }
 
-    fn start_call(&mut self, frame: Bytes) {
+    fn queue_call(&mut self, frame: Bytes) {
         let (header, frame) = match parse_header(frame) {
             Ok(parsed) => parsed,
             Err(invalid) => return self.send_error_and_close(invalid.0, invalid.1),
@@ -299,7 +311,12 @@ where
             return self.reject(header, &frame, &RpcError::busy());
         }
         self.call_memory += memory;
-        self.in_progress.push((self.start)(header, frame, self.last_call, memory));
+        let lane = lane_of(&frame, self.context.peer);
+        let index = LANES.iter().take_while(|other| **other != lane).count();
+        let user = if lane == Lane::Datanodes { "" } else { &self.context.identity.user };
+        let share = self.shares[index].get_or_init(|| self.client.load().share(lane, user));
+        let queue = self.queues[index].get_or_insert_with(|| Box::new(CallQueue::new(share)));
+        queue.push(Request { header, frame, received: self.last_call, memory });
     }
 
     /// Sends an error for a frame that is partly received, and skips the rest of it.
@@ -350,27 +367,30 @@ where
         true
     }
 
-    /// Moves finished responses to the output. Returns false if there was none.
-    fn collect_responses(&mut self, cx: &mut Context<'_>) -> bool {
-        let mut collected = false;
-        while let Some((memory, Response { header, result })) = self.in_progress.poll_next(cx) {
-            collected = true;
-            self.call_memory -= memory;
-            self.computed += result.as_ref().map_or(0, |body| body.len());
-            match result {
-                _ if self.discard_responses => {}
-                Ok(body) if !self.can_buffer(body.len()) => {
-                    self.send_error(header, &RpcError::busy());
-                }
-                result => self.send(header, result.as_deref()),
-            }
-            if self.transport.output.queued_bytes() >= self.write_threshold()
-                || self.computed >= TURN
-            {
-                break;
+    /// Gives each lane a turn, if it has work and may run. Returns false if none had one.
+    fn run_calls(&mut self, cx: &mut Context<'_>) -> bool {
+        // The responses of new calls would pile up in memory. Calls in progress must go on, because
+        // they may hold room that the user's other connections wait for.
+        let start = Some(self.start).filter(|_| !self.is_blocked());
+        let mut has_run = false;
+        for index in 0..LANES.len() {
+            if let Some(mut queue) = self.queues[index].take() {
+                has_run |= queue.take_turn(cx, start.as_ref(), |response| self.collect(response));
+                self.queues[index] = Some(queue);
             }
         }
-        collected
+        has_run
+    }
+
+    /// Moves a response to the output. Returns false if the output should be written now.
+    fn collect(&mut self, Response { header, result, memory }: Response) -> bool {
+        self.call_memory -= memory;
+        match result {
+            _ if self.discard_responses => {}
+            Ok(body) if !self.can_buffer(body.len()) => self.send_error(header, &RpcError::busy()),
+            result => self.send(header, result.as_deref()),
+        }
+        self.transport.output.queued_bytes() < self.write_threshold()
     }
 
     fn write(&mut self, cx: &mut Context<'_>) {
@@ -400,7 +420,7 @@ where
             tracing::debug!("a client reads its responses too slowly");
             self.server.metrics.port.failed.inc();
             self.stop_writing();
-        } else if frame_deadline.is_none() && !self.in_progress.is_empty() {
+        } else if frame_deadline.is_none() && self.unfinished_calls() > 0 {
             // A client that waits for a response is not idle.
             self.idle_since = Instant::now();
         } else {

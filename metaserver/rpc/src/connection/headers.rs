@@ -2,11 +2,13 @@
 
 use bytes::{Buf as _, Bytes};
 use metafs_auth::{AuthMethod, Identity};
+use metafs_load::Lane;
 use metafs_namespace::principal::short_name;
 use metafs_namespace::{ErrorKind, FsError};
 use metafs_sasl::AuthToLocal;
 
 use crate::error::RpcError;
+use crate::peer::Peer;
 use crate::proto::common::rpc_request_header_proto::OperationProto;
 use crate::proto::common::rpc_response_header_proto::RpcStatusProto as Status;
 use crate::proto::common::{
@@ -77,6 +79,25 @@ pub(super) fn report_in(head: Bytes) -> Option<Report> {
         (Protocol::Datanode, "blockReport") => Some(Report::Full),
         (Protocol::Datanode, "blockReceivedAndDeleted") => Some(Report::Incremental),
         _ => None,
+    }
+}
+
+/// Returns the lane of the call in `frame`, which follows its header.
+///
+/// It does not decode the `RequestHeaderProto`, so it knows only the encoding that clients use.
+/// Any other could name a second method after the first.
+pub(super) fn lane_of(mut frame: &[u8], peer: Peer) -> Lane {
+    let mut names = || {
+        let mut fields = wire::take_slice(&mut frame).ok()?.strip_prefix(&[1 << 3 | 2])?;
+        let method = wire::take_slice(&mut fields).ok()?;
+        fields = fields.strip_prefix(&[2 << 3 | 2])?;
+        let protocol = wire::take_slice(&mut fields).ok()?;
+        (fields.len() <= 2).then_some((method, Protocol::find(str::from_utf8(protocol).ok()?)?))
+    };
+    match names() {
+        Some((_, Protocol::Datanode)) if peer.is_datanode() => Lane::Datanodes,
+        Some((b"renewLease", _) | (_, Protocol::HaService)) => Lane::Urgent,
+        _ => Lane::Calls,
     }
 }
 

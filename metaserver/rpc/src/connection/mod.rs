@@ -5,7 +5,7 @@
 //!
 //! - [`handshake`]: everything up to the connection context, which names the user.
 //! - [`exchange`], [`authentication`]: its messages, and its course in a secure cluster.
-//! - [`calls`], [`in_progress`]: the calls.
+//! - [`calls`], [`call_queue`], [`in_progress`]: the calls.
 //! - [`transport`], [`input`], [`output`]: the socket and its buffers.
 //! - [`stream`], [`wrapping`]: integrity and privacy.
 //! - [`headers`]: the headers of requests and responses.
@@ -14,6 +14,7 @@
 //! exception, and the connection closes in the same cases.
 
 mod authentication;
+mod call_queue;
 mod calls;
 mod close_reason;
 mod exchange;
@@ -28,8 +29,10 @@ mod wrapping;
 #[cfg(test)]
 mod wrapping_tests;
 
+use std::pin::pin;
 use std::time::Duration;
 
+use metafs_load::Lane;
 use metafs_ports::Connection;
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
@@ -69,7 +72,10 @@ pub(crate) async fn serve(
     let client = connection.client();
     let ip = client.peer().ip();
     let mut transport = Transport::new(stream, client, &server.limits, &server.metrics);
-    let handshake = handshake::run(&mut transport, server, client, audience);
+    let handshake = async {
+        let handshake = pin!(handshake::run(&mut transport, server, client, audience));
+        client.anonymous_share(Lane::Handshakes).run(handshake).await.0
+    };
     let reason = match until_shutdown(shutdown, handshake).await {
         Some(Ok(Opening::Rpc(context))) => {
             let reason = calls::run(&mut transport, server, client, &context, shutdown).await;
@@ -80,7 +86,11 @@ pub(crate) async fn serve(
         }
         Some(Ok(Opening::DataTransfer)) => {
             let Transport { stream, input, .. } = &mut transport;
-            let reads = reads::serve(&mut stream.socket, input.received(), server, client);
+            let reads = async {
+                let reads =
+                    pin!(reads::serve(&mut stream.socket, input.received(), server, client));
+                client.anonymous_share(Lane::Contents).run(reads).await.0
+            };
             let result = until_shutdown(shutdown, Box::pin(reads)).await;
             result.and_then(Result::err).map_or(CloseReason::Closed, CloseReason::Io)
         }

@@ -129,7 +129,7 @@ impl Output {
         self.timeout.finish();
     }
 
-    /// Frees large buffers. Idle connections call it when everything is written.
+    /// Frees large buffers. A connection calls it when everything is written.
     pub(super) fn shrink(&mut self) {
         for batch in [&mut self.queued, &mut self.writing] {
             if batch.bytes.capacity() > MAX_IDLE_BUFFER && batch.bytes.is_empty() {

@@ -16,6 +16,7 @@ mod relay;
 mod roles;
 mod settings;
 mod status;
+mod top;
 mod undelete;
 mod vitals;
 mod volume;
@@ -139,6 +140,7 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
     let routes = Router::new()
         .route("/v1/status", get(status::get))
         .route("/v1/credentials", get(credentials))
+        .route("/v1/top/{minutes}", get(top::get))
         .route("/v1/init", post(members::init))
         .route("/v1/learners", post(members::add_learner))
         .route("/v1/voters", put(members::set_voters))

@@ -156,7 +156,8 @@ async fn serve(
         // For the admin API of a server that gets no further. A later check reports a failure.
         certificates.reload();
     }
-    let server = Arc::new(ServerState::new(config, commit, certificates));
+    let server =
+        Arc::new(ServerState::new(config, commit, certificates, connections.load().clone()));
     let stopping = signal_or_restart(signal, server.clone());
     let (admin_metrics, health_metrics) = (PortMetrics::default(), PortMetrics::default());
     let registry = {

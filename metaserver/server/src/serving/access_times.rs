@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use metafs_load::Lane;
 use metafs_namespace::{Failure, Op};
 
 use crate::replica::Replica;
@@ -16,9 +17,12 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// Only the leader does so. A failure does not concern the reader.
 pub async fn record(server: &ServerState, node: &Replica, path: &str) {
     let Ok(Some(inode)) = outdated_file(server, node, path) else { return };
+    let write = async {
+        let _permit = server.load().share(Lane::AccessTimes, "").admit_write(0).await;
+        server.propose(Op::RecordAccess { inode }).await
+    };
     // Boxed, because it is rare, and each call copies its future.
-    let proposal =
-        Box::pin(tokio::time::timeout(TIMEOUT, server.propose(Op::RecordAccess { inode })));
+    let proposal = Box::pin(tokio::time::timeout(TIMEOUT, write));
     if !matches!(proposal.await, Ok(Ok(_))) {
         tracing::debug!(path, "cannot set an access time");
     }

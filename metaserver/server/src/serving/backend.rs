@@ -14,6 +14,7 @@ use metafs_frontend::block_store::BlockStore;
 use metafs_frontend::groups::GroupSource;
 use metafs_frontend::security::Security;
 use metafs_frontend::{Backend, CommittedView, Freshness, HaError, Role, SafeMode, Space};
+use metafs_load::WritePermit;
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::tokens::TokenOp;
@@ -28,7 +29,7 @@ use crate::security::Access;
 use crate::serving::handover::Handover;
 use crate::serving::read_wait_queue::ReadWaitQueue;
 use crate::serving::subtree_removal::{self, Removal, RemovalError, WalkLimiter};
-use crate::serving::{access_times, relay};
+use crate::serving::{access_times, relay, write_cost};
 use crate::state::block_ids;
 use crate::state::{ServerState, now_ms};
 
@@ -136,6 +137,15 @@ impl RaftBackend {
                        damaged, and recent changes may be missing. See the runbook \
                        MetafsStoreDamaged.";
         if self.is_salvage { Err(FsError::new(ErrorKind::SafeMode, message)) } else { Ok(()) }
+    }
+
+    /// Lets a write wait for its user's room in Raft. `None`: this server does not lead.
+    async fn admit(&self, caller: &Caller, mutation: &Mutation) -> Option<WritePermit> {
+        if self.node.raft_role() != (RaftRole::Leader { confirmed: true }) {
+            return None;
+        }
+        let (lane, extra) = write_cost::estimate(mutation);
+        Some(self.server.load().share(lane, &caller.user).admit_write(extra).await)
     }
 
     async fn propose(&self, op: Op) -> Result<(), FsError> {
@@ -246,6 +256,7 @@ impl Backend for RaftBackend {
             call,
             path,
         });
+        let permit = self.admit(&caller, &mutation).await;
         let op = match call {
             Some(call) => Op::AtMostOnce(call, caller, mutation),
             None => Op::Client(caller, mutation),
@@ -253,8 +264,10 @@ impl Backend for RaftBackend {
         let unavailable = |error| unavailable(error, Category::Write, self.ha_state());
         // The leader keeps no copy for a second attempt. The waits are boxed, because they are
         // rare, and each call copies its future.
-        let applied = if self.node.raft_role() == (RaftRole::Leader { confirmed: true }) {
-            match self.server.propose(op).await {
+        let applied = if let Some(permit) = permit {
+            let result = self.server.propose(op).await;
+            permit.finish(result.as_ref().is_ok_and(|applied| applied.reply.is_ok()));
+            match result {
                 Ok(applied) => Ok(applied),
                 Err(error) => Err(Box::pin(self.handover.name_successor(&self.node, error)).await),
             }
@@ -281,8 +294,12 @@ impl Backend for RaftBackend {
     async fn mutate_or_relay(&self, caller: &Caller, mutation: Mutation) -> Result<Reply, FsError> {
         self.check_writable()?;
         mutation.check()?;
+        let permit = self.admit(caller, &mutation).await;
         let op = Op::Client(caller.clone(), mutation);
         let applied = self.handover.retry(&self.node, || relay::propose(&self.server, &op)).await;
+        if let Some(permit) = permit {
+            permit.finish(applied.as_ref().is_ok_and(|applied| applied.reply.is_ok()));
+        }
         applied.map_err(|error| unavailable(error, Category::Write, self.ha_state()))?.reply
     }
 

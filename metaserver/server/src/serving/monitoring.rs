@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use axum::Router;
-use metafs_frontend::{Backend, Role, Space};
+use futures::future::BoxFuture;
+use metafs_frontend::{Backend, Role, Space, groups};
 use metafs_monitoring::{Addresses, Facts, Source};
 use metafs_namespace::{FsError, Settings};
 use metafs_rpc::RpcMetrics;
@@ -76,7 +77,18 @@ impl Source for Monitored {
         all
     }
 
-    fn facts(&self) -> Facts {
+    fn shows_users_to<'a>(&'a self, user: &'a str) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            let (groups, security) = (self.backend.groups(), self.backend.security());
+            match self.backend.settings() {
+                _ if !security.is_on() => true,
+                Ok(settings) => groups::caller(groups, security, &settings, user).await.superuser,
+                Err(_) => false,
+            }
+        })
+    }
+
+    fn facts(&self, shows_users: bool) -> Facts {
         let (backend, datanodes, role) = (&*self.backend, self.server.datanodes(), self.role());
         let pool = backend.peek(|view| Ok(view.block_pool()?));
         // Only a leader with a block pool has queues of blocks. Those of a standby NameNode are
@@ -110,6 +122,8 @@ impl Source for Monitored {
             total_blocks: datanodes.total_blocks(),
             blocks,
             rpc: self.rpc.clone(),
+            waiting_calls: self.server.load().waiting(),
+            load: shows_users.then(|| self.server.load().clone()),
         }
     }
 }

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use futures::future::BoxFuture;
-use metafs_admin_api::{Role, Status};
+use futures::future::{BoxFuture, join_all};
+use metafs_admin_api::{Role, Status, Top};
 use metafs_config::TlsMode;
 use metafs_datanodes::Datanodes;
 use metafs_frontend::groups::GroupSource;
@@ -69,6 +69,15 @@ impl Host for PageHost {
 
     fn status_of<'a>(&'a self, admin: &'a str) -> BoxFuture<'a, Option<Status>> {
         Box::pin(self.0.server().peers().status(admin))
+    }
+
+    fn loads(&self, minutes: u32) -> BoxFuture<'_, Vec<(String, Option<Top>)>> {
+        Box::pin(join_all(self.0.node().status().members.into_values().map(|member| async move {
+            let ask = async {
+                self.0.server().peers().client(&member.peer.admin).ok()?.top(minutes).await.ok()
+            };
+            (member.peer.name.clone(), ask.await)
+        })))
     }
 
     fn catch_up(&self) -> BoxFuture<'_, Result<(), FsError>> {

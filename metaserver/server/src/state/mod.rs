@@ -20,6 +20,7 @@ use metafs_admin_api::{Integrity, NodeId, TrashStatus};
 use metafs_config::Config;
 use metafs_consensus::{KeyFile, ProposeError, set_aside};
 use metafs_datanodes::Datanodes;
+use metafs_load::Load;
 use metafs_namespace::features::RUNNING_TIME;
 use metafs_namespace::{Command, Op};
 use tokio_util::sync::CancellationToken;
@@ -60,6 +61,7 @@ pub struct ServerState {
     certificates: Option<Certificates>,
     security_problems: Problems,
     member_authentication: MemberAuthentication,
+    load: Arc<Load>,
 }
 
 impl ServerState {
@@ -67,6 +69,7 @@ impl ServerState {
         config: Config,
         commit: &'static str,
         certificates: Option<Certificates>,
+        load: Arc<Load>,
     ) -> Self {
         let tls = certificates.as_ref().map(|certificates| certificates.tls().clone());
         Self {
@@ -91,6 +94,7 @@ impl ServerState {
             certificates,
             security_problems: Problems::default(),
             member_authentication: MemberAuthentication::default(),
+            load,
         }
     }
 
@@ -119,6 +123,10 @@ impl ServerState {
 
     pub fn datanodes(&self) -> &Arc<Datanodes> {
         &self.datanodes
+    }
+
+    pub(crate) fn load(&self) -> &Arc<Load> {
+        &self.load
     }
 
     pub fn verifier(&self) -> &Arc<Verifier> {

@@ -85,7 +85,13 @@
 
 /** @typedef {{count: number | null, files: {path: string, detail: string}[]}} Paths */
 
+/** @typedef {{name: string, mostly: string, callsPerSecond: number, load: number}} TopEntry */
+
+/** @typedef {{callsPerSecond: number, load: number, waiting: number, users: TopEntry[],
+ *   operations: TopEntry[], callerContexts: TopEntry[]}} Top */
+
 /** @typedef {object} Answers
+ * @property {{top: Top, silent: string[]}} load
  * @property {Overview} overview
  * @property {Datanode[]} datanodes
  * @property {Paths} missing

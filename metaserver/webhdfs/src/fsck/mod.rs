@@ -8,12 +8,15 @@ mod options;
 mod output;
 mod report;
 
+use std::pin::pin;
 use std::sync::Arc;
 
 use http::Method;
 use http::request::Parts;
 use metafs_auth::{Identity, audit};
 use metafs_frontend::{Freshness, groups};
+use metafs_load::Share;
+use metafs_load::usage::Operation;
 use metafs_ports::Client;
 use metafs_ports::port::catch_panic;
 
@@ -36,6 +39,7 @@ pub(crate) async fn start(
     params: &Params<'_>,
     identity: Identity,
     client: &Client,
+    share: Share,
 ) -> Result<Answer, WebHdfsError> {
     if request.method != Method::GET {
         return Err(WebHdfsError::method_not_allowed("fsck needs the method GET"));
@@ -69,7 +73,8 @@ pub(crate) async fn start(
     let (output, body) = Output::new();
     let panics = server.metrics.port.panics.clone();
     tokio::spawn(async move {
-        catch_panic(&panics, fsck.run(output)).await;
+        let (_, cost) = share.run(pin!(catch_panic(&panics, fsck.run(output)))).await;
+        share.count(Operation::new("FSCK", Some("fsck")), None, cost);
         drop(reservation);
     });
     Ok(Answer::TextStream(body))

@@ -141,7 +141,7 @@ pub(crate) async fn download(
     let rest = file.length.checked_sub(offset).ok_or_else(WebHdfsError::end_of_file)?;
     let length = length.map_or(rest, |length| length.min(rest));
     let reader = Reader::new(transfer.connector.clone(), file.blocks, offset..offset + length);
-    let parts = stream(reader, transfer, call.server.metrics.port.panics.clone()).await?;
+    let parts = stream(reader, transfer, call).await?;
     Ok(Outcome::new(Answer::ContentStream(Body::Sized(parts, length))))
 }
 
@@ -149,7 +149,7 @@ pub(crate) async fn download(
 async fn stream(
     mut reader: Reader,
     transfer: Box<Transfer>,
-    panics: Counter,
+    call: &Call<'_>,
 ) -> Result<mpsc::Receiver<io::Result<Bytes>>, FsError> {
     let mut next = Ok(reader.next().await?);
     let (sender, parts) = mpsc::channel(2);
@@ -166,7 +166,8 @@ async fn stream(
             let _ = sender.send(Err(io::Error::other(error))).await;
         }
     };
-    tokio::spawn(async move { catch_panic(&panics, send).await });
+    let panics = call.server.metrics.port.panics.clone();
+    call.spawn(async move { catch_panic(&panics, send).await });
     Ok(parts)
 }
 
@@ -183,7 +184,7 @@ pub(crate) async fn upload(
     let (server, path) = (Arc::clone(call.server), call.path.clone());
     let seconds = (call.settings.lease_soft_limit_seconds / 2).clamp(1, KEEP_ALIVE_SECONDS);
     let mut data = body.take().ok_or_else(|| WebHdfsError::io("The request has no body"))?;
-    let task = tokio::spawn(async move {
+    let task = call.spawn(async move {
         let work = async {
             let mut writer =
                 Writer::open(transfer, path, upload::new_lease_holder(), options).await?;

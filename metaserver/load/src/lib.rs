@@ -1,0 +1,24 @@
+//! Shares a server fairly between users, and counts what each of them costs.
+//!
+//! The work of clients runs in short turns. While the server is busy, turns wait here and not in
+//! the runtime, whose queue stays short for Raft and all else. `docs/adr/0073-fair-scheduling.md`
+//! has the reasons.
+//!
+//! - [`Load`] and [`Share`]: the state of a server, and one user's handle on it.
+//! - `queue`: who gets the next turns. Pure.
+//! - `turns`: the tasks that wait for turns, and those that grant them.
+//! - [`cost`]: measures a turn, and estimates what happens outside of it.
+//! - `window`: how many writes of a user may be in Raft. Pure. `writes` lets the others wait.
+//! - [`usage`]: the top users, operations and caller contexts. Pure.
+
+pub mod cost;
+mod queue;
+mod share;
+mod turns;
+pub mod usage;
+mod window;
+mod writes;
+
+pub use share::{Lane, Load, Share};
+pub use turns::Ticket;
+pub use writes::WritePermit;

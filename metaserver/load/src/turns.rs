@@ -1,0 +1,201 @@
+//! Lets tasks wait for their turns, and runs the dispatchers that grant them.
+
+use std::future::poll_fn;
+use std::mem;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll, ready};
+use std::time::{Duration, Instant};
+
+use futures::task::AtomicWaker;
+use parking_lot::MutexGuard;
+use tokio::runtime::Handle;
+use tokio::task::yield_now;
+
+use crate::cost;
+use crate::share::{Lane, Load, Share, State};
+use crate::usage::{Amount, Operation};
+
+/// A user is alone after so long without a call of another one.
+const ALONE_AFTER: Duration = Duration::from_secs(5);
+/// How often a dispatcher yields at most between two rounds.
+const MAX_YIELDS: usize = 16;
+
+#[derive(Debug, Default)]
+pub(crate) struct Waiter {
+    is_granted: AtomicBool,
+    waker: AtomicWaker,
+}
+
+/// The place of a task in the queue. A turn that it does not use delays no other task.
+#[derive(Debug, Default)]
+pub struct Ticket(Option<Arc<Waiter>>);
+
+impl Share {
+    /// Waits for a turn. The task must call [`Self::end_turn`] before it yields.
+    pub fn poll_turn(&self, ticket: &mut Ticket, cx: &mut Context<'_>) -> Poll<()> {
+        if let Some(waiter) = &ticket.0 {
+            waiter.waker.register(cx.waker());
+            if !waiter.is_granted.load(Ordering::Acquire) {
+                return Poll::Pending;
+            }
+        }
+        let (id, has_grant) = (self.account.id, ticket.0.take().is_some());
+        let mut state = self.load.state.lock();
+        let may_begin =
+            if has_grant { !state.queue.has_overrun(id) } else { state.queue.is_free() };
+        if may_begin {
+            cost::begin_turn();
+            return Poll::Ready(());
+        }
+        let waiter = ticket.0.insert(Arc::default());
+        waiter.waker.register(cx.waker());
+        state.queue.push(id, waiter.clone(), has_grant);
+        state.delayed_turns += 1;
+        self.start_dispatcher(state);
+        Poll::Pending
+    }
+
+    /// Charges the account for the turn.
+    pub fn end_turn(&self) {
+        let (id, mut state) = (self.account.id, self.load.state.lock());
+        state.queue.charge(id, self.weight(), cost::of_turn().as_nanos() as u64);
+        if self.account.lane == Lane::Calls
+            && state.last_user.replace(id).is_some_and(|last| last != id)
+        {
+            (state.queue.is_alone, state.shared_at) = (false, Instant::now());
+        }
+        self.start_dispatcher(state);
+    }
+
+    fn start_dispatcher(&self, mut state: MutexGuard<'_, State>) {
+        if state.dispatchers < state.queue.wanted_dispatchers() {
+            state.dispatchers += 1;
+            drop(state);
+            tokio::spawn(dispatch(self.load.clone()));
+        }
+    }
+
+    /// Runs `work` in turns. Returns its result and its cost. It must not take turns itself.
+    pub async fn run<F: Future>(&self, mut work: Pin<&mut F>) -> (F::Output, Duration) {
+        let (mut ticket, mut total) = (Ticket::default(), Duration::ZERO);
+        let output = poll_fn(|cx| {
+            ready!(self.poll_turn(&mut ticket, cx));
+            let result = cost::poll_call(work.as_mut(), cx, &mut total);
+            self.end_turn();
+            result
+        });
+        (output.await, total)
+    }
+
+    /// Runs a further task of a call that is counted elsewhere.
+    pub async fn continue_call<F: Future>(self, operation: Operation, work: F) -> F::Output {
+        let (output, cost) = self.run(pin!(work)).await;
+        self.add(operation, None, Amount { calls: 0, cost });
+        output
+    }
+}
+
+/// Starts rounds until no task waits. There is at most one dispatcher for each thread.
+async fn dispatch(load: Arc<Load>) {
+    let (runtime, mut granted) = (Handle::current().metrics(), Vec::new());
+    loop {
+        // This lets the runtime look at its sockets and timers. Its global queue has the tasks that
+        // other threads have woken, such as Raft after a sync of the log.
+        for _ in 0..MAX_YIELDS {
+            yield_now().await;
+            if runtime.global_queue_depth() == 0 {
+                break;
+            }
+        }
+        after_ready_tasks().await;
+        {
+            let mut state = load.state.lock();
+            state.queue.threads = runtime.num_workers() as u64;
+            state.queue.is_alone |= state.shared_at.elapsed() > ALONE_AFTER;
+            state.queue.next_round(&mut granted);
+            if granted.is_empty() {
+                state.dispatchers -= 1;
+                return;
+            }
+        }
+        // Tokio first runs the task that was woken last.
+        granted.rotate_left(1);
+        for waiter in granted.drain(..) {
+            waiter.is_granted.store(true, Ordering::Release);
+            waiter.waker.wake();
+        }
+        after_ready_tasks().await;
+    }
+}
+
+/// Moves this task to the end of its thread's queue, which `yield_now` does not always do.
+async fn after_ready_tasks() {
+    let mut has_moved = false;
+    poll_fn(|cx| {
+        if mem::replace(&mut has_moved, true) {
+            return Poll::Ready(());
+        }
+        cx.waker().wake_by_ref();
+        Poll::Pending
+    })
+    .await;
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::AtomicUsize;
+
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::task::JoinSet;
+
+    use super::*;
+
+    /// Starts 1,000 tasks of one user, which count their calls.
+    fn flood(load: &Arc<Load>, calls: usize) -> (JoinSet<()>, Arc<AtomicUsize>) {
+        let (mut tasks, done) = (JoinSet::new(), Arc::new(AtomicUsize::new(0)));
+        for _ in 0..1000 {
+            let (etl, done) = (load.share(Lane::Calls, "etl"), done.clone());
+            tasks.spawn(async move {
+                for _ in 0..calls {
+                    etl.run(pin!(async { cost::charge(Duration::from_micros(300)) })).await;
+                    done.fetch_add(1, Ordering::Relaxed);
+                }
+            });
+        }
+        (tasks, done)
+    }
+
+    /// The order depends on how Tokio schedules tasks, so this also guards its upgrades.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn sockets_other_users_and_renewals_pass_a_flood() {
+        let load = Arc::new(Load::default());
+        let test = tokio::spawn(async move {
+            let (_tasks, done) = flood(&load, usize::MAX);
+            let (mut one, mut other) = tokio::net::UnixStream::pair().unwrap();
+            while done.load(Ordering::Relaxed) < 2000 {
+                yield_now().await;
+            }
+            for (lane, name) in [(Lane::Urgent, "etl"), (Lane::Datanodes, ""), (Lane::Calls, "ann")]
+            {
+                let before = done.load(Ordering::Relaxed);
+                let (read, _) = tokio::join!(biased; other.read_u8(), one.write_u8(7));
+                assert_eq!(load.share(lane, name).run(pin!(async { read.unwrap() })).await.0, 7);
+                let passed = done.load(Ordering::Relaxed) - before;
+                assert!(passed <= 20, "{lane:?} has waited for {passed} calls");
+            }
+        });
+        test.await.unwrap();
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+    async fn all_calls_finish_on_several_threads_beside_cancelled_ones() {
+        let load = Arc::new(Load::default());
+        let ((cancelled, _), (mut tasks, done)) = (flood(&load, usize::MAX), flood(&load, 5));
+        tasks.join_next().await;
+        drop(cancelled);
+        tasks.join_all().await;
+        assert_eq!(done.load(Ordering::Relaxed), 5000);
+    }
+}

@@ -1,0 +1,90 @@
+//! The calls of a connection that one account pays for. They run only in that account's turns.
+
+use std::collections::VecDeque;
+use std::task::Context;
+
+use metafs_load::{Share, Ticket, cost};
+
+use super::in_progress::InProgress;
+use crate::dispatch::Request;
+
+/// Calls that are read ahead, so that a lease renewal among them can pass. Further ones stay in the
+/// socket. So many small calls need none of the shared memory.
+const MAX_UNSTARTED: usize = 24;
+/// With so many calls in progress, no further one starts while the user's writes are waiting.
+const MAX_STALLED: usize = 8;
+
+pub(super) struct CallQueue<'a, F> {
+    share: &'a Share,
+    ticket: Ticket,
+    unstarted: VecDeque<Request>,
+    running: InProgress<F>,
+    /// Whether a call in progress may be able to continue.
+    is_woken: bool,
+}
+
+impl<'a, F: Future> CallQueue<'a, F> {
+    pub(super) fn new(share: &'a Share) -> Self {
+        Self {
+            share,
+            ticket: Ticket::default(),
+            unstarted: VecDeque::new(),
+            running: InProgress::new(),
+            is_woken: false,
+        }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.unstarted.len() + self.running.len()
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.unstarted.len() >= MAX_UNSTARTED
+    }
+
+    pub(super) fn push(&mut self, request: Request) {
+        self.unstarted.push_back(request);
+    }
+
+    /// Records that the task has woken.
+    pub(super) fn on_wake(&mut self) {
+        self.running.on_wake();
+        self.is_woken = true;
+    }
+
+    fn can_start(&self) -> bool {
+        !self.unstarted.is_empty()
+            && (self.running.len() < MAX_STALLED || !self.share.has_waiting_writes())
+    }
+
+    /// Runs calls for one turn, and passes on the `finished` ones until that returns false.
+    ///
+    /// Without `start`, only the calls in progress run. Returns false if there was no turn.
+    pub(super) fn take_turn(
+        &mut self,
+        cx: &mut Context<'_>,
+        start: Option<&impl Fn(Request, &'a Share) -> F>,
+        mut finished: impl FnMut(F::Output) -> bool,
+    ) -> bool {
+        let has_work =
+            (self.is_woken && !self.running.is_empty()) || (start.is_some() && self.can_start());
+        if !has_work || self.share.poll_turn(&mut self.ticket, cx).is_pending() {
+            return false;
+        }
+        loop {
+            let next = start
+                .filter(|_| self.can_start())
+                .and_then(|start| Some((start, self.unstarted.pop_front()?)));
+            let has_started = next.is_some();
+            if let Some((start, request)) = next {
+                self.running.push(start(request, self.share));
+            }
+            let output = self.running.poll_next(cx);
+            self.is_woken = output.is_some();
+            if !output.map_or(has_started, &mut finished) || cost::is_turn_over() {
+                self.share.end_turn();
+                return true;
+            }
+        }
+    }
+}
