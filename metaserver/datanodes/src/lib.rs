@@ -40,6 +40,7 @@ pub use job_board::{BackupFacts, BackupReport, Lane};
 pub use manager::{Manager, Outcome, Progress};
 pub use metafs_types::{AdminState, BlocksStatus};
 pub use registry::Datanodes;
+pub use registry::finder::ReplicaFinder;
 pub use state::{FullReportError, RegistrationError};
 
 /// How a DataNode identifies itself when it registers.

@@ -1,5 +1,7 @@
 //! Answers questions about DataNodes and replicas.
 
+use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use metafs_namespace::block_ids::Counters;
@@ -34,6 +36,12 @@ impl State {
     pub fn has_racks(&self, now: Instant) -> bool {
         let mut racks = self.in_service(now).map(|datanode| &datanode.rack);
         racks.next().is_some_and(|first| racks.any(|rack| rack != first))
+    }
+
+    /// The rack of the DataNode on the client's machine, if there is one.
+    pub fn rack_of(&self, client: IpAddr) -> Option<Arc<str>> {
+        let local = self.datanodes.values().find(|datanode| datanode.registration.ip == client);
+        local.map(|datanode| datanode.rack.clone())
     }
 
     /// Returns the highest block id and generation stamp that live DataNodes have reported.

@@ -77,8 +77,8 @@ pub use reply::Reply;
 pub use row_changes::{RowChange, RowChanges};
 pub use row_map::RowMap;
 pub use rows::{
-    Changes, Children, Rows, read_child, read_children, read_dentry, read_inode, read_settings,
-    read_state,
+    Changes, Children, Rows, read_child, read_children, read_dentry, read_inode, read_page,
+    read_settings, read_state,
 };
 pub use settings::Settings;
 pub use view::{ListCheck, Page, View};

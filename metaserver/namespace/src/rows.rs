@@ -63,6 +63,16 @@ pub trait Rows {
         read_children(self, directory)
     }
 
+    /// The same for up to `limit` entries of a large directory after the name `after`.
+    fn page(&self, directory: u64, after: &[u8], limit: usize) -> Result<Arc<Children>, RowsError> {
+        read_page(self, directory, after, limit)
+    }
+
+    /// A block of a file, for a query.
+    fn block(&self, file: u64, index: u32) -> Result<Option<FileBlock>, RowsError> {
+        read_row(self, &keys::block(file, index))
+    }
+
     fn settings(&self) -> Result<Cow<'_, Option<Arc<Settings>>>, RowsError> {
         read_settings(self).map(Cow::Owned)
     }
@@ -72,13 +82,17 @@ pub trait Rows {
     }
 }
 
+/// What an encoded page depends on besides its inodes: the format version, and the number of its
+/// entries and of the remaining ones.
+pub(crate) type PageShape = (metafs_format::Format, usize, u32);
+
 /// Entries of a directory.
 #[derive(Debug)]
 pub struct Children {
     /// Sorted by name.
     pub inodes: Vec<Arc<Inode>>,
     /// See [`crate::Page::encoded`].
-    pub(crate) encoded: OnceLock<(metafs_format::Format, Box<[u8]>)>,
+    pub(crate) encoded: OnceLock<(PageShape, Box<[u8]>)>,
 }
 
 impl Children {
@@ -218,23 +232,26 @@ pub fn read_children<R: Rows + ?Sized>(
     rows: &R,
     directory: u64,
 ) -> Result<Arc<Children>, RowsError> {
-    read_page(rows, directory, None, usize::MAX).map(Children::new)
+    read_page(rows, directory, b"", usize::MAX)
 }
 
-/// Reads the inodes of up to `limit` entries of a directory, sorted by name, after `start_after`.
-pub(crate) fn read_page<R: Rows + ?Sized>(
+/// Reads the inodes of up to `limit` entries of a directory, sorted by name, after the name `after`.
+///
+/// # Errors
+/// As [`read_children`].
+pub fn read_page<R: Rows + ?Sized>(
     rows: &R,
     directory: u64,
-    start_after: Option<&[u8]>,
+    after: &[u8],
     limit: usize,
-) -> Result<Vec<Arc<Inode>>, RowsError> {
-    let found = read_entries(rows, directory, start_after.unwrap_or_default(), limit)?;
+) -> Result<Arc<Children>, RowsError> {
+    let found = read_entries(rows, directory, after, limit)?;
     let mut page = Vec::with_capacity(found.len());
     for (name, entry) in found {
         let read = |entry| rows.inode_of(directory, &name, entry);
         page.extend(follow(directory, &name, Some(entry), read)?);
     }
-    Ok(page)
+    Ok(Children::new(page))
 }
 
 /// Reads up to `limit` entries of a directory, sorted by name, after the name `after`. An empty

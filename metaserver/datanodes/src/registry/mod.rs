@@ -1,6 +1,7 @@
 //! The thread-safe entry point.
 
 mod blocks;
+pub(crate) mod finder;
 mod give_up;
 mod guard;
 mod objects;
@@ -255,12 +256,7 @@ impl Datanodes {
     pub fn sort_for(&self, client: IpAddr, locations: &mut [Location]) {
         let has_racks =
             locations.windows(2).any(|two| two[0].datanode.rack != two[1].datanode.rack);
-        let rack = has_racks.then(|| {
-            let state = self.state.read();
-            let local = state.datanodes.values().find(|d| d.registration.ip == client);
-            local.map(|datanode| datanode.rack.clone())
-        });
-        let rack = rack.flatten();
+        let rack = has_racks.then(|| self.state.read().rack_of(client)).flatten();
         locations.sort_by_key(|Location { datanode, .. }| {
             (
                 !datanode.is_live || Duration::from_millis(datanode.silent_ms) >= STALE_AFTER,

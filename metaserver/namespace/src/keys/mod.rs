@@ -98,6 +98,12 @@ pub fn block(id: u64, index: u32) -> Vec<u8> {
     tagged(table::BLOCK, id, &index.to_be_bytes())
 }
 
+/// The file and the index in the key of a block; `None` for other keys.
+pub fn block_parts(key: &[u8]) -> Option<(u64, u32)> {
+    let (id, index) = key.strip_prefix(&[table::BLOCK])?.split_first_chunk()?;
+    Some((u64::from_be_bytes(*id), u32::from_be_bytes(index.try_into().ok()?)))
+}
+
 /// Prefix of the keys of a file's blocks, which sort by their index.
 pub fn block_prefix(id: u64) -> Vec<u8> {
     tagged(table::BLOCK, id, &[])

@@ -19,6 +19,9 @@ use crate::rows::{Rows, read_block, read_row};
 use crate::settings::DatanodeSettings;
 use crate::undelete::KEPT_PARENT;
 
+/// The blocks of a file with at most so many are read one by one, which a cache can answer.
+const FEW_BLOCKS: u32 = 8;
+
 impl<R: Rows + ?Sized> View<'_, R> {
     /// What identifies the cluster for DataNodes; `None`: the leader has not created it yet.
     ///
@@ -238,7 +241,16 @@ impl<R: Rows + ?Sized> View<'_, R> {
         }))
     }
 
-    fn blocks_of(&self, inode: &Inode, offset: u64, length: u64) -> Result<FileBlocks, RowsError> {
+    /// Like [`View::inode_blocks`], if the caller has the inode.
+    ///
+    /// # Errors
+    /// If rows cannot be read, or the inode is a directory.
+    pub fn blocks_of(
+        &self,
+        inode: &Inode,
+        offset: u64,
+        length: u64,
+    ) -> Result<FileBlocks, RowsError> {
         let Some((file, layout)) = inode.file().zip(inode.layout()) else {
             return Err(keys::corrupt(&keys::inode(inode.id), "it is no file".into()));
         };
@@ -254,15 +266,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         }
         let end = offset.saturating_add(length);
         let (mut position, mut failed) = (0_u64, None);
-        let prefix = keys::block_prefix(inode.id);
-        self.rows.scan(&prefix, Bound::Unbounded, &mut |key, value| {
-            let block: FileBlock = match keys::decode(key, value) {
-                Ok(block) => block,
-                Err(error) => {
-                    failed = Some(error);
-                    return ControlFlow::Break(());
-                }
-            };
+        let mut add = |block: FileBlock| {
             let start = position;
             position = position.saturating_add(block.block.length);
             // Empty blocks have no data to read. The end of a block being written is unknown.
@@ -270,8 +274,26 @@ impl<R: Rows + ?Sized> View<'_, R> {
                 found.blocks.push((start, block.clone()));
             }
             found.last = Some((start, block));
-            ControlFlow::Continue(())
-        })?;
+        };
+        if layout.block_count() <= FEW_BLOCKS {
+            for index in 0..layout.block_count() {
+                // A deleted file may have lost some already.
+                self.rows.block(inode.id, index)?.into_iter().for_each(&mut add);
+            }
+        } else {
+            self.rows.scan(
+                &keys::block_prefix(inode.id),
+                Bound::Unbounded,
+                &mut |key, value| {
+                    failed = keys::decode(key, value).map(&mut add).err();
+                    if failed.is_some() {
+                        ControlFlow::Break(())
+                    } else {
+                        ControlFlow::Continue(())
+                    }
+                },
+            )?;
+        }
         if let Some(error) = failed {
             return Err(error);
         }

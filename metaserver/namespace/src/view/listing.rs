@@ -1,5 +1,4 @@
-//! Lists directories. Small ones are read at once, so that the storage can cache them; others are
-//! read page by page.
+//! Lists directories. Small ones are read at once, and others page by page.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -13,7 +12,7 @@ use crate::error::{ErrorKind, Failure, FsError};
 use crate::inode::Inode;
 use crate::reply::{FileStatus, Listing};
 use crate::resolve::ResolvedPath;
-use crate::rows::{Children, Rows, read_page};
+use crate::rows::{Children, Rows};
 use crate::{path, reserved};
 
 /// Limit of entries in a small directory.
@@ -38,15 +37,15 @@ impl Page {
         inodes.iter().map(|inode| (&**inode, if self.is_file { "" } else { inode.name.as_str() }))
     }
 
-    /// Encodes the page. All callers must pass the same function: the bytes of a whole directory
-    /// are kept for as long as the storage caches its children.
+    /// Encodes the page. All callers must pass the same function: the bytes are kept for as long as
+    /// the storage caches the inodes.
     pub fn encoded(&self, encode: fn(&Self) -> Vec<u8>) -> Vec<u8> {
-        if self.range.len() < self.children.inodes.len() || self.remaining > 0 {
+        if self.range.start > 0 {
             return encode(self);
         }
-        let (format, bytes) =
-            self.children.encoded.get_or_init(|| (self.format, encode(self).into()));
-        if *format == self.format { bytes.to_vec() } else { encode(self) }
+        let own = (self.format, self.range.len(), self.remaining);
+        let (shape, bytes) = self.children.encoded.get_or_init(|| (own, encode(self).into()));
+        if *shape == own { bytes.to_vec() } else { encode(self) }
     }
 }
 
@@ -111,7 +110,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         let mut children = if directory.children <= SMALL {
             self.rows.children(inode.id)?
         } else {
-            Children::new(read_page(self.rows, inode.id, start_after, limit.saturating_add(1))?)
+            self.rows.page(inode.id, start_after.unwrap_or_default(), limit.saturating_add(1))?
         };
         if policy != 0 {
             let inodes = children.inodes.iter().map(|child| child.inheriting(policy));

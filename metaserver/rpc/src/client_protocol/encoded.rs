@@ -1,4 +1,4 @@
-//! Encodes the two most frequent responses directly from inodes. Pure.
+//! Encodes statuses and listings directly from inodes. Pure.
 //!
 //! The generated messages own their strings, and compute each length once for every level of
 //! nesting, which makes listings slow. A test compares the bytes with theirs.
@@ -16,7 +16,7 @@ const STATUS_SIZE: usize = 96;
 /// Returns a `GetFileInfoResponseProto`.
 pub(super) fn file_info(inode: &Inode, format: Format) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(STATUS_SIZE);
-    put_status(&mut Encoder(&mut bytes), 1, inode, "", format);
+    put_status(&mut Encoder(&mut bytes), 1, inode, "", format, |_| {});
     bytes
 }
 
@@ -33,14 +33,21 @@ fn encode_listing<'a>(
     let mut bytes = Vec::with_capacity(entries.len() * STATUS_SIZE);
     let mut out = Encoder(&mut bytes);
     let start = out.begin_message(1);
-    entries.for_each(|(inode, name)| put_status(&mut out, 1, inode, name, format));
+    entries.for_each(|(inode, name)| put_status(&mut out, 1, inode, name, format, |_| {}));
     out.number(2, remaining.into());
     out.end_message(start);
     bytes
 }
 
-/// Appends a `HdfsFileStatusProto`.
-fn put_status(out: &mut Encoder<'_>, field: u64, inode: &Inode, name: &str, format: Format) {
+/// Appends a `HdfsFileStatusProto`. `locations` may append that field.
+pub(super) fn put_status(
+    out: &mut Encoder<'_>,
+    field: u64,
+    inode: &Inode,
+    name: &str,
+    format: Format,
+    locations: impl FnOnce(&mut Encoder<'_>),
+) {
     let (start, file) = (out.begin_message(field), inode.file());
     let children = inode.directory().map_or(0, |directory| directory.children);
     out.number(1, file.map_or(FileType::IsDir, |_| FileType::IsFile) as u64);
@@ -55,6 +62,7 @@ fn put_status(out: &mut Encoder<'_>, field: u64, inode: &Inode, name: &str, form
     out.number(8, inode.atime.cast_unsigned());
     out.number(10, file.map_or(0, |file| file.replication.into()));
     out.number(11, file.map_or(0, |file| file.block_size));
+    locations(out);
     out.number(13, inode.id);
     out.number(14, children.min(i32::MAX.cast_unsigned()).into());
     out.number(16, shown_policy(inode.storage_policy, format).into());

@@ -26,6 +26,10 @@ impl Encoder<'_> {
         self.0.extend_from_slice(bytes);
     }
 
+    pub(super) fn message(&mut self, field: u64, message: &impl prost::Message) {
+        self.bytes(field, &message.encode_to_vec());
+    }
+
     /// Starts a field that has a length, with one byte for it. Returns where its content starts.
     #[inline]
     pub(super) fn begin_message(&mut self, field: u64) -> usize {
@@ -41,9 +45,11 @@ impl Encoder<'_> {
         if length < 0x80 {
             self.0[start - 1] = length as u8;
         } else {
-            let mut encoded = Vec::new();
-            Encoder(&mut encoded).varint(length as u64);
-            self.0.splice(start - 1..start, encoded);
+            // The length needs more bytes than the one that was left for it.
+            self.0[start - 1] = length as u8 | 0x80;
+            self.varint(length as u64 >> 7);
+            let more = self.0.len() - start - length;
+            self.0[start..].rotate_right(more);
         }
     }
 }

@@ -19,11 +19,11 @@ pub(super) struct Locator<'a> {
     backend: &'a dyn Backend,
     pub(super) datanodes: &'a Datanodes,
     /// The id of the block pool.
-    pool: String,
-    client: IpAddr,
+    pub(super) pool: String,
+    pub(super) client: IpAddr,
     /// Where the client has reached this server.
-    server: SocketAddr,
-    now: Instant,
+    pub(super) server: SocketAddr,
+    pub(super) now: Instant,
     is_tiering: bool,
 }
 
@@ -38,14 +38,8 @@ impl<'a> Locator<'a> {
     }
 
     pub(super) fn blocks(&self, file: &FileBlocks) -> LocatedBlocksProto {
-        let FileBlocks { layout, length, under_construction, blocks, last } = file;
-        let located = |(offset, block): &(u64, FileBlock)| match self.is_tiering
-            && block.tier != Tier::Hot
-            && block.is_finished()
-        {
-            true => self.tiered_block(*offset, block, layout.replication()),
-            false => self.block(*offset, block),
-        };
+        let FileBlocks { length, under_construction, blocks, last, .. } = file;
+        let located = |(offset, block): &(u64, FileBlock)| self.block_of(file, *offset, block);
         LocatedBlocksProto {
             file_length: *length,
             under_construction: *under_construction,
@@ -54,6 +48,22 @@ impl<'a> Locator<'a> {
             // HDFS returns false for files without blocks.
             is_last_block_complete: last.as_ref().is_some_and(|(_, b)| !b.is_being_written()),
             ..LocatedBlocksProto::default()
+        }
+    }
+
+    pub(super) fn is_tiered(&self, block: &FileBlock) -> bool {
+        self.is_tiering && block.tier != Tier::Hot && block.is_finished()
+    }
+
+    pub(super) fn block_of(
+        &self,
+        file: &FileBlocks,
+        offset: u64,
+        block: &FileBlock,
+    ) -> LocatedBlockProto {
+        match self.is_tiered(block) {
+            true => self.tiered_block(offset, block, file.layout.replication()),
+            false => self.block(offset, block),
         }
     }
 
@@ -112,9 +122,11 @@ pub(super) fn check_locations<'b>(
     files: impl IntoIterator<Item = &'b LocatedBlocksProto>,
 ) -> Result<(), RpcError> {
     let mut blocks = files.into_iter().flat_map(|file| &file.blocks);
-    if blocks.all(|block| !block.locs.is_empty()) {
-        return Ok(());
-    }
+    if blocks.all(|block| !block.locs.is_empty()) { Ok(()) } else { check_unlocated(call, path) }
+}
+
+/// Like [`check_locations`], for a response in which a block has no location.
+pub(super) fn check_unlocated(call: &Call<'_>, path: &str) -> Result<(), RpcError> {
     if call.backend().ha_state() == Role::Observer {
         return Err(RpcError::application(
             "org.apache.hadoop.ipc.ObserverRetryOnActiveException",

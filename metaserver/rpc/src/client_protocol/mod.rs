@@ -12,6 +12,7 @@ mod cluster;
 mod convert;
 mod corrupt_files;
 mod encoded;
+mod encoded_blocks;
 mod encoder;
 mod erasure_coding;
 mod files;

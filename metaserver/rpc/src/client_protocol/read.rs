@@ -3,14 +3,16 @@
 use std::net::SocketAddr;
 use std::time::Instant;
 
+use futures::future::Either;
 use metafs_frontend::{CommittedView, Freshness, counts, erasure_coding};
+use metafs_namespace::blocks::FileBlocks;
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{FileStatus, Listing};
 use metafs_namespace::tiers::Tier;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, RowsError, path};
 
 use super::located::{Locator, check_locations};
-use super::{convert, encoded, read_grants};
+use super::{convert, encoded, encoded_blocks, read_grants};
 use crate::call::{Call, CallResult, decode, encode};
 use crate::data_transfer::locations;
 use crate::data_transfer::retained::RetainedContents;
@@ -23,7 +25,7 @@ use crate::proto::hdfs::{
     GetEnclosingRootRequestProto, GetEnclosingRootResponseProto,
     GetErasureCodingPolicyRequestProto, GetEzForPathRequestProto, GetFileInfoRequestProto,
     GetFileInfoResponseProto, GetLinkTargetRequestProto, GetListingRequestProto,
-    GetListingResponseProto, GetLocatedFileInfoRequestProto, GetPreferredBlockSizeRequestProto,
+    GetLocatedFileInfoRequestProto, GetPreferredBlockSizeRequestProto,
     GetPreferredBlockSizeResponseProto, GetQuotaUsageRequestProto, GetQuotaUsageResponseProto,
     GetStoragePolicyRequestProto, GetStoragePolicyResponseProto, HdfsFileStatusProto,
     IsFileClosedRequestProto, IsFileClosedResponseProto, LocatedBlocksProto, RemoteExceptionProto,
@@ -55,7 +57,9 @@ pub(super) async fn located_file_info(call: &mut Call<'_>, request: &[u8]) -> Ca
             let Some(status) = view.file_status(caller, &src)? else { return Ok(None) };
             let locator = FileLocator::new(call, view)?;
             let locations = match status.kind == Kind::File && need_block_token == Some(true) {
-                true => Some(locator.for_reader(view, caller, &src, 0, u64::MAX)?),
+                true => {
+                    Some(locator.message(locator.for_reader(view, caller, &src, 0, u64::MAX)?))
+                }
                 false => locator.for_status(view, &status)?,
             };
             Ok(Some(located_status(view, status, locations)))
@@ -80,6 +84,12 @@ fn located_status(
         locations: locations.map(Box::new),
         ..convert::shown_status(status, view.format())
     }
+}
+
+/// A file that a client may read.
+enum Opened {
+    Blocks(FileBlocks),
+    Inline(Box<LocatedBlocksProto>),
 }
 
 /// Locates the blocks of files, whether they are inline or on DataNodes.
@@ -122,11 +132,11 @@ impl<'a> FileLocator<'a> {
         path: &str,
         offset: u64,
         length: u64,
-    ) -> Result<LocatedBlocksProto, Failure> {
+    ) -> Result<Opened, Failure> {
         let mut file = view.file_blocks(caller, path, offset, length)?;
         if !file.has_inline_content() {
             metafs_frontend::block_store::hide_lost_end(view, self.datanodes.datanodes, &mut file)?;
-            return Ok(self.datanodes.blocks(&file));
+            return Ok(Opened::Blocks(file));
         }
         let status = view.file_status(caller, path)?.ok_or_else(|| not_found(path))?;
         let content = view.inline_content(status.inode)?.unwrap_or_default();
@@ -134,11 +144,18 @@ impl<'a> FileLocator<'a> {
         self.retained.insert(status.inode, content.clone(), Instant::now());
         let opened = locations::Opened { signer: self.signer, path, content: &content };
         let range = offset..offset.saturating_add(length);
-        Ok(locations::locate(&status, range, self.server, Some(&opened)))
+        Ok(Opened::Inline(Box::new(locations::locate(&status, range, self.server, Some(&opened)))))
+    }
+
+    fn message(&self, opened: Opened) -> LocatedBlocksProto {
+        match opened {
+            Opened::Blocks(file) => self.datanodes.blocks(&file),
+            Opened::Inline(located) => *located,
+        }
     }
 }
 
-/// Converts a page of a listing. With a locator, files have their blocks.
+/// Converts a page of a batched listing. With a locator, files have their blocks.
 ///
 /// A page ends early when its blocks have `limit` replicas, because their locations make up most of
 /// the response.
@@ -185,14 +202,13 @@ pub(super) async fn listing(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     }
     let page = call
         .read(|view, caller| {
-            let Some(page) = view.list(caller, &src, start.as_deref(), limit)? else {
+            let Some(page) = view.page(caller, &src, start.as_deref(), limit)? else {
                 return Ok(None);
             };
-            Ok(Some(entries(view, page, Some(&FileLocator::new(call, view)?), limit)?))
+            Ok(Some(encoded_blocks::listing(view, &Locator::in_view(call, view)?, &page, limit)?))
         })
         .await?;
-    check_locations(call, &src, page.iter().flat_map(|page| located(&page.partial_listing)))?;
-    encode(&GetListingResponseProto { dir_list: page })
+    page.map_or(Ok(Vec::new()), |page| page.check(call, &src))
 }
 
 /// Returns the blocks of all files in a page.
@@ -307,19 +323,30 @@ pub(super) async fn block_locations(call: &mut Call<'_>, request: &[u8]) -> Call
         let message = format!("Negative offset is not supported. File: {src}");
         return Err(FsError::new(ErrorKind::IllegalArgument, message).into());
     }
-    let mut locations = call
-        .read(|view, caller| {
-            FileLocator::new(call, view)?.for_reader(view, caller, &src, offset, length)
+    let has_tokens = call.backend().security().is_on();
+    let found = call.read(|view, caller| {
+        let locator = FileLocator::new(call, view)?;
+        Ok(match locator.for_reader(view, caller, &src, offset, length)? {
+            Opened::Blocks(file) if !has_tokens => {
+                Either::Left(encoded_blocks::of_file(&locator.datanodes, &file))
+            }
+            opened => Either::Right(locator.message(opened)),
         })
-        .await?;
-    check_locations(call, &src, [&locations])?;
-    if call.backend().security().is_on() {
-        Box::pin(read_grants::grant(call, &mut locations)).await?;
-    }
+    });
+    let response = match found.await? {
+        Either::Left(encoded) => encoded.check(call, &src)?,
+        Either::Right(mut locations) => {
+            check_locations(call, &src, [&locations])?;
+            if has_tokens {
+                Box::pin(read_grants::grant(call, &mut locations)).await?;
+            }
+            encode(&GetBlockLocationsResponseProto { locations: Some(locations) })?
+        }
+    };
     if call.settings()?.access_time_precision_ms.is_some() {
         call.backend().record_access(&src).await;
     }
-    encode(&GetBlockLocationsResponseProto { locations: Some(locations) })
+    Ok(response)
 }
 
 pub(super) async fn content_summary(call: &mut Call<'_>, request: &[u8]) -> CallResult {

@@ -7,6 +7,7 @@
 //! `docs/adr/0036-path-caches.md`.
 
 mod entries;
+mod pages;
 mod paths;
 mod read;
 mod slots;

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::inode::{Dentry, Inode, Kind};
 use metafs_namespace::state::State;
-use metafs_namespace::{Children, Rows, RowsError, Settings, read_child, read_children};
+use metafs_namespace::{Children, Rows, RowsError, Settings, read_child, read_children, read_page};
 
 use super::tables::{Cache, is_hot};
 use crate::place::Place;
@@ -98,6 +99,28 @@ impl<R: Rows> Rows for Cached<'_, R> {
         self.cache.has_listings.store(true, Ordering::Relaxed);
         self.cache.listings.insert(directory, listing.clone());
         Ok(listing)
+    }
+
+    fn page(&self, directory: u64, after: &[u8], limit: usize) -> Result<Arc<Children>, RowsError> {
+        let key = (directory, after.to_vec(), limit);
+        if let Some(page) = self.cache.pages.lock().get(&key) {
+            return Ok(page);
+        }
+        let page = read_page(self, directory, after, limit)?;
+        self.cache.has_listings.store(true, Ordering::Relaxed);
+        self.cache.pages.lock().insert(key, page.clone());
+        Ok(page)
+    }
+
+    fn block(&self, file: u64, index: u32) -> Result<Option<FileBlock>, RowsError> {
+        if let Some(block) = self.cache.blocks.get(&(file, index)) {
+            return Ok(Some(block));
+        }
+        let block = self.rows.block(file, index)?;
+        if let Some(block) = block.as_ref().filter(|block| block.pipeline.is_none()) {
+            self.cache.blocks.insert((file, index), block.clone());
+        }
+        Ok(block)
     }
 
     fn settings(&self) -> Result<Cow<'_, Option<Arc<Settings>>>, RowsError> {

@@ -4,11 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
+use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::inode::Inode;
 use metafs_namespace::{Changes, Children, RowChange, keys};
+use parking_lot::Mutex;
 use quick_cache::sync::Cache as Table;
 
 use super::entries::EntryCache;
+use super::pages::PageCache;
 use super::paths::PathCache;
 use super::weight::Weight;
 use crate::place::Place;
@@ -29,6 +32,10 @@ pub(crate) struct Cache {
     pub(super) paths: PathCache,
     /// By directory: the inodes at all of its places.
     pub(super) listings: Table<u64, Arc<Children>, Weight>,
+    /// By directory: the inodes at some of its places, if it is large.
+    pub(super) pages: Mutex<PageCache>,
+    /// By key: the blocks that queries have read, unless they have a pipeline.
+    pub(super) blocks: Table<(u64, u32), FileBlock>,
     /// Whether a listing was ever cached. A standby has none to drop.
     pub(super) has_listings: AtomicBool,
 }
@@ -39,7 +46,8 @@ impl Cache {
         const TYPICAL_ITEM: u64 = 256;
         let items = |budget: u64| (budget / TYPICAL_ITEM) as usize;
         // Listings and paths keep their inodes alive even if `inodes` has evicted them.
-        let [entries, inodes, paths, listings] = [8, 3, 3, 2].map(|parts| bytes / 16 * parts);
+        let [entries, inodes, paths, listings, pages, blocks] =
+            [16, 4, 5, 2, 3, 2].map(|parts| bytes / 32 * parts);
         Self {
             hot: Table::new(MAX_LEASES),
             inodes: Table::with_weighter(items(inodes), inodes, Weight),
@@ -47,6 +55,8 @@ impl Cache {
             paths: PathCache::new(paths),
             // Assuming ten children in a listing.
             listings: Table::with_weighter(items(listings) / 10, listings, Weight),
+            pages: Mutex::new(PageCache::new(pages as usize)),
+            blocks: Table::new(blocks as usize / (size_of::<FileBlock>() + 64)),
             has_listings: AtomicBool::new(false),
         }
     }
@@ -56,8 +66,12 @@ impl Cache {
         if !names_all_places(changes) {
             return self.clear();
         }
-        for RowChange { key, value, .. } in changes.rows.iter().filter(|row| is_hot(row.key)) {
-            self.hot.insert(key.to_vec(), value.map(Bytes::copy_from_slice));
+        for RowChange { key, value, .. } in changes.rows.iter() {
+            if is_hot(key) {
+                self.hot.insert(key.to_vec(), value.map(Bytes::copy_from_slice));
+            } else if let Some(block) = keys::block_parts(key) {
+                self.blocks.remove(&block);
+            }
         }
         for (parent, name, entry) in &changes.dentries {
             let place = Place::new(*parent, name);
@@ -81,16 +95,19 @@ impl Cache {
         self.paths.remove(place);
         if self.has_listings.load(Ordering::Relaxed) {
             self.listings.remove(&place.parent);
+            self.pages.get_mut().remove(place.parent);
         }
     }
 
     pub fn clear(&mut self) {
-        let Self { hot, inodes, entries, paths, listings, has_listings: _ } = self;
+        let Self { hot, inodes, entries, paths, listings, pages, blocks, has_listings: _ } = self;
         hot.clear();
         inodes.clear();
         entries.clear();
         paths.clear();
         listings.clear();
+        pages.get_mut().clear();
+        blocks.clear();
     }
 }
 

@@ -27,6 +27,12 @@ pub(super) fn compare(store: &Store) {
     for id in run(ROOT, low).chain(run(floor, high)) {
         assert_same(store, &plain, |rows| rows.inode(id));
         assert_same(store, &plain, |rows| Ok(rows.children(id)?.inodes.clone()));
+        for (after, limit) in [("", 1), ("", 9), ("0", 9)] {
+            assert_same(store, &plain, |rows| {
+                Ok(rows.page(id, after.as_bytes(), limit)?.inodes.clone())
+            });
+        }
+        assert_same(store, &plain, |rows| rows.block(id, 0));
         for name in [b"0", b"1", b"2"] {
             let other = Dentry { child: id + 1, kind: Kind::File };
             assert_same(store, &plain, |rows| rows.dentry(id, name));
@@ -173,6 +179,39 @@ fn apply(store: &Store, ops: Vec<Op>) -> Vec<CommandResult> {
     let indexes = index(&store.meta()) + 1..;
     let entries: Vec<_> = indexes.zip(ops).map(|(index, op)| entry(index, op)).collect();
     store.apply_all(&entries).unwrap()
+}
+
+#[test]
+fn a_cached_block_follows_its_row() {
+    use metafs_namespace::blocks::{Block, BlockPool, Target};
+
+    let dir = TempDir::new().unwrap();
+    let store = Store::open(Volume::open(dir.path()).unwrap(), CacheSizes::default()).unwrap();
+    let run = |op| {
+        apply(&store, vec![op]).remove(0).unwrap();
+        compare(&store);
+    };
+    let client = |mutation| run(Op::Client(Settings::default().caller("hdfs"), mutation));
+    let (path, holder, inode) = (|| "/0".to_owned(), || "a".to_owned(), ROOT + 1);
+    let stored = || store.read(|rows| rows.block(inode, 0)).unwrap();
+    run(Op::RaiseFormat(Format::NEWEST));
+    run(Op::SetSettings(Box::default()));
+    run(Op::CreateBlockPool(Box::new(BlockPool {
+        namespace_id: 1,
+        cluster_id: "CID".into(),
+        pool_id: "BP".into(),
+        last_block: 1 << 30,
+        last_generation_stamp: 1000,
+        gaps: Vec::new(),
+    })));
+    client(create(path(), holder()));
+    let pipeline = vec![Target { datanode: "d".into(), storage: "s".into() }];
+    client(Mutation::AddBlock { path: path(), inode, holder: holder(), previous: None, pipeline });
+    let last = Some(Block { length: 5, ..stored().unwrap().block });
+    client(Mutation::CompleteBlocks { path: path(), inode, holder: holder(), last });
+    assert!(stored().unwrap().is_finished());
+    client(Mutation::Truncate { path: path(), length: 0 });
+    assert_eq!(stored(), None);
 }
 
 proptest! {

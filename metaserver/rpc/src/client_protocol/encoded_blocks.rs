@@ -1,0 +1,157 @@
+//! Encodes the locations of blocks directly, for the calls of query engines.
+//!
+//! The DataNodes make up most of such a response, and each is encoded only once. Unusual blocks
+//! use the generated messages of [`Locator`].
+
+use metafs_datanodes::{Location, ReplicaFinder};
+use metafs_frontend::CommittedView;
+use metafs_namespace::blocks::{FileBlock, FileBlocks};
+use metafs_namespace::reply::FileStatus;
+use metafs_namespace::{Page, RowsError};
+use prost::Message as _;
+
+use super::encoded::put_status;
+use super::encoder::Encoder;
+use super::located::Locator;
+use crate::call::{Call, CallResult};
+use crate::data_transfer::locations;
+use crate::datanodes::{datanode_info, storage_type};
+
+/// The field `locations` of a status.
+const LOCATIONS: u64 = 12;
+/// Usual size of a file with one block in bytes.
+const FILE_SIZE: usize = 1536;
+
+/// A response, which may be sent only after [`Encoded::check`].
+pub(super) struct Encoded {
+    bytes: Vec<u8>,
+    lacks_locations: bool,
+}
+
+impl Encoded {
+    pub(super) fn check(self, call: &Call<'_>, path: &str) -> CallResult {
+        if self.lacks_locations {
+            super::located::check_unlocated(call, path)?;
+        }
+        Ok(self.bytes)
+    }
+}
+
+/// Returns a `GetBlockLocationsResponseProto` without tokens, for a file that is not inline.
+pub(super) fn of_file(locator: &Locator<'_>, file: &FileBlocks) -> Encoded {
+    let (mut bytes, mut blocks) = (Vec::with_capacity(FILE_SIZE), Blocks::new(locator));
+    blocks.put_file(&mut Encoder(&mut bytes), 1, file);
+    Encoded { bytes, lacks_locations: blocks.lacks_locations }
+}
+
+/// Returns a `GetListingResponseProto`. It ends early when its blocks have `limit` replicas.
+pub(super) fn listing(
+    view: &CommittedView<'_>,
+    locator: &Locator<'_>,
+    page: &Page,
+    limit: usize,
+) -> Result<Encoded, RowsError> {
+    let (mut entries, mut blocks, mut replicas) = (page.entries(), Blocks::new(locator), 0);
+    let mut bytes = Vec::with_capacity(entries.len().min(limit / 3 + 1) * FILE_SIZE);
+    let out = &mut Encoder(&mut bytes);
+    let start = out.begin_message(1);
+    while replicas < limit
+        && let Some((inode, name)) = entries.next()
+    {
+        let file = inode.file().map(|_| view.blocks_of(inode, 0, u64::MAX)).transpose()?;
+        let replication = inode.file().map_or(0, |file| usize::from(file.replication));
+        put_status(out, 1, inode, name, page.format, |out| match &file {
+            None => {}
+            Some(file) if file.has_inline_content() => {
+                let inline = locations::locate(
+                    &FileStatus::of(inode, ""),
+                    0..u64::MAX,
+                    locator.server,
+                    None,
+                );
+                replicas += inline.blocks.len() * replication;
+                out.message(LOCATIONS, &inline);
+            }
+            Some(file) => {
+                replicas += file.blocks.len() * replication;
+                blocks.put_file(out, LOCATIONS, file);
+            }
+        });
+    }
+    out.number(2, u64::from(page.remaining) + entries.len() as u64);
+    out.end_message(start);
+    Ok(Encoded { bytes, lacks_locations: blocks.lacks_locations })
+}
+
+struct Storage {
+    /// A `DatanodeInfoProto`.
+    datanode: Vec<u8>,
+    kind: u64,
+    id: String,
+}
+
+struct Blocks<'a> {
+    locator: &'a Locator<'a>,
+    finder: ReplicaFinder<'a, Storage>,
+    /// The `LocatedBlockProto` that was encoded last.
+    block: Vec<u8>,
+    lacks_locations: bool,
+}
+
+impl<'a> Blocks<'a> {
+    fn new(locator: &'a Locator<'a>) -> Self {
+        let describe = |Location { datanode, storage, kind, .. }| Storage {
+            datanode: datanode_info(datanode).encode_to_vec(),
+            kind: storage_type(kind) as u64,
+            id: storage,
+        };
+        let finder = ReplicaFinder::new(locator.datanodes, locator.client, locator.now, describe);
+        Self { locator, finder, block: Vec::with_capacity(FILE_SIZE / 2), lacks_locations: false }
+    }
+
+    /// Appends the `LocatedBlocksProto` of [`Locator::blocks`].
+    fn put_file(&mut self, out: &mut Encoder<'_>, field: u64, file: &FileBlocks) {
+        let start = out.begin_message(field);
+        out.number(1, file.length);
+        for block in &file.blocks {
+            self.lacks_locations |= !self.encode_block(file, block);
+            out.bytes(2, &self.block);
+        }
+        out.number(3, file.under_construction.into());
+        if let Some(last) = &file.last {
+            if file.blocks.last() != Some(last) {
+                self.encode_block(file, last);
+            }
+            out.bytes(4, &self.block);
+        }
+        out.number(5, file.last.as_ref().is_some_and(|(_, last)| !last.is_being_written()).into());
+        out.end_message(start);
+    }
+
+    /// Returns whether the block has locations.
+    fn encode_block(&mut self, file: &FileBlocks, (offset, stored): &(u64, FileBlock)) -> bool {
+        let is_plain = stored.is_finished() && !self.locator.is_tiered(stored);
+        let Some(storages) = is_plain.then(|| self.finder.healthy(&stored.block)).flatten() else {
+            let located = self.locator.block_of(file, *offset, stored);
+            self.block = located.encode_to_vec();
+            return !located.locs.is_empty();
+        };
+        self.block.clear();
+        let mut out = Encoder(&mut self.block);
+        let extended = out.begin_message(1);
+        out.bytes(1, self.locator.pool.as_bytes());
+        out.number(2, stored.block.id);
+        out.number(3, stored.block.generation_stamp);
+        out.number(4, stored.block.length);
+        out.end_message(extended);
+        out.number(2, *offset);
+        storages.iter().for_each(|storage| out.bytes(3, &storage.datanode));
+        out.number(4, false.into());
+        let token = out.begin_message(5);
+        (1..=4).for_each(|field| out.bytes(field, &[]));
+        out.end_message(token);
+        storages.iter().for_each(|storage| out.number(7, storage.kind));
+        storages.iter().for_each(|storage| out.bytes(8, storage.id.as_bytes()));
+        true
+    }
+}
