@@ -92,9 +92,9 @@ impl Transport {
         let failed = |error: reqwest::Error| no_response(&host, &error.without_url());
         let body = body.collect().await.map_err(|error| no_response(&host, &error))?.to_bytes();
         let response = self.send(http::Request::from_parts(head, body)).await.map_err(failed)?;
+        let length = response.content_length().unwrap_or(0);
         let (head, body) = http::Response::<reqwest::Body>::from(response).into_parts();
-        let body = Limited::new(body, MAX_RESPONSE).collect().await;
-        let body = body.map_err(|error| no_response(&host, &*error))?.to_bytes();
+        let body = receive(body, length).await.map_err(|error| no_response(&host, &*error))?;
         if head.status.is_success() {
             return match Failure::of_success(&host, &query, &body) {
                 Some(failure) => Err(failure),
@@ -103,6 +103,17 @@ impl Transport {
         }
         Err(Failure::of_response(&host, head.status, &String::from_utf8_lossy(&body), creates))
     }
+}
+
+/// Copies each piece of a body as it arrives. So the connection uses one small buffer again and
+/// again, which stays in the CPU's cache, and the body is never in memory twice.
+async fn receive(body: reqwest::Body, length: u64) -> Result<Bytes, Box<dyn Error + Send + Sync>> {
+    let mut body = Limited::new(body, MAX_RESPONSE);
+    let mut all = Vec::with_capacity(length.min(MAX_RESPONSE as u64) as usize);
+    while let Some(frame) = body.frame().await {
+        all.extend_from_slice(&frame?.into_data().unwrap_or_default());
+    }
+    Ok(all.into())
 }
 
 fn root_cause(error: &(dyn Error + 'static)) -> String {

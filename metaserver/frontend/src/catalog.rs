@@ -3,7 +3,7 @@
 //! A server reads it from its own replica. A separate worker asks the leader.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use metafs_namespace::FsError;
@@ -14,6 +14,10 @@ use tokio::sync::Mutex;
 
 use crate::replicas::BlockAccess;
 use crate::{Backend, Freshness};
+
+/// How long a question to the leader waits for the other uploads of its batch. Each question costs
+/// the leader a request of its admin API.
+const GATHERING: Duration = Duration::from_millis(15);
 
 /// How recent an [`Entry`] must be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,6 +71,7 @@ impl LocalCatalog {
         let wanted = Some(Instant::now());
         let mut caught_up = self.caught_up.lock().await;
         if *caught_up <= wanted {
+            tokio::time::sleep(GATHERING).await;
             let asked = Instant::now();
             self.backend.catch_up(Freshness::Relayed).await?;
             *caught_up = Some(asked);
