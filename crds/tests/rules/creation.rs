@@ -49,6 +49,8 @@ async fn invalid_specs_are_rejected_on_creation() {
         (json!({ "formatVersion": { "pin": 2 } }), "0 (no pin) or at least 3"),
         (json!({ "formatVersion": { "raiseAfterSeconds": -1 } }), "greater than or equal to 0"),
         (json!({ "limits": { "minBlockSizeBytes": -1 } }), "greater than or equal to 0"),
+        (json!({ "limits": { "userWeights": { "hbase": 10 } } }), ""),
+        (json!({ "limits": { "userWeights": { "hbase": 0 } } }), "greater than or equal to 1"),
         (json!({ "continueFrom": "00c0ffee00c0ffee" }), ""),
         (json!({ "security": { "tls": { "enabled": false } } }), ""),
         (json!({ "security": { "serviceAccounts": { "users": { "a/*": "b" } } } }), ""),

@@ -37,6 +37,7 @@ mod target_time;
 mod three_servers;
 mod tls;
 mod tokens;
+mod top;
 mod trash;
 mod volumes;
 mod web_port;

@@ -8,7 +8,7 @@ use metafs_e2e::security;
 use metafs_e2e::wait::eventually;
 
 /// Each route, and the status that a user gets for a directory of another user.
-const ROUTES: [(&str, &str, u16); 28] = [
+const ROUTES: [(&str, &str, u16); 29] = [
     ("GET", "/webhdfs/v1/closed", 200),
     ("OPTIONS", "/webhdfs/v1/", 200),
     ("GET", "/fsck", 200),
@@ -23,6 +23,7 @@ const ROUTES: [(&str, &str, u16); 28] = [
     ("GET", "/ui/api/local/storage", 200),
     ("GET", "/ui/api/local/datanodes", 200),
     ("GET", "/ui/api/datanodes", 200),
+    ("GET", "/ui/api/load", 403),
     ("GET", "/ui/api/missing", 403),
     ("GET", "/ui/api/local/missing", 403),
     ("GET", "/ui/api/open", 403),
@@ -114,6 +115,14 @@ async fn every_route_refuses_and_audits_strangers_and_no_secret_gets_into_the_lo
         ensure!(created.contains(&format!("location: {}", curl.base)), "{created}");
         let report = curl.run("bob", "/fsck?ugi=hdfs&path=/closed", &NEGOTIATE, 200).await?;
         ensure!(report.contains("by bob (auth:KERBEROS)") && report.contains("FAILED"), "{report}");
+        ensure!(!curl.run("bob", "/jmx", &NEGOTIATE, 200).await?.contains("TopUserOpCounts"));
+        for path in ["/jmx", "/ui/api/load"] {
+            let session = curl.run("hdfs", "/conf", &NEGOTIATE, 200).await?;
+            let shown = curl
+                .run("hdfs", path, &["-b", between(&session, "set-cookie: ", ';')?], 200)
+                .await?;
+            ensure!(shown.contains("\"bob"), "{shown}");
+        }
         for path in PUBLIC {
             curl.run("bob", path, &[], 200).await?;
         }

@@ -90,7 +90,7 @@ pub trait Backend: HaService + 'static {
     async fn mutate_or_relay(&self, caller: &Caller, mutation: Mutation) -> Result<Reply, FsError>;
 
     /// Sets the access time of a file that a client has read, if the settings ask for that.
-    async fn record_access(&self, path: &str);
+    async fn record_access(&self, user: &str, path: &str);
 
     /// Returns the disk space of this server's volume.
     fn space(&self) -> Space;

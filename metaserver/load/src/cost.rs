@@ -22,7 +22,8 @@ pub(crate) fn begin_turn() {
     POLLS.set(0);
 }
 
-pub(crate) fn of_turn() -> Duration {
+/// The cost of the present turn, or of the one that has just ended.
+pub fn of_turn() -> Duration {
     SPENT.get()
 }
 

@@ -21,6 +21,9 @@ const MAX_GRANTS: usize = 128;
 const CREDIT: u64 = 8 * MS;
 /// The assumed cost of an account's first turn.
 const FIRST_ESTIMATE: u64 = MS / 20;
+/// A single long turn probably means that the kernel has paused the thread. So one in this many is
+/// not charged in full.
+const TURNS_PER_PARDON: u32 = 64;
 /// The floor rises by this part of all costs, so that ever new users cannot starve an old one.
 const AGEING: u64 = 1024;
 
@@ -31,6 +34,7 @@ struct Account<W> {
     estimate: u64,
     /// The round of its last turn, and what it has spent in that round.
     spent: (u64, u64),
+    next_pardon: u32,
     waiting: VecDeque<W>,
 }
 
@@ -69,6 +73,7 @@ impl<W> Queue<W> {
             weight: 1,
             estimate: FIRST_ESTIMATE,
             spent: (0, 0),
+            next_pardon: 0,
             waiting,
         })
     }
@@ -122,8 +127,11 @@ impl<W> Queue<W> {
         self.spent += measured;
         let earlier = if account.spent.0 == self.round { account.spent.1 } else { 0 };
         account.spent = (self.round, earlier + measured);
-        // A single long turn probably means that the kernel has paused the thread.
-        let cost = measured.min((CREDIT / 4).max(8 * account.estimate));
+        let limit = (CREDIT / 4).max(8 * account.estimate);
+        let is_pardoned = measured > limit && account.next_pardon == 0;
+        account.next_pardon =
+            if is_pardoned { TURNS_PER_PARDON } else { account.next_pardon.saturating_sub(1) };
+        let cost = if is_pardoned { limit } else { measured };
         let start = account.time.max(self.floor);
         account.weight = weight.max(1).into();
         account.time = start + cost / account.weight;

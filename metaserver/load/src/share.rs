@@ -33,13 +33,15 @@ pub enum Lane {
     Calls,
     /// The lease renewals and health checks of a user.
     Urgent,
+    /// The requests of a user for the web UI and for `/jmx`.
+    Pages,
     /// The calls of all DataNodes.
     Datanodes,
     /// The authentication of the clients at an address.
     Handshakes,
-    /// The blocks that the clients at an address read from this server.
+    /// The blocks that the clients at an address read without naming a user.
     Contents,
-    /// The access times that the reads of all users set.
+    /// The access times that the reads of a user set.
     AccessTimes,
 }
 

@@ -11,8 +11,9 @@ use foldhash::HashMap;
 
 /// The size for a user who is alone.
 const MAX_SIZE: u64 = 2048;
-const MIN_SIZE: u64 = 64;
-/// Slow disks and networks need larger batches: one more unit for this much of the fastest write.
+/// The limits of the size for several users.
+const SHARED_SIZES: (u64, u64) = (64, 512);
+/// Slow disks and networks need larger batches: one more unit for this much of a fast write.
 const LATENCY_PER_UNIT: Duration = Duration::from_micros(8);
 
 struct Writer<W> {
@@ -33,7 +34,7 @@ pub(crate) struct Window<W> {
 
 impl<W> Window<W> {
     pub fn new() -> Self {
-        Self { writers: HashMap::default(), used: 0, weights: 0, shared_size: MAX_SIZE }
+        Self { writers: HashMap::default(), used: 0, weights: 0, shared_size: SHARED_SIZES.1 }
     }
 
     pub fn waiting(&self) -> usize {
@@ -44,10 +45,15 @@ impl<W> Window<W> {
         self.writers.get(&id).is_some_and(|writer| !writer.waiting.is_empty())
     }
 
-    /// Records how long a successful write was in Raft.
-    pub fn observe(&mut self, latency: Duration) {
-        let more = latency.div_duration_f64(LATENCY_PER_UNIT) as u64;
-        self.shared_size = self.shared_size.min(MIN_SIZE + more);
+    pub fn is_empty(&self) -> bool {
+        self.used == 0
+    }
+
+    /// Records how long a successful write was in Raft. Only one that `was_first` in the window can
+    /// show that the cluster has become slower.
+    pub fn observe(&mut self, latency: Duration, was_first: bool) {
+        let wanted = SHARED_SIZES.0 + latency.div_duration_f64(LATENCY_PER_UNIT) as u64;
+        self.shared_size = wanted.min(self.shared_size + u64::from(was_first)).min(SHARED_SIZES.1);
     }
 
     fn has_room(&self, id: usize, is_alone: bool) -> bool {
@@ -120,7 +126,7 @@ mod tests {
     #[test]
     fn a_full_window_is_divided_by_weight_and_lets_a_light_user_in() {
         let (mut window, mut log) = (Window::new(), VecDeque::new());
-        window.observe(LATENCY_PER_UNIT * 36);
+        window.observe(LATENCY_PER_UNIT * 36, true);
         for (id, weight) in [(0, 1), (1, 4)] {
             (0..5000).for_each(|_| window.enter(id, weight, 1, false, || id));
             log.extend((0..window.writers[&id].used).map(|_| id));

@@ -16,21 +16,24 @@ pub struct WritePermit {
     share: Share,
     units: u64,
     entered: Instant,
+    was_first: bool,
     latency: Option<Duration>,
 }
 
 impl Share {
-    fn permit(self, units: u64) -> WritePermit {
-        WritePermit { share: self, units, entered: Instant::now(), latency: None }
+    fn permit(self, units: u64, was_first: bool) -> WritePermit {
+        WritePermit { share: self, units, entered: Instant::now(), was_first, latency: None }
     }
 
     /// Waits until a write may enter Raft. It costs as much as `1 + extra` small ones.
     pub async fn admit_write(self, extra: u32) -> WritePermit {
         let (units, mut receiver) = (extra.saturating_add(1), None);
         cost::charge(UNIT_COST * units);
+        let was_first;
         {
             let mut state = self.load.state.lock();
             let is_alone = state.queue.is_alone;
+            was_first = state.window.is_empty();
             state.window.enter(self.account.id, self.weight(), units.into(), is_alone, || {
                 let channel = oneshot::channel();
                 receiver = Some(channel.1);
@@ -38,9 +41,9 @@ impl Share {
             });
         }
         match receiver {
-            None => self.permit(units.into()),
+            None => self.permit(units.into(), was_first),
             // The window drops no sender whose receiver waits.
-            Some(receiver) => receiver.await.unwrap_or_else(|_| self.permit(0)),
+            Some(receiver) => receiver.await.unwrap_or_else(|_| self.permit(0, false)),
         }
     }
 
@@ -61,7 +64,7 @@ impl Drop for WritePermit {
     fn drop(&mut self) {
         let mut state = self.share.load.state.lock();
         if let Some(latency) = self.latency {
-            state.window.observe(latency);
+            state.window.observe(latency, self.was_first);
         }
         let is_alone = state.queue.is_alone;
         let entered = state.window.leave(
@@ -73,7 +76,7 @@ impl Drop for WritePermit {
         drop(state);
         for (units, sender) in entered {
             // If the write was just cancelled, its permit is dropped, which frees the room again.
-            let _ = sender.send(self.share.clone().permit(units));
+            let _ = sender.send(self.share.clone().permit(units, false));
         }
     }
 }

@@ -182,7 +182,7 @@ impl Backend for MemoryBackend {
         self.apply(Op::Client(caller.clone(), mutation))
     }
 
-    async fn record_access(&self, path: &str) {
+    async fn record_access(&self, _user: &str, path: &str) {
         *self.last_access.write() = Some(path.to_owned());
     }
 

@@ -51,7 +51,7 @@ pub(crate) async fn redirect(call: &Call<'_>, data: Data) -> Result<Option<Outco
             && may_read(call)
         {
             // HDFS locates the last block for the redirect, which counts as a read.
-            call.backend().record_access(&call.path).await;
+            call.backend().record_access(&call.caller.user, &call.path).await;
         }
         match end {
             Some(FileEnd { last: Some(last), .. }) => {

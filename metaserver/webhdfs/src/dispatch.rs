@@ -106,8 +106,8 @@ impl WebHdfsServer {
         Ok(identity)
     }
 
-    fn share(&self, identity: &Identity, origin: &Origin<'_>) -> Share {
-        let share = origin.client.load().share(Lane::Calls, identity.user.clone());
+    fn share(&self, lane: Lane, identity: &Identity, origin: &Origin<'_>) -> Share {
+        let share = origin.client.load().share(lane, identity.user.clone());
         if let Ok(settings) = self.backend.settings() {
             share.set_weight(settings.weight_of(&identity.user));
         }
@@ -120,7 +120,7 @@ impl WebHdfsServer {
         let ugi = params.get("ugi").and_then(|ugi| ugi.split(',').next());
         ugi.map(check_name).transpose()?;
         let identity = self.identify(&params, origin, ugi).await?;
-        let share = self.share(&identity, origin);
+        let share = self.share(Lane::Calls, &identity, origin);
         fsck::start(self, request, &params, identity, origin.client, share).await
     }
 
@@ -138,7 +138,7 @@ impl WebHdfsServer {
         let client = origin.client.clone();
         // Load balancers probe that path.
         let user = identity.as_ref().ok().filter(|_| request.uri().path() != "/isActive");
-        let share = user.map(|identity| self.share(identity, origin));
+        let share = user.map(|identity| self.share(Lane::Pages, identity, origin));
         let visitor = identity.map(|identity| Visitor { identity, client, pass });
         request.extensions_mut().insert(visitor.map_err(|error| {
             FsError::new(error.kind.unwrap_or(ErrorKind::AccessControl), error.message)
@@ -165,7 +165,7 @@ impl WebHdfsServer {
         let op = Op::parse(verb, params.get("op"))?;
         *op_name = op.name();
         let identity = self.identify(&params, origin, None).await?;
-        let share = self.share(&identity, origin);
+        let share = self.share(Lane::Calls, &identity, origin);
         let work = pin!(async {
             let answer = self.run_as((&identity, &share), op, params, parts, body, origin).await;
             cost::charge_transfer(answer.as_ref().map_or(0, Answer::ready_bytes), origin.is_tls);

@@ -80,7 +80,7 @@ async fn run(
     let path = &*path;
     match source {
         Source::Datanodes(inode, block) => {
-            call.backend().record_access(path).await;
+            call.backend().record_access(&call.caller.user, path).await;
             // After a second redirect, Hadoop's client would open its path again.
             match call.is_relayed() || path != call.path {
                 true => Box::pin(relay::download(call, inode, offset, length)).await,
@@ -92,7 +92,7 @@ async fn run(
             Err(WebHdfsError::end_of_file())
         }
         Source::Content(content) => {
-            call.backend().record_access(path).await;
+            call.backend().record_access(&call.caller.user, path).await;
             Ok(Outcome::new(answer(content)?))
         }
     }

@@ -1,6 +1,5 @@
 //! Every request passes here. In a secure cluster, only those with valid credentials go further.
 
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -9,7 +8,6 @@ use http::request::Parts;
 use http::{Request, Response, StatusCode};
 use hyper::body::Incoming;
 use metafs_auth::audit;
-use metafs_load::Lane;
 use metafs_namespace::ErrorKind;
 
 use crate::auth::credentials::Credentials;
@@ -85,9 +83,7 @@ impl WebHdfsServer {
         let params = Params::parse(head.uri.query().unwrap_or_default())?;
         let credentials = Credentials::find(route, params.get("delegation"), &head.headers);
         let peer = origin.client.peer().ip();
-        let verify = pin!(Sender::verify(backend, route, credentials, &params, peer));
-        let (verified, _) = origin.client.anonymous_share(Lane::Handshakes).run(verify).await;
-        let sender = match verified {
+        let sender = match Sender::verify(backend, route, credentials, &params, peer).await {
             Ok(sender) => sender,
             Err(error) => {
                 let result = metric_result(&error);

@@ -10,8 +10,8 @@ use bytes::Bytes;
 use metafs_frontend::Freshness;
 use metafs_namespace::reply::Listing;
 use metafs_namespace::{Caller, ErrorKind, FsError};
+use metafs_ports::Client;
 use metafs_ports::port::catch_panic;
-use metafs_ports::{Client, MemoryReservation};
 use tokio::sync::mpsc;
 
 use crate::body::{Body, with_reservation};
@@ -57,6 +57,9 @@ pub(crate) async fn list_status(call: Call<'_>) -> Result<Outcome, WebHdfsError>
         return Err(WebHdfsError::no_memory());
     }
     let (parts, receiver) = mpsc::channel(PAGES_AHEAD);
+    // Now, so that the page holds no memory while the task waits for its turn.
+    let length = json.len();
+    let _ = parts.try_send(Ok(with_reservation(json.into(), reservation)));
     let listing = StreamedListing {
         server: Arc::clone(call.server),
         client: call.client.clone(),
@@ -66,7 +69,7 @@ pub(crate) async fn list_status(call: Call<'_>) -> Result<Outcome, WebHdfsError>
     };
     let panics = call.server.metrics.port.panics.clone();
     call.spawn(async move {
-        catch_panic(&panics, listing.send(json, reservation, next)).await;
+        catch_panic(&panics, listing.send(next, length)).await;
     });
     Ok(Outcome::new(Answer::JsonStream(Body::Stream(receiver))))
 }
@@ -87,38 +90,34 @@ struct StreamedListing {
 }
 
 impl StreamedListing {
-    /// Sends the first page `json`, and then all entries after the name `next`.
+    /// Sends all entries after the name `start`. Each page needs about `length` bytes.
     ///
     /// Stops when the client closes the connection.
-    async fn send(self, mut json: Vec<u8>, mut reservation: MemoryReservation, next: Vec<u8>) {
-        let mut next = Some(next);
-        while let Some(start) = next.take() {
-            // The next page probably has the same length.
-            let length = json.len();
-            let part = with_reservation(std::mem::take(&mut json).into(), reservation);
-            if self.parts.send(Ok(part)).await.is_err() {
-                return;
+    async fn send(self, start: Vec<u8>, mut length: usize) {
+        let mut next = Some(start);
+        while let Some(start) = next.take()
+            && let Ok(slot) = self.parts.reserve().await
+        {
+            let mut reservation = self.client.reservation();
+            if !reservation.resize_within(length, self.server.limits.memory_timeout).await {
+                return slot.send(Err(io::Error::other("there is no memory")));
             }
+            // The status is already sent. Only an incomplete body can show an error.
+            let page = match page(&self.server, &self.caller, &self.path, &start).await {
+                Ok(page) => page,
+                Err(error) => return slot.send(Err(io::Error::other(error))),
+            };
+            let mut json = Vec::with_capacity(length);
+            next = next_start(&page);
+            json::list_entries(&mut json, &page.entries, false);
+            if next.is_none() {
+                json.extend_from_slice(json::LIST_TAIL);
+            }
+            length = json.len();
+            drop(page);
+            slot.send(Ok(with_reservation(json.into(), reservation)));
             // Each page gets a turn of its own.
             tokio::task::yield_now().await;
-            reservation = self.client.reservation();
-            if !reservation.resize_within(length, self.server.limits.memory_timeout).await {
-                let _ = self.parts.send(Err(io::Error::other("there is no memory"))).await;
-                return;
-            }
-            match page(&self.server, &self.caller, &self.path, &start).await {
-                Ok(page) => {
-                    next = next_start(&page);
-                    json::list_entries(&mut json, &page.entries, false);
-                }
-                Err(error) => {
-                    // The status is already sent. Only an incomplete body can show the error.
-                    let _ = self.parts.send(Err(io::Error::other(error))).await;
-                    return;
-                }
-            }
         }
-        json.extend_from_slice(json::LIST_TAIL);
-        let _ = self.parts.send(Ok(with_reservation(json.into(), reservation))).await;
     }
 }

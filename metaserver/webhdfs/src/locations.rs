@@ -32,7 +32,7 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
             Ok((status, file, view.block_pool()?))
         })
         .await?;
-    call.backend().record_access(&call.path).await;
+    call.backend().record_access(&call.caller.user, &call.path).await;
     let pool = pool.filter(|_| !file.layout.is_inline()).map(|pool| pool.pool_id);
     let is_last_block_complete = match &file.last {
         Some((_, last)) => !last.is_being_written(),

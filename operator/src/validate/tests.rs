@@ -157,6 +157,21 @@ fn settings_for_the_trash_and_access_times_wait_for_format_4() {
 }
 
 #[test]
+fn user_weights_are_checked_and_wait_for_format_5() {
+    let spec = |weight: u32| {
+        serde_json::from_value(json!({ "limits": { "userWeights": { "hbase": weight } } })).unwrap()
+    };
+    let weights = [Format::V4, Format::V5]
+        .map(|format| valid(spec(7)).settings_at(format).0.weight_of("hbase"));
+    assert_eq!(weights, [1, 7]);
+    let error = validate(&resource(spec(0)), &config(), UpgradeRecord::default()).unwrap_err();
+    assert!(
+        error.to_string().starts_with("spec.limits.userWeights: the weight of hbase"),
+        "{error}"
+    );
+}
+
+#[test]
 fn proxy_users_are_checked_and_wait_for_format_4() {
     let spec = |hosts: &[&str]| {
         let hue = |host| json!({ "name": "hue", "hosts": [host], "groups": ["staff"] });

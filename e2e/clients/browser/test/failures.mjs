@@ -87,6 +87,10 @@ await test("the DataNodes show rack, disks, open files and decommissioning", asy
     await sees("No DataNode is in service");
     assert.equal((await get("GETSTATUS", "/")).capacity, 0);
     await inspect("datanodes");
+    await open("load?minutes=5");
+    await sees("hdfs", card("Users"));
+    await sees("webPage", card("Operations"));
+    await inspect("load");
   } finally {
     writer.destroy();
   }

@@ -1,6 +1,7 @@
 """Compares /jmx, /conf and /isActive with those of a NameNode. Both have one DataNode."""
 
 import json
+from datetime import datetime
 
 import pytest
 from support import BEAN, active, beans, eventually, get_json, http, properties, servers
@@ -38,6 +39,23 @@ def test_a_namenode_has_each_attribute_with_the_same_type():
 
     # A NameNode keeps the values of its metrics for ten seconds.
     eventually(compare)
+
+
+def test_the_top_users_have_the_form_and_the_counts_of_a_namenode():
+    def counts(url):
+        for _ in range(3):
+            get_json(f"{url}/webhdfs/v1/?op=LISTSTATUS&user.name=topper")
+        top = json.loads(beans(url)["FSNamesystemState"]["TopUserOpCounts"])
+        datetime.strptime(top["timestamp"], "%Y-%m-%dT%H:%M:%S%z")
+        return sorted(
+            (window["windowLenMs"], op["opType"], sorted([*top, *window, *op]), user)
+            for window in top["windows"]
+            for op in window["ops"]
+            for user in op["topUsers"]
+            if user["user"] == "topper"
+        )
+
+    assert counts(active(servers())) == counts(HDFS) != []
 
 
 @pytest.mark.parametrize(

@@ -314,6 +314,12 @@ impl Client {
         last_activity_ms.store(connections.ms(last_request), Relaxed);
     }
 
+    /// Whether more than half of the shared memory is free.
+    pub fn has_spare_memory(&self) -> bool {
+        let Connections { memory, capacity, .. } = &*self.0.connections;
+        memory.available_permits() > reservation::permits(capacity.memory) as usize / 2
+    }
+
     /// Returns a reservation of the shared memory that is still empty.
     pub fn reservation(&self) -> MemoryReservation {
         MemoryReservation::new(self.clone())

@@ -142,7 +142,8 @@ impl<'a> FileLocator<'a> {
         let content = view.inline_content(status.inode)?.unwrap_or_default();
         // While the view lasts, so that no older content replaces a newer one.
         self.retained.insert(status.inode, content.clone(), Instant::now());
-        let opened = locations::Opened { signer: self.signer, path, content: &content };
+        let opened =
+            locations::Opened { signer: self.signer, path, content: &content, user: &caller.user };
         let range = offset..offset.saturating_add(length);
         Ok(Opened::Inline(Box::new(locations::locate(&status, range, self.server, Some(&opened)))))
     }
@@ -344,7 +345,7 @@ pub(super) async fn block_locations(call: &mut Call<'_>, request: &[u8]) -> Call
         }
     };
     if call.settings()?.access_time_precision_ms.is_some() {
-        call.backend().record_access(&src).await;
+        call.backend().record_access(&call.context.identity.user, &src).await;
     }
     Ok(response)
 }

@@ -8,8 +8,7 @@ use metafs_load::{Share, Ticket, cost};
 use super::in_progress::InProgress;
 use crate::dispatch::Request;
 
-/// Calls that are read ahead, so that a lease renewal among them can pass. Further ones stay in the
-/// socket. So many small calls need none of the shared memory.
+/// Calls that may wait even if memory is scarce. So many small ones need none of the shared memory.
 const MAX_UNSTARTED: usize = 24;
 /// With so many calls in progress, no further one starts while the user's writes are waiting.
 const MAX_STALLED: usize = 8;

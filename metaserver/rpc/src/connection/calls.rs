@@ -5,7 +5,9 @@
 
 use std::future::{Future, poll_fn};
 use std::io;
+use std::pin::pin;
 use std::sync::OnceLock;
+use std::time::Duration;
 
 use std::task::{Context, Poll, ready};
 
@@ -13,7 +15,7 @@ use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use metafs_frontend::Role;
-use metafs_load::{Lane, Share};
+use metafs_load::{Lane, Share, cost};
 use metafs_ports::burst::Burst;
 use metafs_ports::deadline::DeadlineTimer;
 use metafs_ports::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
@@ -36,6 +38,9 @@ use crate::wire;
 
 /// Bytes of responses that are written even if more responses are about to be ready.
 const WRITE_THRESHOLD: usize = 64 << 10;
+
+/// Bytes of responses, and the cost of turns, after which the task lets others run.
+const YIELD_AFTER: (usize, Duration) = (64 << 10, Duration::from_millis(1));
 
 /// Bytes of queued responses above which the connection accepts no more calls.
 const MAX_QUEUED: usize = 1 << 20;
@@ -63,6 +68,8 @@ struct CallLoop<'a, S, F> {
     burst: Burst,
     /// Whether the task has yielded in the middle of a round, before it writes.
     has_yielded: bool,
+    /// What counts towards [`YIELD_AFTER`] since the task last woke.
+    computed: (usize, Duration),
     /// Whether all complete frames were taken from the input.
     needs_input: bool,
     /// Set while the frame that arrives is a report above the limit of other requests.
@@ -108,6 +115,7 @@ pub(super) async fn run(
         start: |request, share| dispatch::answer(server, context, share, request, is_wrapped),
         burst: Burst::default(),
         has_yielded: false,
+        computed: Default::default(),
 
         needs_input: false,
         large_report: None,
@@ -143,7 +151,12 @@ where
 {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<CloseReason> {
         self.queues.iter_mut().flatten().for_each(|queue| queue.on_wake());
+        self.computed = Default::default();
         loop {
+            if self.must_yield() {
+                // Unlike a plain wake-up, this lets the runtime look at the sockets first.
+                ready!(pin!(tokio::task::yield_now()).poll(cx));
+            }
             let progress = self.has_yielded || self.answer(cx);
             if progress && self.transport.output.queued_bytes() > 0 {
                 self.has_yielded = true;
@@ -189,11 +202,16 @@ where
         let mut progress = received;
         while self.queue_calls() | self.run_calls(cx) {
             progress = true;
-            if self.transport.output.queued_bytes() >= self.write_threshold() {
+            if self.transport.output.queued_bytes() >= self.write_threshold() || self.must_yield() {
                 break;
             }
         }
         progress
+    }
+
+    fn must_yield(&self) -> bool {
+        (self.computed.0 >= YIELD_AFTER.0 || self.computed.1 >= YIELD_AFTER.1)
+            && self.unfinished_calls() > 0
     }
 
     /// Returns whether responses wait for the client to read them.
@@ -212,11 +230,12 @@ where
 
     /// Returns whether the connection accepts one more call.
     fn accepts_calls(&self) -> bool {
+        // A lease renewal can pass only the calls that were read. Further ones stay in the socket.
+        let reads_ahead = !self.queues.iter().flatten().any(|queue| queue.is_full())
+            || self.client.has_spare_memory();
         let single = self.memory_exhausted || self.transport.output.queued_bytes() > MAX_QUEUED;
         let max_calls = if single { 1 } else { self.server.limits.max_calls.max(1) };
-        self.close_reason.is_none()
-            && self.unanswered_calls() < max_calls
-            && !self.queues.iter().flatten().any(|queue| queue.is_full())
+        self.close_reason.is_none() && self.unanswered_calls() < max_calls && reads_ahead
     }
 
     /// Reserves memory for everything that the connection holds, and for `more` bytes.
@@ -375,7 +394,10 @@ where
         let mut has_run = false;
         for index in 0..LANES.len() {
             if let Some(mut queue) = self.queues[index].take() {
-                has_run |= queue.take_turn(cx, start.as_ref(), |response| self.collect(response));
+                if queue.take_turn(cx, start.as_ref(), |response| self.collect(response)) {
+                    has_run = true;
+                    self.computed.1 += cost::of_turn();
+                }
                 self.queues[index] = Some(queue);
             }
         }
@@ -385,6 +407,7 @@ where
     /// Moves a response to the output. Returns false if the output should be written now.
     fn collect(&mut self, Response { header, result, memory }: Response) -> bool {
         self.call_memory -= memory;
+        self.computed.0 += result.as_ref().map_or(0, Vec::len);
         match result {
             _ if self.discard_responses => {}
             Ok(body) if !self.can_buffer(body.len()) => self.send_error(header, &RpcError::busy()),

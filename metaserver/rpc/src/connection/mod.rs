@@ -86,11 +86,7 @@ pub(crate) async fn serve(
         }
         Some(Ok(Opening::DataTransfer)) => {
             let Transport { stream, input, .. } = &mut transport;
-            let reads = async {
-                let reads =
-                    pin!(reads::serve(&mut stream.socket, input.received(), server, client));
-                client.anonymous_share(Lane::Contents).run(reads).await.0
-            };
+            let reads = reads::serve(&mut stream.socket, input.received(), server, client);
             let result = until_shutdown(shutdown, Box::pin(reads)).await;
             result.and_then(Result::err).map_or(CloseReason::Closed, CloseReason::Io)
         }

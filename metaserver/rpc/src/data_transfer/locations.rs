@@ -10,6 +10,7 @@ use metafs_namespace::reply::FileStatus;
 use metafs_namespace::settings::MAX_INLINE_LIMIT;
 
 use super::token::{Extent, TokenSigner};
+use crate::proto::common::TokenProto;
 use crate::proto::hdfs::{
     DatanodeIdProto, DatanodeInfoProto, ExtendedBlockProto, LocatedBlockProto, LocatedBlocksProto,
     StorageTypeProto,
@@ -27,6 +28,8 @@ pub(crate) struct Opened<'a> {
     /// The path in the client's request.
     pub(crate) path: &'a str,
     pub(crate) content: &'a [u8],
+    /// Without authentication, the token's service names the user who is charged for the read.
+    pub(crate) user: &'a str,
 }
 
 /// Returns the blocks that overlap `range` of an inline file with content.
@@ -48,8 +51,11 @@ pub(crate) fn locate(
     let replicas = u64::from(file.replication).min(MAX_BLOCKS / count) as usize;
     let datanode = as_datanode(server);
     let token = |extent: Extent| {
-        let Opened { signer, path, content } = opened?;
-        Some(signer.sign(extent, file.atime, path, extent.of(content)?))
+        let Opened { signer, path, content, user } = opened?;
+        Some(TokenProto {
+            service: (*user).to_owned(),
+            ..signer.sign(extent, file.atime, path, extent.of(content)?)
+        })
     };
     let block = |index: u64| {
         let offset = index * size;

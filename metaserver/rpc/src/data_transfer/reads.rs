@@ -5,6 +5,7 @@
 
 use std::io;
 use std::ops::Range;
+use std::pin::pin;
 use std::time::Instant;
 
 use bytes::Bytes;
@@ -19,7 +20,10 @@ use metafs_hadoop_client::transfer::framing::{
     self, BLOCK_CHECKSUM, CHECKSUM, PACKET_DATA, READ_BLOCK, read_message,
 };
 use metafs_hadoop_client::transfer::{Protected, packet};
+use metafs_load::usage::Operation;
+use metafs_load::{Lane, Share};
 use metafs_namespace::blocks::INLINE_POOL;
+use metafs_namespace::principal::check_name;
 use metafs_ports::{Client, MemoryReservation};
 use prost::Message as _;
 use tokio::io::{
@@ -126,7 +130,14 @@ pub(super) async fn serve_with(
     let max_wait = service.limits.handshake_timeout;
     let access = service.catalog.access().map_err(io::Error::other)?;
     let is_renewable = |token: &TokenProto| service.server.is_none_or(|own| may_renew(own, token));
-    let stream = match timeout(max_wait, access.accept(socket, &is_renewable)).await? {
+    let accept = async {
+        client
+            .anonymous_share(Lane::Handshakes)
+            .run(pin!(access.accept(socket, &is_renewable)))
+            .await
+            .0
+    };
+    let stream = match timeout(max_wait, accept).await? {
         Ok(stream) => BufReader::new(stream),
         // This includes a client that closes the connection, as it does for another protection.
         Err(error) => {
@@ -136,7 +147,7 @@ pub(super) async fn serve_with(
     };
     let mut responder = Responder { service, client, opened_with: access, stream };
     // After a read, a client that keeps the connection sends a status.
-    let (mut status_follows, mut closing) = (false, std::pin::pin!(closing));
+    let (mut status_follows, mut closing) = (false, pin!(closing));
     loop {
         let has_input = tokio::select! {
             biased;
@@ -223,20 +234,47 @@ pub(super) struct Responder<'a> {
 }
 
 impl Responder<'_> {
+    /// Returns the share of the user in the token of a request, or else that of the client's address.
+    fn share(&self, request: &Request) -> Share {
+        let token = match request {
+            Request::Read(read) => read.header.base_header.token.as_ref(),
+            Request::Checksum(checksum) => checksum.header.token.as_ref(),
+            Request::Other => None,
+        };
+        let user = token.and_then(|token| {
+            let access = self.service.catalog.access().ok()?;
+            match access.version() {
+                None => Some(token.service.clone()),
+                Some(_) => {
+                    Some(Grant::claimed_by(token).ok().filter(|_| access.is_valid(token))?.user)
+                }
+            }
+        });
+        match user.filter(|user| !user.is_empty() && check_name(user).is_ok()) {
+            Some(user) => self.client.load().share(Lane::Calls, user),
+            None => self.client.anonymous_share(Lane::Contents),
+        }
+    }
+
     async fn respond(&mut self, request: Request) -> Result<(), ReadError> {
         let (started, _in_progress) = (Instant::now(), self.client.begin_request());
         let is_inline = |header: &BaseHeaderProto| header.block.pool_id == INLINE_POOL;
-        let (method, result) = match request {
-            Request::Read(request) if !is_inline(&request.header.base_header) => {
-                ("readObject", Box::pin(self.read_object(request)).await)
+        let share = self.share(&request);
+        let work = async {
+            match request {
+                Request::Read(request) if !is_inline(&request.header.base_header) => {
+                    ("readObject", Box::pin(self.read_object(request)).await)
+                }
+                Request::Checksum(request) if !is_inline(&request.header) => {
+                    ("objectChecksum", Box::pin(self.sum_object(request)).await)
+                }
+                Request::Read(request) => ("readBlock", self.read(request).await),
+                Request::Checksum(request) => ("blockChecksum", self.checksum(request).await),
+                Request::Other => ("unknown", Err(ReadError::Unsupported)),
             }
-            Request::Checksum(request) if !is_inline(&request.header) => {
-                ("objectChecksum", Box::pin(self.sum_object(request)).await)
-            }
-            Request::Read(request) => ("readBlock", self.read(request).await),
-            Request::Checksum(request) => ("blockChecksum", self.checksum(request).await),
-            Request::Other => ("unknown", Err(ReadError::Unsupported)),
         };
+        let ((method, result), cost) = share.run(pin!(work)).await;
+        share.count(Operation::new(method, None), None, cost);
         let outcome = if result.is_ok() { "ok" } else { "refused" };
         self.service.metrics.calls.observe(method, outcome, started.elapsed());
         // A client that sends many requests at once must not keep the thread.

@@ -34,6 +34,7 @@ pub struct Server {
     /// The port for DataNodes.
     pub datanode_addr: SocketAddr,
     pub backend: Arc<MemoryBackend>,
+    pub load: Arc<metafs_load::Load>,
     metrics: RpcMetrics,
     stop: Option<oneshot::Sender<()>>,
     runtime: Option<Runtime>,
@@ -123,15 +124,17 @@ pub fn start_backend(
         server.clone(),
         Box::pin(pending()),
     ));
+    let connections = Connections::new(capacity);
+    let load = connections.load().clone();
     runtime.spawn(serve(
         listener,
-        Connections::new(capacity),
+        connections,
         server,
         Box::pin(async move {
             let _ = stopped.await;
         }),
     ));
-    Server { addr, datanode_addr, backend, metrics, stop: Some(stop), runtime: Some(runtime) }
+    Server { addr, datanode_addr, backend, load, metrics, stop: Some(stop), runtime: Some(runtime) }
 }
 
 /// Starts a server of a formed cluster, whose superuser is `hdfs`.

@@ -4,6 +4,7 @@ mod admin;
 mod calls;
 mod common;
 mod datanodes;
+mod fairness;
 mod handshake;
 mod hostile;
 mod inline;

@@ -41,6 +41,15 @@ fn a_call_that_is_repeated_through_a_proxy_user_gets_its_first_answer() {
     assert!(delete(&server, "router", 5), "the same call");
     assert!(!delete(&server, "router", 6), "the next call");
     assert!(!delete(&server, "hdfs", 5), "only a proxy user is believed");
+
+    let top = server.load.top(1);
+    let counted = [top.users, top.caller_contexts]
+        .map(|list| Vec::from_iter(list.into_iter().map(|entry| (entry.name, entry.calls))));
+    assert_eq!(
+        counted,
+        [[("hdfs".to_owned(), 5)], [("CLI".to_owned(), 4)]],
+        "the end user and the job"
+    );
 }
 
 #[test]

@@ -5,11 +5,12 @@ use axum::extract::State;
 use axum::{Extension, Json};
 use metafs_admin_api::{ErrorCode, RelayRequest, Relayed};
 use metafs_consensus::ProposeError;
-use metafs_namespace::Reply;
+use metafs_namespace::{Op, Reply};
 
 use super::audit::Routine;
 use super::{AdminError, AdminState, parse};
 use crate::replica::Applied;
+use crate::serving::{relay, write_cost};
 use crate::state::member_authentication::NOT_AUTHENTICATING;
 
 /// `POST /v1/relay`.
@@ -26,7 +27,10 @@ pub async fn post(
         return Ok((Some(Extension(Routine)), Json(relayed)));
     };
     let invalid = || AdminError::new(ErrorCode::BadRequest, "this is no command of a client");
-    match admin.server.propose(crate::serving::relay::decode(&command).ok_or_else(invalid)?).await {
+    let op = relay::decode(&command).ok_or_else(invalid)?;
+    let Op::Client(caller, mutation) = &op else { return Err(invalid()) };
+    let _permit = write_cost::admit(admin.server.load(), caller, mutation).await;
+    match admin.server.propose(op).await {
         Ok(Applied { index, reply }) => Ok((None, Json(Relayed { index, reply }))),
         // Only this code tells the caller that nothing was changed.
         Err(ProposeError::Retriable(reason)) => Err(AdminError::new(ErrorCode::NotLeader, reason)),

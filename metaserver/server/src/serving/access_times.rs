@@ -15,10 +15,10 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// Records that a client has read the file at `path`, if the settings ask for that.
 ///
 /// Only the leader does so. A failure does not concern the reader.
-pub async fn record(server: &ServerState, node: &Replica, path: &str) {
+pub async fn record(server: &ServerState, node: &Replica, user: &str, path: &str) {
     let Ok(Some(inode)) = outdated_file(server, node, path) else { return };
     let write = async {
-        let _permit = server.load().share(Lane::AccessTimes, "").admit_write(0).await;
+        let _permit = server.load().share(Lane::AccessTimes, user).admit_write(0).await;
         server.propose(Op::RecordAccess { inode }).await
     };
     // Boxed, because it is rare, and each call copies its future.

@@ -141,11 +141,11 @@ impl RaftBackend {
 
     /// Lets a write wait for its user's room in Raft. `None`: this server does not lead.
     async fn admit(&self, caller: &Caller, mutation: &Mutation) -> Option<WritePermit> {
-        if self.node.raft_role() != (RaftRole::Leader { confirmed: true }) {
+        let leads = || self.node.raft_role() == (RaftRole::Leader { confirmed: true });
+        if !leads() {
             return None;
         }
-        let (lane, extra) = write_cost::estimate(mutation);
-        Some(self.server.load().share(lane, &caller.user).admit_write(extra).await)
+        Some(write_cost::admit(self.server.load(), caller, mutation).await).filter(|_| leads())
     }
 
     async fn propose(&self, op: Op) -> Result<(), FsError> {
@@ -303,8 +303,8 @@ impl Backend for RaftBackend {
         applied.map_err(|error| unavailable(error, Category::Write, self.ha_state()))?.reply
     }
 
-    async fn record_access(&self, path: &str) {
-        access_times::record(&self.server, &self.node, path).await;
+    async fn record_access(&self, user: &str, path: &str) {
+        access_times::record(&self.server, &self.node, user, path).await;
     }
 
     fn space(&self) -> Space {

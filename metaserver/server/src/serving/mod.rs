@@ -10,4 +10,4 @@ pub mod read_wait_queue;
 pub(crate) mod relay;
 pub mod subtree_removal;
 pub(crate) mod web_page;
-mod write_cost;
+pub(crate) mod write_cost;

@@ -10,12 +10,19 @@ use metafs_admin_api::{ClientError, ErrorCode, RelayRequest, Relayed};
 use metafs_consensus::ProposeError;
 use metafs_namespace::{Command, Op};
 use metafs_store::command;
+use tokio::sync::Semaphore;
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::replica::{Applied, Replica};
 use crate::state::ServerState;
 
 /// Time for a member to apply what the leader has applied.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Limits the requests to the leader, so that clients cannot take all connections of its admin port.
+static RELAYS: Semaphore = Semaphore::const_new(6);
+/// How long a request waits for that.
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Proposes a client's operation here, or else at the leader.
 pub(crate) async fn propose(server: &ServerState, op: &Op) -> Result<Applied, ProposeError> {
@@ -70,8 +77,15 @@ async fn send(
     let ProposeError::NotLeader { leader: Some((_, leader)) } = &error else { return Err(error) };
     let Ok(client) = server.peers().client(&leader.admin) else { return Err(error) };
     let unauthenticated = !server.config().security.authenticates();
-    let request = RelayRequest { command, unauthenticated };
-    client.relay(&request).await.map_err(|failure| {
+    let (is_read, request) = (command.is_none(), RelayRequest { command, unauthenticated });
+    // A task of its own, so that it holds no permit while it waits for its user's turn.
+    let task = AbortOnDropHandle::new(tokio::spawn(async move {
+        let _permit = tokio::time::timeout(QUEUE_TIMEOUT, RELAYS.acquire()).await.ok()?;
+        Some(client.relay(&request).await)
+    }));
+    let sent = task.await.map_err(|error| ProposeError::OutcomeUnknown(error.to_string()))?;
+    let busy = || ProposeError::Retriable("Too many requests wait for the leader; retry".into());
+    sent.ok_or_else(busy)?.map_err(|failure| {
         let reason = format!("Cannot relay the request to the leader: {failure}");
         let is_unsent =
             matches!(&failure, ClientError::Transport { source, .. } if source.is_connect());
@@ -80,7 +94,7 @@ async fn send(
             Some(ErrorCode::BadRequest) => error,
             Some(ErrorCode::NotLeader) => ProposeError::Retriable(reason),
             Some(ErrorCode::Conflict) => ProposeError::Stopped(reason),
-            _ if is_unsent || request.command.is_none() => ProposeError::Retriable(reason),
+            _ if is_unsent || is_read => ProposeError::Retriable(reason),
             _ => ProposeError::OutcomeUnknown(reason),
         }
     })

@@ -1,15 +1,23 @@
-//! Estimates what a write costs, before it enters Raft. Pure.
+//! Estimates what a write costs, before it enters Raft.
 
-use metafs_load::Lane;
-use metafs_namespace::Mutation;
+use std::sync::Arc;
+
+use metafs_load::{Lane, Load, WritePermit};
+use metafs_namespace::{Caller, Mutation};
 
 /// Bytes of content that cost as much as a small write.
 const BYTES_PER_WRITE: usize = 4 << 10;
 /// The same for the components of a path, each of which may become a directory.
 const COMPONENTS_PER_WRITE: usize = 12;
 
+/// Waits until the user has room for the write.
+pub(crate) async fn admit(load: &Arc<Load>, caller: &Caller, mutation: &Mutation) -> WritePermit {
+    let (lane, extra) = estimate(mutation);
+    load.share(lane, &caller.user).admit_write(extra).await
+}
+
 /// Returns the lane of a write, and for how many further small writes it counts.
-pub(super) fn estimate(mutation: &Mutation) -> (Lane, u32) {
+fn estimate(mutation: &Mutation) -> (Lane, u32) {
     let depth =
         |path: &str| path.bytes().filter(|byte| *byte == b'/').count() / COMPONENTS_PER_WRITE;
     let extra = match mutation {

@@ -1,6 +1,7 @@
 //! DataNodes, and the files that clients write to them.
 
 mod appends;
+mod encoding;
 mod failures;
 mod favored;
 mod moves;
