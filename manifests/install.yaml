@@ -2560,6 +2560,14 @@ spec:
                     maximum: 1099511627776
                     minimum: 0
                     type: integer
+                  userWeights:
+                    additionalProperties:
+                      maximum: 100
+                      minimum: 1
+                      type: integer
+                    description: 'Weights from 1 to 100 by user name, such as {hbase: 10}. On a busy server, users get time in proportion to their weights. A user that is not listed has the weight 1.'
+                    maxProperties: 1000
+                    type: object
                 type: object
               logLevel:
                 default: info
