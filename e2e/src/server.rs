@@ -86,6 +86,8 @@ pub struct Server {
     config: ServerConfig,
     process: Option<Child>,
     frozen: bool,
+    /// The only core on which the process may run.
+    core: Option<u32>,
     admin: Client,
     // Dropped after the process, which uses it.
     disk: Option<Disk>,
@@ -128,7 +130,7 @@ impl Server {
         } else {
             None
         };
-        Ok(Self { config, process: None, frozen: false, admin, disk })
+        Ok(Self { config, process: None, frozen: false, core: None, admin, disk })
     }
 
     /// The server's name, which is its address as text.
@@ -218,6 +220,15 @@ impl Server {
         self.config.programs = programs;
     }
 
+    /// Restricts the server to the first core that this process may use, from the next start on.
+    pub fn pin_to_first_core(&mut self) -> anyhow::Result<()> {
+        let status = std::fs::read_to_string("/proc/self/status")?;
+        let list = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:"));
+        let first = list.and_then(|list| list.trim().split([',', '-']).next());
+        self.core = Some(first.context("the allowed cores are unknown")?.parse()?);
+        Ok(())
+    }
+
     /// Tells the other servers to reach this one at another address, from the next start on.
     pub fn advertise(&self, address: IpAddr) -> anyhow::Result<()> {
         self.configure(&format!("advertise: '{address}'"))
@@ -242,6 +253,9 @@ impl Server {
         }
         if let Some((soft, hard)) = self.config.open_files_limit {
             words.extend(["prlimit".into(), format!("--nofile={soft}:{hard}").into()]);
+        }
+        if let Some(core) = self.core {
+            words.extend(["taskset", "-c", &core.to_string()].map(Into::into));
         }
         let program = self.config.programs.find("metaserver")?;
         words.push(program.clone().into());
