@@ -278,9 +278,8 @@ impl Cluster {
 
     /// Kills all servers.
     pub async fn kill_all(&mut self) -> anyhow::Result<()> {
-        for server in self.servers_mut() {
-            server.kill().await?;
-        }
+        futures::future::try_join_all(self.servers_mut().iter_mut().map(|server| server.kill()))
+            .await?;
         Ok(())
     }
 

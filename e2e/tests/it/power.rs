@@ -19,9 +19,8 @@ fn with_disks(servers: usize) -> Options {
 
 /// Cuts the power of all servers, and starts them again.
 async fn lose_power(cluster: &mut Cluster) -> anyhow::Result<()> {
-    for server in cluster.servers_mut() {
-        server.kill().await?;
-    }
+    futures::future::try_join_all(cluster.servers_mut().iter_mut().map(|server| server.kill()))
+        .await?;
     for server in cluster.servers_mut() {
         server.lose_power(None)?;
         server.start()?;

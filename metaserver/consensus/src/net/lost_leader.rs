@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, OnceLock};
 
+use metafs_format::{Feature, Format};
 use openraft::async_runtime::WatchReceiver;
 use parking_lot::Mutex;
 use tokio::net::TcpStream;
@@ -14,6 +15,8 @@ use super::connection::first_answer;
 use super::message::{Candidacy, LossReport};
 use crate::machine::adapter::Raft;
 use crate::types::Vote;
+
+pub(crate) const EARLY_ELECTION: Feature = Feature { format: Format::V5, name: "early elections" };
 
 /// The leader whose connection to this node has closed, until the failover has ended.
 #[derive(Debug, Default)]
@@ -112,7 +115,8 @@ pub(crate) async fn report(raft: &Raft, context: &Context, leader: Vote) -> Opti
         return None;
     }
     // A member that the leader has not called since its start runs no failover.
-    let takes_part = context.lost_leader.get() == Some(leader);
+    let takes_part =
+        context.lost_leader.get() == Some(leader) && context.identity.format().has(EARLY_ELECTION);
     Some(LossReport {
         last: (context.last_log_id)().map(Into::into),
         candidacy: if takes_part { *context.candidacy.lock() } else { Candidacy::Unfit },

@@ -1,9 +1,11 @@
 //! Starts a connection on a socket: first TLS, if the cluster has it, and then the handshake.
 
 use std::net::IpAddr;
+use std::time::Duration;
 
 use metafs_format::Format;
 use metafs_tls::{Mode, Stream, host_of};
+use socket2::{SockRef, TcpKeepalive};
 use tokio::net::TcpStream;
 
 use super::Context;
@@ -16,7 +18,7 @@ pub async fn connect(
     to: u64,
     addr: &str,
 ) -> Result<(Stream, Format), HandshakeError> {
-    socket.set_nodelay(true)?;
+    configure(&socket)?;
     let mut stream = match &context.transport.tls {
         Some(tls) => match tls.connect_member(socket, host_of(addr)).await.map_err(Into::into) {
             Err(HandshakeError::Io(error)) => return Err(HandshakeError::NoTls(error)),
@@ -47,11 +49,20 @@ pub async fn accept(
     })
 }
 
+/// The probes close the connections of a machine that has vanished. Those would delay a later
+/// failover. The kernel of a paused process still answers them.
+fn configure(socket: &TcpStream) -> std::io::Result<()> {
+    const PROBE_INTERVAL: Duration = Duration::from_secs(5);
+    let probes = TcpKeepalive::new().with_time(PROBE_INTERVAL).with_interval(PROBE_INTERVAL);
+    SockRef::from(socket).set_tcp_keepalive(&probes.with_retries(3))?;
+    socket.set_nodelay(true)
+}
+
 async fn authenticate(
     context: &Context,
     socket: TcpStream,
 ) -> Result<(Stream, u64), HandshakeError> {
-    socket.set_nodelay(true)?;
+    configure(&socket)?;
     let tls = context.transport.tls.as_ref();
     let mut stream = match tls {
         Some(tls) => tls.accept_member(socket).await?,

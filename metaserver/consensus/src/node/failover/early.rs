@@ -8,17 +8,15 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use metafs_format::{Feature, Format};
+
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::TransferLeaderRequest;
 use tokio::time::{sleep, timeout};
 
 use super::{CHECK_INTERVAL, Failover, successor};
-use crate::net::lost_leader;
+use crate::net::lost_leader::{self, EARLY_ELECTION};
 use crate::net::message::LossReport;
 use crate::types::{Peer, Vote};
-
-const EARLY_ELECTION: Feature = Feature { format: Format::V5, name: "early elections" };
 
 /// How long a majority waits for the remaining reports, so that all choose the same successor.
 const GRACE: Duration = Duration::from_millis(100);
@@ -26,8 +24,12 @@ const GRACE: Duration = Duration::from_millis(100);
 impl Failover {
     /// Campaigns as soon as this member is the successor of `lost`. May never return.
     pub(super) async fn campaign_early(&self, lost: Vote) {
-        if !lost.committed || !self.context.identity.format().has(EARLY_ELECTION) {
+        if !lost.committed {
             return;
+        }
+        // The raise may be committed, but not applied yet.
+        while !self.context.identity.format().has(EARLY_ELECTION) {
+            sleep(self.timings.heartbeat()).await;
         }
         let own = self.context.identity.node_id();
         // The timeout discards old reports. Another successor may fail before it campaigns.
@@ -47,17 +49,19 @@ impl Failover {
         let stored = self.raft.metrics().borrow_watched().membership_config.clone();
         let (members, voters) = (stored.membership(), stored.membership().get_joint_config());
         members.voter_ids().find(|id| *id == own)?;
+        let names = members.nodes().map(|(id, peer)| (peer.name.as_str(), *id));
+        let order = successor::order_of_clients(names.collect(), lost.leader_id.node_id);
         let mut reports =
             BTreeMap::from([self.await_report(own, members.get_node(&own)?, lost).await]);
         let mut pending: FuturesUnordered<_> = (members.voter_ids())
             .filter(|id| ![own, lost.leader_id.node_id].contains(id))
             .filter_map(|id| Some(self.await_report(id, members.get_node(&id)?, lost)))
             .collect();
-        while successor::choose(voters, &reports).is_none() {
+        while successor::choose(voters, &order, &reports).is_none() {
             reports.extend([pending.next().await?]);
         }
         reports.extend(pending.take_until(sleep(GRACE)).collect::<Vec<_>>().await);
-        successor::choose(voters, &reports)
+        successor::choose(voters, &order, &reports)
     }
 
     /// Asks the voter `id` until it reports that `lost` is gone.

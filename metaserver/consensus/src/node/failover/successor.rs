@@ -6,10 +6,24 @@ use crate::net::message::{Candidacy, LossReport};
 use crate::node::read_index::is_quorum;
 use crate::types::LogId;
 
+/// Sorts the members by name, beginning after the `lost` leader. Clients try them in this order, and
+/// with Hadoop's defaults they pause before each but the first.
+pub(super) fn order_of_clients(mut members: Vec<(&str, u64)>, lost: u64) -> Vec<u64> {
+    members.sort_unstable();
+    let after = members.iter().position(|(_, id)| *id == lost).map_or(0, |at| at + 1);
+    members.rotate_left(after);
+    members.into_iter().map(|(_, id)| id).collect()
+}
+
 /// Returns the best of the voters that would get a quorum of votes from those with a report.
 ///
-/// A voter refuses a candidate whose log is shorter than its own.
-pub(super) fn choose(voters: &[BTreeSet<u64>], reports: &BTreeMap<u64, LossReport>) -> Option<u64> {
+/// A voter refuses a candidate whose log is shorter than its own. Among equals, the first in
+/// `order` wins.
+pub(super) fn choose(
+    voters: &[BTreeSet<u64>],
+    order: &[u64],
+    reports: &BTreeMap<u64, LossReport>,
+) -> Option<u64> {
     let last = |report: &LossReport| report.last.map(LogId::from);
     let can_win = |candidate: &LossReport| {
         let granting = reports.iter().filter(|(_, voter)| last(voter) <= last(candidate));
@@ -17,7 +31,9 @@ pub(super) fn choose(voters: &[BTreeSet<u64>], reports: &BTreeMap<u64, LossRepor
     };
     (reports.iter())
         .filter(|(_, report)| report.candidacy != Candidacy::Unfit && can_win(report))
-        .max_by_key(|(id, report)| (report.candidacy, last(report), **id))
+        .max_by_key(|(id, report)| {
+            (report.candidacy, last(report), order.iter().rev().position(|own| own == *id))
+        })
         .map(|(id, _)| *id)
 }
 
@@ -35,7 +51,7 @@ mod tests {
             last: Some(LogId::new(RaftLeaderId::new(1, 0), index).into()),
             candidacy,
         });
-        choose(&voters, &(1..).zip(reports).collect())
+        choose(&voters, &[4, 3, 2, 1], &(1..).zip(reports).collect())
     }
 
     const THREE: &[u64] = &[0, 1, 2];
@@ -57,6 +73,12 @@ mod tests {
         assert_eq!(among(&[THREE], &[(Unprepared, 7), (Observer, 7)]), Some(1));
         assert_eq!(among(&[THREE], &[(Ready, 7), (Observer, 8)]), Some(2));
         assert_eq!(among(&[FIVE], &[(Ready, 7), (Ready, 6), (Unfit, 7), (Observer, 8)]), Some(1));
+    }
+
+    #[test]
+    fn clients_try_the_member_with_the_next_name_first() {
+        let order = |lost| order_of_clients(vec![("c", 1), ("a", 2), ("b", 3)], lost);
+        assert_eq!([order(3), order(1)], [[1, 2, 3], [2, 3, 1]]);
     }
 
     #[test]
