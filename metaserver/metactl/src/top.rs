@@ -52,7 +52,7 @@ pub async fn run(cluster: &ClusterClient, args: Args, output: Output) -> anyhow:
 async fn ask(cluster: &ClusterClient, server: &ServerReport, minutes: u32) -> anyhow::Result<Top> {
     server.status.as_ref().map_err(|reason| anyhow!("{reason}"))?;
     cluster.server(&server.address)?.top(minutes).await.map_err(|error| match error.api_error() {
-        Some(refusal) if refusal.code == ErrorCode::BadRequest => {
+        Some(answer) if answer.code == ErrorCode::BadRequest => {
             anyhow!("its version does not count calls by user")
         }
         _ => error.into(),

@@ -6,8 +6,9 @@
 use metafs_datanodes::{Location, ReplicaFinder};
 use metafs_frontend::CommittedView;
 use metafs_namespace::blocks::{FileBlock, FileBlocks};
+use metafs_namespace::inode::Inode;
 use metafs_namespace::reply::FileStatus;
-use metafs_namespace::{Page, RowsError};
+use metafs_namespace::{Failure, Page, RowsError};
 use prost::Message as _;
 
 use super::encoded::put_status;
@@ -23,6 +24,7 @@ const LOCATIONS: u64 = 12;
 const FILE_SIZE: usize = 1536;
 
 /// A response, which may be sent only after [`Encoded::check`].
+#[derive(Default)]
 pub(super) struct Encoded {
     bytes: Vec<u8>,
     lacks_locations: bool,
@@ -44,41 +46,42 @@ pub(super) fn of_file(locator: &Locator<'_>, file: &FileBlocks) -> Encoded {
     Encoded { bytes, lacks_locations: blocks.lacks_locations }
 }
 
-/// Returns a `GetListingResponseProto`. It ends early when its blocks have `limit` replicas.
+/// Returns a `GetListingResponseProto`, which is empty if the path does not exist.
+///
+/// It ends when it has `limit` entries, or when their blocks have so many replicas. That usually
+/// takes a third of the entries, so it asks `read` for a third at a time, after a name.
 pub(super) fn listing(
     view: &CommittedView<'_>,
     locator: &Locator<'_>,
-    page: &Page,
+    start_after: Option<&[u8]>,
     limit: usize,
-) -> Result<Encoded, RowsError> {
-    let (mut entries, mut blocks, mut replicas) = (page.entries(), Blocks::new(locator), 0);
-    let mut bytes = Vec::with_capacity(entries.len().min(limit / 3 + 1) * FILE_SIZE);
+    read: impl Fn(Option<&[u8]>, usize) -> Result<Option<Page>, Failure>,
+) -> Result<Encoded, Failure> {
+    let Some(mut page) = read(start_after, limit.div_ceil(3))? else {
+        return Ok(Encoded::default());
+    };
+    // Only the first page of a directory knows how many entries follow.
+    let known = page.entries().len() + page.remaining as usize;
+    let (mut bytes, mut blocks) =
+        (Vec::with_capacity(page.entries().len() * FILE_SIZE), Blocks::new(locator));
     let out = &mut Encoder(&mut bytes);
-    let start = out.begin_message(1);
-    while replicas < limit
-        && let Some((inode, name)) = entries.next()
-    {
-        let file = inode.file().map(|_| view.blocks_of(inode, 0, u64::MAX)).transpose()?;
-        let replication = inode.file().map_or(0, |file| usize::from(file.replication));
-        put_status(out, 1, inode, name, page.format, |out| match &file {
-            None => {}
-            Some(file) if file.has_inline_content() => {
-                let inline = locations::locate(
-                    &FileStatus::of(inode, ""),
-                    0..u64::MAX,
-                    locator.server,
-                    None,
-                );
-                replicas += inline.blocks.len() * replication;
-                out.message(LOCATIONS, &inline);
-            }
-            Some(file) => {
-                replicas += file.blocks.len() * replication;
-                blocks.put_file(out, LOCATIONS, file);
-            }
-        });
-    }
-    out.number(2, u64::from(page.remaining) + entries.len() as u64);
+    let (start, mut count, mut replicas) = (out.begin_message(1), 0, 0);
+    let remaining = loop {
+        let (mut entries, mut last) = (page.entries(), None);
+        while count.max(replicas) < limit
+            && let Some((inode, name)) = entries.next()
+        {
+            replicas += blocks.put_entry(out, view, inode, name)?;
+            (count, last) = (count + 1, Some(name.as_bytes()));
+        }
+        let left = entries.count() + page.remaining as usize;
+        if left == 0 || last.is_none() || count.max(replicas) >= limit {
+            break left;
+        }
+        let Some(next) = read(last, limit.div_ceil(3))? else { break left };
+        page = next;
+    };
+    out.number(2, remaining.max(known.saturating_sub(count)) as u64);
     out.end_message(start);
     Ok(Encoded { bytes, lacks_locations: blocks.lacks_locations })
 }
@@ -107,6 +110,32 @@ impl<'a> Blocks<'a> {
         };
         let finder = ReplicaFinder::new(locator.datanodes, locator.client, locator.now, describe);
         Self { locator, finder, block: Vec::with_capacity(FILE_SIZE / 2), lacks_locations: false }
+    }
+
+    /// Appends an entry of a listing. Returns the number of replicas that it should have.
+    fn put_entry(
+        &mut self,
+        out: &mut Encoder<'_>,
+        view: &CommittedView<'_>,
+        inode: &Inode,
+        name: &str,
+    ) -> Result<usize, RowsError> {
+        let file = inode.file().map(|_| view.blocks_of(inode, 0, u64::MAX)).transpose()?;
+        let mut blocks = 0;
+        put_status(out, 1, inode, name, view.format(), |out| match &file {
+            None => {}
+            Some(file) if file.has_inline_content() => {
+                let status = FileStatus::of(inode, "");
+                let inline = locations::locate(&status, 0..u64::MAX, self.locator.server, None);
+                blocks = inline.blocks.len();
+                out.message(LOCATIONS, &inline);
+            }
+            Some(file) => {
+                blocks = file.blocks.len();
+                self.put_file(out, LOCATIONS, file);
+            }
+        });
+        Ok(blocks * inode.file().map_or(0, |file| usize::from(file.replication)))
     }
 
     /// Appends the `LocatedBlocksProto` of [`Locator::blocks`].

@@ -203,13 +203,17 @@ pub(super) async fn listing(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     }
     let page = call
         .read(|view, caller| {
-            let Some(page) = view.page(caller, &src, start.as_deref(), limit)? else {
-                return Ok(None);
-            };
-            Ok(Some(encoded_blocks::listing(view, &Locator::in_view(call, view)?, &page, limit)?))
+            let read = |after: Option<&[u8]>, count| view.page(caller, &src, after, count);
+            encoded_blocks::listing(
+                view,
+                &Locator::in_view(call, view)?,
+                start.as_deref(),
+                limit,
+                read,
+            )
         })
         .await?;
-    page.map_or(Ok(Vec::new()), |page| page.check(call, &src))
+    page.check(call, &src)
 }
 
 /// Returns the blocks of all files in a page.

@@ -1,6 +1,6 @@
 //! The responses that are encoded directly, compared with those from generated messages.
 
-use metafs_rpc::proto::hdfs::HdfsFileStatusProto;
+use metafs_rpc::proto::hdfs::{HdfsFileStatusProto, MkdirsRequestProto};
 
 use super::*;
 
@@ -51,5 +51,33 @@ fn listings_and_block_locations_equal_the_located_status() {
         assert_eq!(comparable(*listed.locations.take().unwrap()), expected);
         assert_eq!(comparable(locations(&mut client, &path, 0, 1 << 40)), expected);
         assert_eq!(HdfsFileStatusProto { path: Vec::new(), ..listed }, status);
+    }
+}
+
+#[test]
+fn directories_have_the_same_pages_with_and_without_locations() {
+    let server = start();
+    let mut client = Client::new(&server, "hdfs");
+    for number in 1000..3100 {
+        client
+            .call("mkdirs", &MkdirsRequestProto { src: format!("/{number}"), ..Default::default() })
+            .message::<()>();
+    }
+    for after in ["", "1999", "2098", "2099", "2765", "3099"] {
+        let [plain, located] = [false, true].map(|need_location| {
+            let request = GetListingRequestProto {
+                src: "/".into(),
+                start_after: after.into(),
+                need_location,
+            };
+            client
+                .call("getListing", &request)
+                .message::<GetListingResponseProto>()
+                .dir_list
+                .unwrap()
+        });
+        assert!(plain.partial_listing == located.partial_listing, "{after}");
+        let exact_up_to = if after.is_empty() { u32::MAX } else { 1 };
+        assert_eq!(plain.remaining_entries, located.remaining_entries.min(exact_up_to), "{after}");
     }
 }
