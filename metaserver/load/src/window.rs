@@ -10,7 +10,7 @@ use std::time::Duration;
 use foldhash::HashMap;
 
 /// The size for a user who is alone.
-const MAX_SIZE: u64 = 2048;
+const MAX_SIZE: u64 = 1024;
 /// The limits of the size for several users.
 const SHARED_SIZES: (u64, u64) = (64, 512);
 /// Slow disks and networks need larger batches: one more unit for this much of a fast write.

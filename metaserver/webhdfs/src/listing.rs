@@ -29,11 +29,12 @@ pub(crate) async fn page(
     caller: &Caller,
     path: &str,
     start_after: &[u8],
+    freshness: Freshness,
 ) -> Result<Listing, FsError> {
     let limit = server.limits.list_page;
     let listing = server
         .backend
-        .query(Freshness::Linearizable, |view| {
+        .query(freshness, |view| {
             let start = (!start_after.is_empty()).then_some(start_after);
             view.list(caller, path, start, limit)
         })
@@ -45,7 +46,7 @@ pub(crate) async fn page(
 
 /// Runs LISTSTATUS.
 pub(crate) async fn list_status(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
-    let first = page(call.server, &call.caller, &call.path, b"").await?;
+    let first = page(call.server, &call.caller, &call.path, b"", Freshness::Linearizable).await?;
     let mut json = json::LIST_HEAD.to_vec();
     json::list_entries(&mut json, &first.entries, true);
     let Some(next) = next_start(&first) else {
@@ -102,8 +103,17 @@ impl StreamedListing {
             if !reservation.resize_within(length, self.server.limits.memory_timeout).await {
                 return slot.send(Err(io::Error::other("there is no memory")));
             }
-            // The status is already sent. Only an incomplete body can show an error.
-            let page = match page(&self.server, &self.caller, &self.path, &start).await {
+            // The status is already sent. Only an incomplete body can show an error, so the listing
+            // continues even if this server no longer leads.
+            let page = match page(
+                &self.server,
+                &self.caller,
+                &self.path,
+                &start,
+                Freshness::Relayed,
+            )
+            .await
+            {
                 Ok(page) => page,
                 Err(error) => return slot.send(Err(io::Error::other(error))),
             };

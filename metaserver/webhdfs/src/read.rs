@@ -132,7 +132,14 @@ async fn fixed(call: &Call<'_>, json: Vec<u8>) -> Result<Outcome, WebHdfsError> 
 
 async fn list_batch(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let start = call.params.get("startafter").unwrap_or_default();
-    let page = listing::page(call.server, &call.caller, &call.path, start.as_bytes()).await?;
+    let page = listing::page(
+        call.server,
+        &call.caller,
+        &call.path,
+        start.as_bytes(),
+        Freshness::Linearizable,
+    )
+    .await?;
     Ok(Outcome::json(json::directory_listing(&page)))
 }
 

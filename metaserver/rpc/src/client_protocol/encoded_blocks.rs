@@ -41,7 +41,8 @@ impl Encoded {
 
 /// Returns a `GetBlockLocationsResponseProto` without tokens, for a file that is not inline.
 pub(super) fn of_file(locator: &Locator<'_>, file: &FileBlocks) -> Encoded {
-    let (mut bytes, mut blocks) = (Vec::with_capacity(FILE_SIZE), Blocks::new(locator));
+    let (mut bytes, mut blocks) =
+        (Vec::with_capacity(file.blocks.len().min(1) * FILE_SIZE), Blocks::new(locator));
     blocks.put_file(&mut Encoder(&mut bytes), 1, file);
     Encoded { bytes, lacks_locations: blocks.lacks_locations }
 }
@@ -109,7 +110,7 @@ impl<'a> Blocks<'a> {
             id: storage,
         };
         let finder = ReplicaFinder::new(locator.datanodes, locator.client, locator.now, describe);
-        Self { locator, finder, block: Vec::with_capacity(FILE_SIZE / 2), lacks_locations: false }
+        Self { locator, finder, block: Vec::new(), lacks_locations: false }
     }
 
     /// Appends an entry of a listing. Returns the number of replicas that it should have.
@@ -166,6 +167,7 @@ impl<'a> Blocks<'a> {
             return !located.locs.is_empty();
         };
         self.block.clear();
+        self.block.reserve(FILE_SIZE / 2);
         let mut out = Encoder(&mut self.block);
         let extended = out.begin_message(1);
         out.bytes(1, self.locator.pool.as_bytes());

@@ -33,16 +33,17 @@ impl<'a, F: Future> CallQueue<'a, F> {
         }
     }
 
-    pub(super) fn len(&self) -> usize {
-        self.unstarted.len() + self.running.len()
-    }
-
     pub(super) fn is_full(&self) -> bool {
         self.unstarted.len() >= MAX_UNSTARTED
     }
 
     pub(super) fn push(&mut self, request: Request) {
         self.unstarted.push_back(request);
+    }
+
+    /// Removes the calls that have not started.
+    pub(super) fn cancel(&mut self) -> impl Iterator<Item = Request> {
+        self.unstarted.drain(..)
     }
 
     /// Records that the task has woken.
@@ -81,6 +82,11 @@ impl<'a, F: Future> CallQueue<'a, F> {
             let output = self.running.poll_next(cx);
             self.is_woken = output.is_some();
             if !output.map_or(has_started, &mut finished) || cost::is_turn_over() {
+                if self.unstarted.is_empty() {
+                    // The next request takes the first place again, which is still in the CPU's cache.
+                    self.unstarted.clear();
+                    self.unstarted.shrink_to(2 * MAX_UNSTARTED);
+                }
                 self.share.end_turn();
                 return true;
             }

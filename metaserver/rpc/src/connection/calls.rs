@@ -77,6 +77,8 @@ struct CallLoop<'a, S, F> {
     /// The shares and the calls of the [`LANES`] that the client has used.
     shares: &'a [OnceLock<Share>; 3],
     queues: [Option<Box<CallQueue<'a, F>>>; 3],
+    /// The number of calls in all `queues`.
+    unfinished_calls: usize,
     /// Bytes of memory that the calls in progress use.
     call_memory: usize,
     /// Set while the shared memory is exhausted. Then there is only one call at a time.
@@ -121,6 +123,7 @@ pub(super) async fn run(
         large_report: None,
         shares: &shares,
         queues: Default::default(),
+        unfinished_calls: 0,
         call_memory: 0,
         memory_exhausted: false,
         idle_since: now,
@@ -150,7 +153,9 @@ where
     F: Future<Output = Response>,
 {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<CloseReason> {
-        self.queues.iter_mut().flatten().for_each(|queue| queue.on_wake());
+        if self.unfinished_calls > 0 {
+            self.queues.iter_mut().flatten().for_each(|queue| queue.on_wake());
+        }
         self.computed = Default::default();
         loop {
             if self.must_yield() {
@@ -211,7 +216,7 @@ where
 
     fn must_yield(&self) -> bool {
         (self.computed.0 >= YIELD_AFTER.0 || self.computed.1 >= YIELD_AFTER.1)
-            && self.unfinished_calls() > 0
+            && self.unfinished_calls > 0
     }
 
     /// Returns whether responses wait for the client to read them.
@@ -219,19 +224,16 @@ where
         self.transport.output.deadline().is_some()
     }
 
-    fn unfinished_calls(&self) -> usize {
-        self.queues.iter().flatten().map(|queue| queue.len()).sum()
-    }
-
     /// Returns the number of calls in progress and of responses that are not sent yet.
     fn unanswered_calls(&self) -> usize {
-        self.unfinished_calls() + self.transport.output.unsent_responses()
+        self.unfinished_calls + self.transport.output.unsent_responses()
     }
 
     /// Returns whether the connection accepts one more call.
     fn accepts_calls(&self) -> bool {
         // A lease renewal can pass only the calls that were read. Further ones stay in the socket.
-        let reads_ahead = !self.queues.iter().flatten().any(|queue| queue.is_full())
+        let reads_ahead = self.unfinished_calls == 0
+            || !self.queues.iter().flatten().any(|queue| queue.is_full())
             || self.client.has_spare_memory();
         let single = self.memory_exhausted || self.transport.output.queued_bytes() > MAX_QUEUED;
         let max_calls = if single { 1 } else { self.server.limits.max_calls.max(1) };
@@ -330,6 +332,7 @@ where
             return self.reject(header, &frame, &RpcError::busy());
         }
         self.call_memory += memory;
+        self.unfinished_calls += 1;
         let lane = lane_of(&frame, self.context.peer);
         let index = LANES.iter().take_while(|other| **other != lane).count();
         let user = if lane == Lane::Datanodes { "" } else { &self.context.identity.user };
@@ -388,6 +391,9 @@ where
 
     /// Gives each lane a turn, if it has work and may run. Returns false if none had one.
     fn run_calls(&mut self, cx: &mut Context<'_>) -> bool {
+        if self.unfinished_calls == 0 {
+            return false;
+        }
         // The responses of new calls would pile up in memory. Calls in progress must go on, because
         // they may hold room that the user's other connections wait for.
         let start = Some(self.start).filter(|_| !self.is_blocked());
@@ -407,6 +413,7 @@ where
     /// Moves a response to the output. Returns false if the output should be written now.
     fn collect(&mut self, Response { header, result, memory }: Response) -> bool {
         self.call_memory -= memory;
+        self.unfinished_calls -= 1;
         self.computed.0 += result.as_ref().map_or(0, Vec::len);
         match result {
             _ if self.discard_responses => {}
@@ -443,7 +450,7 @@ where
             tracing::debug!("a client reads its responses too slowly");
             self.server.metrics.port.failed.inc();
             self.stop_writing();
-        } else if frame_deadline.is_none() && self.unfinished_calls() > 0 {
+        } else if frame_deadline.is_none() && self.unfinished_calls > 0 {
             // A client that waits for a response is not idle.
             self.idle_since = Instant::now();
         } else {
@@ -452,10 +459,14 @@ where
         true
     }
 
-    /// Discards all responses and accepts no more calls, because the client does not read.
+    /// Discards all responses and starts no more calls, because the client does not read.
     fn stop_writing(&mut self) {
         self.discard_responses = true;
         self.transport.output.discard();
+        for request in self.queues.iter_mut().flatten().flat_map(|queue| queue.cancel()) {
+            self.call_memory -= request.memory;
+            self.unfinished_calls -= 1;
+        }
         self.close_reason.get_or_insert(CloseReason::Closed);
     }
 

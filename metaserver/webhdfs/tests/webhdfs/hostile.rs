@@ -377,6 +377,24 @@ fn unread_listings_use_no_more_than_the_shared_memory() {
 }
 
 #[test]
+fn a_listing_that_has_begun_outlasts_a_handover() {
+    let server = start_with(settings(), Limits { list_page: 1, ..limits() });
+    for index in 0..300 {
+        server.put(&format!("/d/{index:03}?op=MKDIRS")).expect(200);
+    }
+    let (mut stream, mut text) = (server.connect(), String::new());
+    stream
+        .write_all(
+            b"GET /webhdfs/v1/d?op=LISTSTATUS HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n",
+        )
+        .unwrap();
+    stream.peek(&mut [0]).unwrap();
+    server.backend.set_state(metafs_frontend::Role::Standby);
+    stream.read_to_string(&mut text).unwrap();
+    assert_eq!(text.matches("pathSuffix").count(), 300);
+}
+
+#[test]
 fn malformed_http_is_rejected_and_others_are_served() {
     let server = start();
     for (bytes, status) in [
