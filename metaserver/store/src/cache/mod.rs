@@ -6,6 +6,7 @@
 //! [`Cache::publish`] applies the rule; the tables know nothing of batches. See
 //! `docs/adr/0036-path-caches.md`.
 
+mod admission;
 mod entries;
 mod pages;
 mod paths;

@@ -11,13 +11,22 @@ use metafs_namespace::inode::{Dentry, Inode, Kind};
 use metafs_namespace::state::State;
 use metafs_namespace::{Children, Rows, RowsError, Settings, read_child, read_children, read_page};
 
-use super::tables::{Cache, is_hot};
+use super::tables::{Cache, is_hot, is_in_use};
 use crate::place::Place;
 
 /// Rows with a cache to which all their changes were published.
 pub(crate) struct Cached<'a, R> {
     pub cache: &'a Cache,
     pub rows: R,
+}
+
+impl<R: Rows> Cached<'_, R> {
+    fn uncached_child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
+        let Some(entry) = self.dentry(parent, name)? else { return Ok(None) };
+        // The second read reports an entry without an inode.
+        self.inode_of(parent, name, entry)?
+            .map_or_else(|| read_child(self, parent, name), |inode| Ok(Some(inode)))
+    }
 }
 
 impl<R: Rows> Rows for Cached<'_, R> {
@@ -67,7 +76,20 @@ impl<R: Rows> Rows for Cached<'_, R> {
         {
             return Ok(Some(Arc::new(inode)));
         }
-        self.inode(entry.child)
+        if entry.kind != Kind::File {
+            return self.inode(entry.child);
+        }
+        if let Some(inode) = self.cache.inodes.get(&entry.child) {
+            return Ok(Some(inode));
+        }
+        // The table of entries does not keep open files, or those with an ACL.
+        Ok(self.rows.inode(entry.child)?.inspect(|inode| {
+            let place = Place::new(parent, name);
+            if inode.acl.is_some() || is_in_use(inode) || self.cache.reread.is_repeated(place.hash)
+            {
+                self.cache.inodes.insert(entry.child, inode.clone());
+            }
+        }))
     }
 
     fn child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
@@ -78,7 +100,7 @@ impl<R: Rows> Rows for Cached<'_, R> {
         }
         let inode = match entries.file(place) {
             Some(inode) => Arc::new(inode),
-            None => match read_child(self, parent, name)? {
+            None => match self.uncached_child(parent, name)? {
                 Some(inode) if inode.is_at(parent, name) => {
                     entries.set_inode(place, &inode);
                     inode
@@ -87,7 +109,9 @@ impl<R: Rows> Rows for Cached<'_, R> {
                 other => return Ok(other),
             },
         };
-        paths.insert(place, &inode);
+        if inode.is_directory() || self.cache.read_files.is_repeated(place.hash) {
+            paths.insert(place, &inode);
+        }
         Ok(Some(inode))
     }
 
@@ -96,8 +120,10 @@ impl<R: Rows> Rows for Cached<'_, R> {
             return Ok(listing);
         }
         let listing = read_children(self, directory)?;
-        self.cache.has_listings.store(true, Ordering::Relaxed);
-        self.cache.listings.insert(directory, listing.clone());
+        if self.cache.listed.is_repeated(Place::new(directory, b"").hash) {
+            self.cache.has_listings.store(true, Ordering::Relaxed);
+            self.cache.listings.insert(directory, listing.clone());
+        }
         Ok(listing)
     }
 

@@ -10,6 +10,7 @@ use metafs_namespace::{Changes, Children, RowChange, keys};
 use parking_lot::Mutex;
 use quick_cache::sync::Cache as Table;
 
+use super::admission::Admission;
 use super::entries::EntryCache;
 use super::pages::PageCache;
 use super::paths::PathCache;
@@ -36,6 +37,10 @@ pub(crate) struct Cache {
     pub(super) pages: Mutex<PageCache>,
     /// By key: the blocks that queries have read, unless they have a pipeline.
     pub(super) blocks: Table<(u64, u32), FileBlock>,
+    /// Which files enter `paths` and `inodes`, and which directories `listings`.
+    pub(super) read_files: Admission,
+    pub(super) reread: Admission,
+    pub(super) listed: Admission,
     /// Whether a listing was ever cached. A standby has none to drop.
     pub(super) has_listings: AtomicBool,
 }
@@ -57,6 +62,9 @@ impl Cache {
             listings: Table::with_weighter(items(listings) / 10, listings, Weight),
             pages: Mutex::new(PageCache::new(pages as usize)),
             blocks: Table::new(blocks as usize / (size_of::<FileBlock>() + 64)),
+            read_files: Admission::new(items(paths) / 2),
+            reread: Admission::new(items(inodes) / 2),
+            listed: Admission::new(items(listings) / 10),
             has_listings: AtomicBool::new(false),
         }
     }
@@ -100,7 +108,19 @@ impl Cache {
     }
 
     pub fn clear(&mut self) {
-        let Self { hot, inodes, entries, paths, listings, pages, blocks, has_listings: _ } = self;
+        let Self {
+            hot,
+            inodes,
+            entries,
+            paths,
+            listings,
+            pages,
+            blocks,
+            read_files: _,
+            reread: _,
+            listed: _,
+            has_listings: _,
+        } = self;
         hot.clear();
         inodes.clear();
         entries.clear();
@@ -124,7 +144,7 @@ fn names_all_places(changes: &Changes) -> bool {
 /// entries.
 ///
 /// Other inodes would displace these, so only a read caches them. The entry cache has closed files.
-fn is_in_use(inode: &Inode) -> bool {
+pub(super) fn is_in_use(inode: &Inode) -> bool {
     inode.file().is_some_and(|file| file.lease.is_some())
         || inode.directory().is_some_and(|directory| directory.children > 0)
 }

@@ -62,8 +62,8 @@ pub(super) fn compare(store: &Store) {
     }
 }
 
-/// Reads twice: what the cache had, and what it has kept of the first read. During a bulk load,
-/// both may fail on an entry without an inode.
+/// Reads what the cache had, and what it has kept of one read and of two. During a bulk load,
+/// all may fail on an entry without an inode.
 #[track_caller]
 fn assert_same<T: Debug + PartialEq>(
     store: &Store,
@@ -72,8 +72,9 @@ fn assert_same<T: Debug + PartialEq>(
 ) {
     let read = |rows: &dyn Rows| read(rows).map_err(|error| error.to_string());
     let expected = read(plain);
-    assert_eq!(store.read(read), expected);
-    assert_eq!(store.read(read), expected);
+    for _ in 0..3 {
+        assert_eq!(store.read(read), expected);
+    }
 }
 
 /// Returns the rows of another cluster after `ops`.
