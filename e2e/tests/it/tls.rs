@@ -359,7 +359,11 @@ async fn a_killed_leader_is_replaced_without_an_election_timeout() {
     with_stopped_cluster(Options { timings, ..Options::default() }, TIMEOUT * 4, async |cluster| {
         form(cluster, &certificate(&authority()?, &hosts(cluster))?).await?;
         cluster.client().mkdirs("/before").await?;
-        cluster.wait_until_converged().await?;
+        for server in cluster.servers() {
+            let has_format =
+                async || Ok((server.metric("metafs_format_version").await? >= 5.0).then_some(()));
+            eventually("format 5", TIMEOUT, has_format).await?;
+        }
         // The server that has formed the cluster leads it.
         cluster.server_mut(0).kill().await?;
         cluster.client().mkdirs("/after").await?;
