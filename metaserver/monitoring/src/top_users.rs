@@ -28,6 +28,12 @@ pub fn counts(load: &Load) -> String {
 fn operation((name, users): (&str, BTreeMap<String, u64>)) -> Value {
     let mut named = Vec::from_iter(users.iter().filter(|(user, _)| !user.is_empty()));
     named.sort_by_key(|(_, count)| Reverse(*count));
-    let top = named.iter().take(USERS).map(|(user, count)| json!({ "user": user, "count": count }));
-    json!({ "opType": name, "topUsers": Vec::from_iter(top), "totalCount": users.values().sum::<u64>() })
+    let all =
+        Vec::from_iter(named.iter().map(|(user, count)| json!({ "user": user, "count": count })));
+    json!({
+        "opType": name,
+        "topUsers": all[..all.len().min(USERS)],
+        "allUsers": all,
+        "totalCount": users.values().sum::<u64>(),
+    })
 }

@@ -51,7 +51,7 @@ def test_the_top_users_have_the_form_and_the_counts_of_a_namenode():
             (window["windowLenMs"], op["opType"], sorted([*top, *window, *op]), user)
             for window in top["windows"]
             for op in window["ops"]
-            for user in op["topUsers"]
+            for user in op["topUsers"] + op["allUsers"]
             if user["user"] == "topper"
         )
 
