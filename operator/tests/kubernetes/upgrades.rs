@@ -138,6 +138,10 @@ async fn a_refused_image_reaches_no_server_while_the_cluster_is_maintained() {
     })
     .await;
     assert_eq!(images(&harness, "demo").await, ["metafs:1"; 3]);
+
+    // Otherwise the operator could ask the image again while the ServiceAccount is being deleted.
+    harness.change("demo", json!({ "image": "metafs:1" })).await;
+    harness.ready("demo").await;
     harness.finish(vec![operator]).await;
 }
 
