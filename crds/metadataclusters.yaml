@@ -139,17 +139,16 @@ spec:
                   clients:
                     description: 'Peers that can connect to the ports for clients, 8020 (hdfs://), 9870 (webhdfs://) and 9871 (swebhdfs://), as in a rule of a NetworkPolicy. Default: everyone, inside and outside of Kubernetes. An empty list: only the servers. Without authentication in spec.security, a client can act as any user, so list only peers that you trust. They also reach the DataNodes. List DataNodes that run elsewhere too.'
                     items:
-                      description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                       properties:
                         ipBlock:
-                          description: ipBlock defines policy on a particular IPBlock. If this field is set then neither of the other fields can be.
+                          description: As in Kubernetes.
                           properties:
                             cidr:
-                              description: cidr is a string representing the IPBlock Valid examples are "192.168.1.0/24" or "2001:db8::/64"
+                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             except:
-                              description: except is a slice of CIDRs that should not be included within an IPBlock Valid examples are "192.168.1.0/24" or "2001:db8::/64" Except values will be rejected if they are outside the cidr range
+                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
@@ -159,26 +158,22 @@ spec:
                           - cidr
                           type: object
                         namespaceSelector:
-                          description: |-
-                            namespaceSelector selects namespaces using cluster-scoped labels. This field follows standard label selector semantics; if present but empty, it selects all namespaces.
-
-                            If podSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the namespaces selected by namespaceSelector. Otherwise it selects all pods in the namespaces selected by namespaceSelector.
+                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                              description: As in Kubernetes.
                               items:
-                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                 properties:
                                   key:
-                                    description: key is the label key that the selector applies to.
+                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -194,31 +189,27 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
                         podSelector:
-                          description: |-
-                            podSelector is a label selector which selects pods. This field follows standard label selector semantics; if present but empty, it selects all pods.
-
-                            If namespaceSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the Namespaces selected by NamespaceSelector. Otherwise it selects the pods matching podSelector in the policy's own namespace.
+                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                              description: As in Kubernetes.
                               items:
-                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                 properties:
                                   key:
-                                    description: key is the label key that the selector applies to.
+                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -234,7 +225,7 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
@@ -247,17 +238,16 @@ spec:
                   monitoring:
                     description: 'Peers that can read metrics and health at port 9872, as in a rule of a NetworkPolicy. Default: everyone. An empty list: only the servers. The kubelet can always connect.'
                     items:
-                      description: NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of fields are allowed
                       properties:
                         ipBlock:
-                          description: ipBlock defines policy on a particular IPBlock. If this field is set then neither of the other fields can be.
+                          description: As in Kubernetes.
                           properties:
                             cidr:
-                              description: cidr is a string representing the IPBlock Valid examples are "192.168.1.0/24" or "2001:db8::/64"
+                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             except:
-                              description: except is a slice of CIDRs that should not be included within an IPBlock Valid examples are "192.168.1.0/24" or "2001:db8::/64" Except values will be rejected if they are outside the cidr range
+                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
@@ -267,26 +257,22 @@ spec:
                           - cidr
                           type: object
                         namespaceSelector:
-                          description: |-
-                            namespaceSelector selects namespaces using cluster-scoped labels. This field follows standard label selector semantics; if present but empty, it selects all namespaces.
-
-                            If podSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the namespaces selected by namespaceSelector. Otherwise it selects all pods in the namespaces selected by namespaceSelector.
+                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                              description: As in Kubernetes.
                               items:
-                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                 properties:
                                   key:
-                                    description: key is the label key that the selector applies to.
+                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -302,31 +288,27 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
                         podSelector:
-                          description: |-
-                            podSelector is a label selector which selects pods. This field follows standard label selector semantics; if present but empty, it selects all pods.
-
-                            If namespaceSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the Namespaces selected by NamespaceSelector. Otherwise it selects the pods matching podSelector in the policy's own namespace.
+                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                              description: As in Kubernetes.
                               items:
-                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                 properties:
                                   key:
-                                    description: key is the label key that the selector applies to.
+                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -342,7 +324,7 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
@@ -512,21 +494,15 @@ spec:
                             description: CPU and memory of each worker. A memory limit should be at least 512Mi. A change replaces the workers one by one.
                             properties:
                               claims:
-                                description: |-
-                                  Claims lists the names of resources, defined in spec.resourceClaims, that are used by this container.
-
-                                  This field depends on the DynamicResourceAllocation feature gate.
-
-                                  This field is immutable. It can only be set for containers.
+                                description: As in Kubernetes.
                                 items:
-                                  description: ResourceClaim references one entry in PodSpec.ResourceClaims.
                                   properties:
                                     name:
-                                      description: Name must match the name of one entry in pod.spec.resourceClaims of the Pod where this field is used. It makes that resource available inside a container.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     request:
-                                      description: Request is the name chosen for a request in the referenced claim. If empty, everything from the claim is made available, otherwise only the result of this request.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -543,7 +519,7 @@ spec:
                                   maxLength: 64
                                   pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                   x-kubernetes-int-or-string: true
-                                description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                                description: As in Kubernetes.
                                 maxProperties: 64
                                 type: object
                               requests:
@@ -555,7 +531,7 @@ spec:
                                   maxLength: 64
                                   pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                   x-kubernetes-int-or-string: true
-                                description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                                description: As in Kubernetes.
                                 maxProperties: 64
                                 type: object
                             type: object
@@ -567,29 +543,29 @@ spec:
                                 description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                                 properties:
                                   nodeAffinity:
-                                    description: As in a pod.
+                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in a pod.
+                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             preference:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -602,19 +578,19 @@ spec:
                                                   maxItems: 64
                                                   type: array
                                                 matchFields:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -628,7 +604,7 @@ spec:
                                                   type: array
                                               type: object
                                             weight:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -638,26 +614,26 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in a pod.
+                                        description: As in Kubernetes.
                                         properties:
                                           nodeSelectorTerms:
-                                            description: As in a pod.
+                                            description: As in Kubernetes.
                                             items:
                                               properties:
                                                 matchExpressions:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -670,19 +646,19 @@ spec:
                                                   maxItems: 64
                                                   type: array
                                                 matchFields:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -702,32 +678,32 @@ spec:
                                         type: object
                                     type: object
                                   podAffinity:
-                                    description: As in a pod.
+                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in a pod.
+                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             podAffinityTerm:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 labelSelector:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -743,41 +719,41 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 matchLabelKeys:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 mismatchLabelKeys:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 namespaceSelector:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -793,26 +769,26 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 namespaces:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 topologyKey:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   maxLength: 4096
                                                   type: string
                                               required:
                                               - topologyKey
                                               type: object
                                             weight:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -822,26 +798,26 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in a pod.
+                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             labelSelector:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -857,41 +833,41 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             mismatchLabelKeys:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             namespaceSelector:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -907,19 +883,19 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             topologyKey:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                           required:
@@ -929,32 +905,32 @@ spec:
                                         type: array
                                     type: object
                                   podAntiAffinity:
-                                    description: As in a pod.
+                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in a pod.
+                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             podAffinityTerm:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 labelSelector:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -970,41 +946,41 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 matchLabelKeys:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 mismatchLabelKeys:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 namespaceSelector:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -1020,26 +996,26 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 namespaces:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 topologyKey:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   maxLength: 4096
                                                   type: string
                                               required:
                                               - topologyKey
                                               type: object
                                             weight:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -1049,26 +1025,26 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in a pod.
+                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             labelSelector:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -1084,41 +1060,41 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             mismatchLabelKeys:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             namespaceSelector:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -1134,19 +1110,19 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             topologyKey:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                           required:
@@ -1173,23 +1149,23 @@ spec:
                                 items:
                                   properties:
                                     effect:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     key:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     operator:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     tolerationSeconds:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       format: int64
                                       type: integer
                                     value:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   type: object
@@ -1200,22 +1176,22 @@ spec:
                                 items:
                                   properties:
                                     labelSelector:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in a pod.
+                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in a pod.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in a pod.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in a pod.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -1231,39 +1207,39 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in a pod.
+                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     maxSkew:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                     minDomains:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                     nodeAffinityPolicy:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     nodeTaintsPolicy:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     topologyKey:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     whenUnsatisfiable:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -1568,21 +1544,15 @@ spec:
                     description: CPU and memory of each DataNode. Java's heap can take half of the memory limit. A change restarts the DataNodes one by one.
                     properties:
                       claims:
-                        description: |-
-                          Claims lists the names of resources, defined in spec.resourceClaims, that are used by this container.
-
-                          This field depends on the DynamicResourceAllocation feature gate.
-
-                          This field is immutable. It can only be set for containers.
+                        description: As in Kubernetes.
                         items:
-                          description: ResourceClaim references one entry in PodSpec.ResourceClaims.
                           properties:
                             name:
-                              description: Name must match the name of one entry in pod.spec.resourceClaims of the Pod where this field is used. It makes that resource available inside a container.
+                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             request:
-                              description: Request is the name chosen for a request in the referenced claim. If empty, everything from the claim is made available, otherwise only the result of this request.
+                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -1599,7 +1569,7 @@ spec:
                           maxLength: 64
                           pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                           x-kubernetes-int-or-string: true
-                        description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                        description: As in Kubernetes.
                         maxProperties: 64
                         type: object
                       requests:
@@ -1611,7 +1581,7 @@ spec:
                           maxLength: 64
                           pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                           x-kubernetes-int-or-string: true
-                        description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                        description: As in Kubernetes.
                         maxProperties: 64
                         type: object
                     type: object
@@ -1623,31 +1593,29 @@ spec:
                         description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                         properties:
                           nodeAffinity:
-                            description: Describes node affinity scheduling rules for the pod.
+                            description: As in Kubernetes.
                             properties:
                               preferredDuringSchedulingIgnoredDuringExecution:
-                                description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions. The node that is most preferred is the one with the greatest sum of weights, i.e. for each node that meets all of the scheduling requirements (resource request, requiredDuringScheduling affinity expressions, etc.), compute a sum by iterating through the elements of this field and adding "weight" to the sum if the node matches the corresponding matchExpressions; the node(s) with the highest sum are the most preferred.
+                                description: As in Kubernetes.
                                 items:
-                                  description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e. it's a no-op). A null preferred scheduling term matches no objects (i.e. is also a no-op).
                                   properties:
                                     preference:
-                                      description: A node selector term, associated with the corresponding weight.
+                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: A list of node selector requirements by node's labels.
+                                          description: As in Kubernetes.
                                           items:
-                                            description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: The label key that the selector applies to.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: An array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. If the operator is Gt or Lt, the values array must have a single element, which will be interpreted as an integer. This array is replaced during a strategic merge patch.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -1660,20 +1628,19 @@ spec:
                                           maxItems: 64
                                           type: array
                                         matchFields:
-                                          description: A list of node selector requirements by node's fields.
+                                          description: As in Kubernetes.
                                           items:
-                                            description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: The label key that the selector applies to.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: An array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. If the operator is Gt or Lt, the values array must have a single element, which will be interpreted as an integer. This array is replaced during a strategic merge patch.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -1687,7 +1654,7 @@ spec:
                                           type: array
                                       type: object
                                     weight:
-                                      description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                   required:
@@ -1697,28 +1664,26 @@ spec:
                                 maxItems: 64
                                 type: array
                               requiredDuringSchedulingIgnoredDuringExecution:
-                                description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node. If the affinity requirements specified by this field cease to be met at some point during pod execution (e.g. due to an update), the system may or may not try to eventually evict the pod from its node.
+                                description: As in Kubernetes.
                                 properties:
                                   nodeSelectorTerms:
-                                    description: Required. A list of node selector terms. The terms are ORed.
+                                    description: As in Kubernetes.
                                     items:
-                                      description: A null or empty node selector term matches no objects. The requirements of them are ANDed. The TopologySelectorTerm type implements a subset of the NodeSelectorTerm.
                                       properties:
                                         matchExpressions:
-                                          description: A list of node selector requirements by node's labels.
+                                          description: As in Kubernetes.
                                           items:
-                                            description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: The label key that the selector applies to.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: An array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. If the operator is Gt or Lt, the values array must have a single element, which will be interpreted as an integer. This array is replaced during a strategic merge patch.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -1731,20 +1696,19 @@ spec:
                                           maxItems: 64
                                           type: array
                                         matchFields:
-                                          description: A list of node selector requirements by node's fields.
+                                          description: As in Kubernetes.
                                           items:
-                                            description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: The label key that the selector applies to.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: An array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. If the operator is Gt or Lt, the values array must have a single element, which will be interpreted as an integer. This array is replaced during a strategic merge patch.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -1764,34 +1728,32 @@ spec:
                                 type: object
                             type: object
                           podAffinity:
-                            description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                            description: As in Kubernetes.
                             properties:
                               preferredDuringSchedulingIgnoredDuringExecution:
-                                description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions. The node that is most preferred is the one with the greatest sum of weights, i.e. for each node that meets all of the scheduling requirements (resource request, requiredDuringScheduling affinity expressions, etc.), compute a sum by iterating through the elements of this field and adding "weight" to the sum if the node has pods which matches the corresponding podAffinityTerm; the node(s) with the highest sum are the most preferred.
+                                description: As in Kubernetes.
                                 items:
-                                  description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                   properties:
                                     podAffinityTerm:
-                                      description: Required. A pod affinity term, associated with the corresponding weight.
+                                      description: As in Kubernetes.
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in Kubernetes.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in Kubernetes.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                    description: As in Kubernetes.
                                                     items:
                                                       maxLength: 4096
                                                       type: string
@@ -1807,42 +1769,41 @@ spec:
                                               additionalProperties:
                                                 maxLength: 4096
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                              description: As in Kubernetes.
                                               maxProperties: 64
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key in (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be set when labelSelector isn't set.
+                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key notin (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys cannot be set when labelSelector isn't set.
+                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to. The term is applied to the union of the namespaces selected by this field and the ones listed in the namespaces field. null selector and null or empty namespaces list means "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                          description: As in Kubernetes.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in Kubernetes.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                    description: As in Kubernetes.
                                                     items:
                                                       maxLength: 4096
                                                       type: string
@@ -1858,26 +1819,26 @@ spec:
                                               additionalProperties:
                                                 maxLength: 4096
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                              description: As in Kubernetes.
                                               maxProperties: 64
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to. The term is applied to the union of the namespaces listed in this field and the ones selected by namespaceSelector. null or empty namespaces list and null namespaceSelector means "this pod's namespace".
+                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running. Empty topologyKey is not allowed.
+                                          description: As in Kubernetes.
                                           maxLength: 4096
                                           type: string
                                       required:
                                       - topologyKey
                                       type: object
                                     weight:
-                                      description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                   required:
@@ -1887,28 +1848,26 @@ spec:
                                 maxItems: 64
                                 type: array
                               requiredDuringSchedulingIgnoredDuringExecution:
-                                description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node. If the affinity requirements specified by this field cease to be met at some point during pod execution (e.g. due to a pod label update), the system may or may not try to eventually evict the pod from its node. When there are multiple elements, the lists of nodes corresponding to each podAffinityTerm are intersected, i.e. all terms must be satisfied.
+                                description: As in Kubernetes.
                                 items:
-                                  description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                   properties:
                                     labelSelector:
-                                      description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -1924,42 +1883,41 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key in (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be set when labelSelector isn't set.
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     mismatchLabelKeys:
-                                      description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key notin (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys cannot be set when labelSelector isn't set.
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     namespaceSelector:
-                                      description: A label query over the set of namespaces that the term applies to. The term is applied to the union of the namespaces selected by this field and the ones listed in the namespaces field. null selector and null or empty namespaces list means "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -1975,19 +1933,19 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: namespaces specifies a static list of namespace names that the term applies to. The term is applied to the union of the namespaces listed in this field and the ones selected by namespaceSelector. null or empty namespaces list and null namespaceSelector means "this pod's namespace".
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     topologyKey:
-                                      description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running. Empty topologyKey is not allowed.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -1997,34 +1955,32 @@ spec:
                                 type: array
                             type: object
                           podAntiAffinity:
-                            description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                            description: As in Kubernetes.
                             properties:
                               preferredDuringSchedulingIgnoredDuringExecution:
-                                description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions. The node that is most preferred is the one with the greatest sum of weights, i.e. for each node that meets all of the scheduling requirements (resource request, requiredDuringScheduling anti-affinity expressions, etc.), compute a sum by iterating through the elements of this field and subtracting "weight" from the sum if the node has pods which matches the corresponding podAffinityTerm; the node(s) with the highest sum are the most preferred.
+                                description: As in Kubernetes.
                                 items:
-                                  description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                                   properties:
                                     podAffinityTerm:
-                                      description: Required. A pod affinity term, associated with the corresponding weight.
+                                      description: As in Kubernetes.
                                       properties:
                                         labelSelector:
-                                          description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                          description: As in Kubernetes.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in Kubernetes.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                    description: As in Kubernetes.
                                                     items:
                                                       maxLength: 4096
                                                       type: string
@@ -2040,42 +1996,41 @@ spec:
                                               additionalProperties:
                                                 maxLength: 4096
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                              description: As in Kubernetes.
                                               maxProperties: 64
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key in (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be set when labelSelector isn't set.
+                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         mismatchLabelKeys:
-                                          description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key notin (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys cannot be set when labelSelector isn't set.
+                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         namespaceSelector:
-                                          description: A label query over the set of namespaces that the term applies to. The term is applied to the union of the namespaces selected by this field and the ones listed in the namespaces field. null selector and null or empty namespaces list means "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                          description: As in Kubernetes.
                                           properties:
                                             matchExpressions:
-                                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                              description: As in Kubernetes.
                                               items:
-                                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                                 properties:
                                                   key:
-                                                    description: key is the label key that the selector applies to.
+                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   operator:
-                                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   values:
-                                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                    description: As in Kubernetes.
                                                     items:
                                                       maxLength: 4096
                                                       type: string
@@ -2091,26 +2046,26 @@ spec:
                                               additionalProperties:
                                                 maxLength: 4096
                                                 type: string
-                                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                              description: As in Kubernetes.
                                               maxProperties: 64
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: namespaces specifies a static list of namespace names that the term applies to. The term is applied to the union of the namespaces listed in this field and the ones selected by namespaceSelector. null or empty namespaces list and null namespaceSelector means "this pod's namespace".
+                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         topologyKey:
-                                          description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running. Empty topologyKey is not allowed.
+                                          description: As in Kubernetes.
                                           maxLength: 4096
                                           type: string
                                       required:
                                       - topologyKey
                                       type: object
                                     weight:
-                                      description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                   required:
@@ -2120,28 +2075,26 @@ spec:
                                 maxItems: 64
                                 type: array
                               requiredDuringSchedulingIgnoredDuringExecution:
-                                description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node. If the anti-affinity requirements specified by this field cease to be met at some point during pod execution (e.g. due to a pod label update), the system may or may not try to eventually evict the pod from its node. When there are multiple elements, the lists of nodes corresponding to each podAffinityTerm are intersected, i.e. all terms must be satisfied.
+                                description: As in Kubernetes.
                                 items:
-                                  description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                                   properties:
                                     labelSelector:
-                                      description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2157,42 +2110,41 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key in (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be set when labelSelector isn't set.
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     mismatchLabelKeys:
-                                      description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key notin (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys cannot be set when labelSelector isn't set.
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     namespaceSelector:
-                                      description: A label query over the set of namespaces that the term applies to. The term is applied to the union of the namespaces selected by this field and the ones listed in the namespaces field. null selector and null or empty namespaces list means "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2208,19 +2160,19 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: namespaces specifies a static list of namespace names that the term applies to. The term is applied to the union of the namespaces listed in this field and the ones selected by namespaceSelector. null or empty namespaces list and null namespaceSelector means "this pod's namespace".
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     topologyKey:
-                                      description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running. Empty topologyKey is not allowed.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -2245,26 +2197,25 @@ spec:
                       tolerations:
                         description: Taints of nodes that the pods tolerate.
                         items:
-                          description: The pod this Toleration is attached to tolerates any taint that matches the triple <key,value,effect> using the matching operator <operator>.
                           properties:
                             effect:
-                              description: Effect indicates the taint effect to match. Empty means match all taint effects. When specified, allowed values are NoSchedule, PreferNoSchedule and NoExecute.
+                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             key:
-                              description: Key is the taint key that the toleration applies to. Empty means match all taint keys. If the key is empty, operator must be Exists; this combination means to match all values and all keys.
+                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             operator:
-                              description: Operator represents a key's relationship to the value. Valid operators are Exists, Equal, Lt, and Gt. Defaults to Equal. Exists is equivalent to wildcard for value, so that a pod can tolerate all taints of a particular category. Lt and Gt perform numeric comparisons (requires feature gate TaintTolerationComparisonOperators).
+                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             tolerationSeconds:
-                              description: TolerationSeconds represents the period of time the toleration (which must be of effect NoExecute, otherwise this field is ignored) tolerates the taint. By default, it is not set, which means tolerate the taint forever (do not evict). Zero and negative values will be treated as 0 (evict immediately) by the system.
+                              description: As in Kubernetes.
                               format: int64
                               type: integer
                             value:
-                              description: Value is the taint value the toleration matches to. If the operator is Exists, the value should be empty, otherwise just a regular string.
+                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           type: object
@@ -2273,26 +2224,24 @@ spec:
                       topologySpreadConstraints:
                         description: Replaces the default constraint, which spreads the pods over zones.
                         items:
-                          description: TopologySpreadConstraint specifies how to spread matching pods among the given topology.
                           properties:
                             labelSelector:
-                              description: LabelSelector is used to find matching pods. Pods that match this label selector are counted to determine the number of pods in their corresponding topology domain.
+                              description: As in Kubernetes.
                               properties:
                                 matchExpressions:
-                                  description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                  description: As in Kubernetes.
                                   items:
-                                    description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                     properties:
                                       key:
-                                        description: key is the label key that the selector applies to.
+                                        description: As in Kubernetes.
                                         maxLength: 4096
                                         type: string
                                       operator:
-                                        description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                        description: As in Kubernetes.
                                         maxLength: 4096
                                         type: string
                                       values:
-                                        description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                        description: As in Kubernetes.
                                         items:
                                           maxLength: 4096
                                           type: string
@@ -2308,51 +2257,39 @@ spec:
                                   additionalProperties:
                                     maxLength: 4096
                                     type: string
-                                  description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             matchLabelKeys:
-                              description: |-
-                                MatchLabelKeys is a set of pod label keys to select the pods over which spreading will be calculated. The keys are used to lookup values from the incoming pod labels, those key-value labels are ANDed with labelSelector to select the group of existing pods over which spreading will be calculated for the incoming pod. The same key is forbidden to exist in both MatchLabelKeys and LabelSelector. MatchLabelKeys cannot be set when LabelSelector isn't set. Keys that don't exist in the incoming pod labels will be ignored. A null or empty list means only match against labelSelector.
-
-                                This is a beta field and requires the MatchLabelKeysInPodTopologySpread feature gate to be enabled (enabled by default).
+                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             maxSkew:
-                              description: 'MaxSkew describes the degree to which pods may be unevenly distributed. When `whenUnsatisfiable=DoNotSchedule`, it is the maximum permitted difference between the number of matching pods in the target topology and the global minimum. The global minimum is the minimum number of matching pods in an eligible domain or zero if the number of eligible domains is less than MinDomains. For example, in a 3-zone cluster, MaxSkew is set to 1, and pods with the same labelSelector spread as 2/2/1: In this case, the global minimum is 1. | zone1 | zone2 | zone3 | |  P P  |  P P  |   P   | - if MaxSkew is 1, incoming pod can only be scheduled to zone3 to become 2/2/2; scheduling it onto zone1(zone2) would make the ActualSkew(3-1) on zone1(zone2) violate MaxSkew(1). - if MaxSkew is 2, incoming pod can be scheduled onto any zone. When `whenUnsatisfiable=ScheduleAnyway`, it is used to give higher precedence to topologies that satisfy it. It''s a required field. Default value is 1 and 0 is not allowed.'
+                              description: As in Kubernetes.
                               format: int32
                               type: integer
                             minDomains:
-                              description: |-
-                                MinDomains indicates a minimum number of eligible domains. When the number of eligible domains with matching topology keys is less than minDomains, Pod Topology Spread treats "global minimum" as 0, and then the calculation of Skew is performed. And when the number of eligible domains with matching topology keys equals or greater than minDomains, this value has no effect on scheduling. As a result, when the number of eligible domains is less than minDomains, scheduler won't schedule more than maxSkew Pods to those domains. If value is nil, the constraint behaves as if MinDomains is equal to 1. Valid values are integers greater than 0. When value is not nil, WhenUnsatisfiable must be DoNotSchedule.
-
-                                For example, in a 3-zone cluster, MaxSkew is set to 2, MinDomains is set to 5 and pods with the same labelSelector spread as 2/2/2: | zone1 | zone2 | zone3 | |  P P  |  P P  |  P P  | The number of domains is less than 5(MinDomains), so "global minimum" is treated as 0. In this situation, new pod with the same labelSelector cannot be scheduled, because computed skew will be 3(3 - 0) if new Pod is scheduled to any of the three zones, it will violate MaxSkew.
+                              description: As in Kubernetes.
                               format: int32
                               type: integer
                             nodeAffinityPolicy:
-                              description: |-
-                                NodeAffinityPolicy indicates how we will treat Pod's nodeAffinity/nodeSelector when calculating pod topology spread skew. Options are: - Honor: only nodes matching nodeAffinity/nodeSelector are included in the calculations. - Ignore: nodeAffinity/nodeSelector are ignored. All nodes are included in the calculations.
-
-                                If this value is nil, the behavior is equivalent to the Honor policy.
+                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             nodeTaintsPolicy:
-                              description: |-
-                                NodeTaintsPolicy indicates how we will treat node taints when calculating pod topology spread skew. Options are: - Honor: nodes without taints, along with tainted nodes for which the incoming pod has a toleration, are included. - Ignore: node taints are ignored. All nodes are included.
-
-                                If this value is nil, the behavior is equivalent to the Ignore policy.
+                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             topologyKey:
-                              description: TopologyKey is the key of node labels. Nodes that have a label with this key and identical values are considered to be in the same topology. We consider each <key, value> as a "bucket", and try to put balanced number of pods into each bucket. We define a domain as a particular instance of a topology. Also, we define an eligible domain as a domain whose nodes meet the requirements of nodeAffinityPolicy and nodeTaintsPolicy. e.g. If TopologyKey is "kubernetes.io/hostname", each Node is a domain of that topology. And, if TopologyKey is "topology.kubernetes.io/zone", each zone is a domain of that topology. It's a required field.
+                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             whenUnsatisfiable:
-                              description: 'WhenUnsatisfiable indicates how to deal with a pod if it doesn''t satisfy the spread constraint. - DoNotSchedule (default) tells the scheduler not to schedule it. - ScheduleAnyway tells the scheduler to schedule the pod in any location,   but giving higher precedence to topologies that would help reduce the   skew. A constraint is considered "Unsatisfiable" for an incoming pod if and only if every possible node assignment for that pod would violate "MaxSkew" on some topology. For example, in a 3-zone cluster, MaxSkew is set to 1, and pods with the same labelSelector spread as 3/1/1: | zone1 | zone2 | zone3 | | P P P |   P   |   P   | If WhenUnsatisfiable is set to DoNotSchedule, incoming pod can only be scheduled to zone2(zone3) to become 3/2/1(3/1/2) as ActualSkew(2-1) on zone2(zone3) satisfies MaxSkew(1). In other words, the cluster can still be imbalanced, but scheduler won''t make it *more* imbalanced. It''s a required field.'
+                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -2457,10 +2394,9 @@ spec:
               imagePullSecrets:
                 description: Secrets with credentials for a private image registry.
                 items:
-                  description: LocalObjectReference contains enough information to let you locate the referenced object inside the same namespace.
                   properties:
                     name:
-                      description: 'Name of the referent. This field is effectively required, but due to backwards compatibility is allowed to be empty. Instances of this type with an empty value here are almost certainly wrong. More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#names'
+                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                   required:
@@ -2613,7 +2549,6 @@ spec:
                   proxyUsers:
                     description: Services that may act for other users, such as Hue or HiveServer2 (hadoop.proxyuser).
                     items:
-                      description: A user that may act for others. An empty list matches nothing.
                       properties:
                         groups:
                           description: Groups for whose members it may act too, or only "*" for all.
@@ -2672,7 +2607,6 @@ spec:
                   users:
                     description: Users and their groups. A user that is not listed is in one group, which has the user's name, unless spec.security.ldap is set.
                     items:
-                      description: A user and its groups.
                       properties:
                         groups:
                           description: Groups of the user. The first one is the primary group.
@@ -2769,21 +2703,15 @@ spec:
                 description: CPU and memory of each server. A change restarts the pods one by one.
                 properties:
                   claims:
-                    description: |-
-                      Claims lists the names of resources, defined in spec.resourceClaims, that are used by this container.
-
-                      This field depends on the DynamicResourceAllocation feature gate.
-
-                      This field is immutable. It can only be set for containers.
+                    description: As in Kubernetes.
                     items:
-                      description: ResourceClaim references one entry in PodSpec.ResourceClaims.
                       properties:
                         name:
-                          description: Name must match the name of one entry in pod.spec.resourceClaims of the Pod where this field is used. It makes that resource available inside a container.
+                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         request:
-                          description: Request is the name chosen for a request in the referenced claim. If empty, everything from the claim is made available, otherwise only the result of this request.
+                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                       required:
@@ -2800,7 +2728,7 @@ spec:
                       maxLength: 64
                       pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                       x-kubernetes-int-or-string: true
-                    description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                    description: As in Kubernetes.
                     maxProperties: 64
                     type: object
                   requests:
@@ -2812,7 +2740,7 @@ spec:
                       maxLength: 64
                       pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                       x-kubernetes-int-or-string: true
-                    description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                    description: As in Kubernetes.
                     maxProperties: 64
                     type: object
                 type: object
@@ -2824,31 +2752,29 @@ spec:
                     description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                     properties:
                       nodeAffinity:
-                        description: Describes node affinity scheduling rules for the pod.
+                        description: As in Kubernetes.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions. The node that is most preferred is the one with the greatest sum of weights, i.e. for each node that meets all of the scheduling requirements (resource request, requiredDuringScheduling affinity expressions, etc.), compute a sum by iterating through the elements of this field and adding "weight" to the sum if the node matches the corresponding matchExpressions; the node(s) with the highest sum are the most preferred.
+                            description: As in Kubernetes.
                             items:
-                              description: An empty preferred scheduling term matches all objects with implicit weight 0 (i.e. it's a no-op). A null preferred scheduling term matches no objects (i.e. is also a no-op).
                               properties:
                                 preference:
-                                  description: A node selector term, associated with the corresponding weight.
+                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: A list of node selector requirements by node's labels.
+                                      description: As in Kubernetes.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: An array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. If the operator is Gt or Lt, the values array must have a single element, which will be interpreted as an integer. This array is replaced during a strategic merge patch.
+                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -2861,20 +2787,19 @@ spec:
                                       maxItems: 64
                                       type: array
                                     matchFields:
-                                      description: A list of node selector requirements by node's fields.
+                                      description: As in Kubernetes.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: An array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. If the operator is Gt or Lt, the values array must have a single element, which will be interpreted as an integer. This array is replaced during a strategic merge patch.
+                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -2888,7 +2813,7 @@ spec:
                                       type: array
                                   type: object
                                 weight:
-                                  description: Weight associated with matching the corresponding nodeSelectorTerm, in the range 1-100.
+                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                               required:
@@ -2898,28 +2823,26 @@ spec:
                             maxItems: 64
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node. If the affinity requirements specified by this field cease to be met at some point during pod execution (e.g. due to an update), the system may or may not try to eventually evict the pod from its node.
+                            description: As in Kubernetes.
                             properties:
                               nodeSelectorTerms:
-                                description: Required. A list of node selector terms. The terms are ORed.
+                                description: As in Kubernetes.
                                 items:
-                                  description: A null or empty node selector term matches no objects. The requirements of them are ANDed. The TopologySelectorTerm type implements a subset of the NodeSelectorTerm.
                                   properties:
                                     matchExpressions:
-                                      description: A list of node selector requirements by node's labels.
+                                      description: As in Kubernetes.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: An array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. If the operator is Gt or Lt, the values array must have a single element, which will be interpreted as an integer. This array is replaced during a strategic merge patch.
+                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -2932,20 +2855,19 @@ spec:
                                       maxItems: 64
                                       type: array
                                     matchFields:
-                                      description: A list of node selector requirements by node's fields.
+                                      description: As in Kubernetes.
                                       items:
-                                        description: A node selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: The label key that the selector applies to.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: Represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: An array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. If the operator is Gt or Lt, the values array must have a single element, which will be interpreted as an integer. This array is replaced during a strategic merge patch.
+                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -2965,34 +2887,32 @@ spec:
                             type: object
                         type: object
                       podAffinity:
-                        description: Describes pod affinity scheduling rules (e.g. co-locate this pod in the same node, zone, etc. as some other pod(s)).
+                        description: As in Kubernetes.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: The scheduler will prefer to schedule pods to nodes that satisfy the affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions. The node that is most preferred is the one with the greatest sum of weights, i.e. for each node that meets all of the scheduling requirements (resource request, requiredDuringScheduling affinity expressions, etc.), compute a sum by iterating through the elements of this field and adding "weight" to the sum if the node has pods which matches the corresponding podAffinityTerm; the node(s) with the highest sum are the most preferred.
+                            description: As in Kubernetes.
                             items:
-                              description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                               properties:
                                 podAffinityTerm:
-                                  description: Required. A pod affinity term, associated with the corresponding weight.
+                                  description: As in Kubernetes.
                                   properties:
                                     labelSelector:
-                                      description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -3008,42 +2928,41 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key in (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be set when labelSelector isn't set.
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     mismatchLabelKeys:
-                                      description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key notin (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys cannot be set when labelSelector isn't set.
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     namespaceSelector:
-                                      description: A label query over the set of namespaces that the term applies to. The term is applied to the union of the namespaces selected by this field and the ones listed in the namespaces field. null selector and null or empty namespaces list means "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -3059,26 +2978,26 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: namespaces specifies a static list of namespace names that the term applies to. The term is applied to the union of the namespaces listed in this field and the ones selected by namespaceSelector. null or empty namespaces list and null namespaceSelector means "this pod's namespace".
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     topologyKey:
-                                      description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running. Empty topologyKey is not allowed.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                               required:
@@ -3088,28 +3007,26 @@ spec:
                             maxItems: 64
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: If the affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node. If the affinity requirements specified by this field cease to be met at some point during pod execution (e.g. due to a pod label update), the system may or may not try to eventually evict the pod from its node. When there are multiple elements, the lists of nodes corresponding to each podAffinityTerm are intersected, i.e. all terms must be satisfied.
+                            description: As in Kubernetes.
                             items:
-                              description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                               properties:
                                 labelSelector:
-                                  description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in Kubernetes.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -3125,42 +3042,41 @@ spec:
                                       additionalProperties:
                                         maxLength: 4096
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                      description: As in Kubernetes.
                                       maxProperties: 64
                                       type: object
                                   type: object
                                 matchLabelKeys:
-                                  description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key in (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be set when labelSelector isn't set.
+                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 mismatchLabelKeys:
-                                  description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key notin (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys cannot be set when labelSelector isn't set.
+                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 namespaceSelector:
-                                  description: A label query over the set of namespaces that the term applies to. The term is applied to the union of the namespaces selected by this field and the ones listed in the namespaces field. null selector and null or empty namespaces list means "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in Kubernetes.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -3176,19 +3092,19 @@ spec:
                                       additionalProperties:
                                         maxLength: 4096
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                      description: As in Kubernetes.
                                       maxProperties: 64
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: namespaces specifies a static list of namespace names that the term applies to. The term is applied to the union of the namespaces listed in this field and the ones selected by namespaceSelector. null or empty namespaces list and null namespaceSelector means "this pod's namespace".
+                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 topologyKey:
-                                  description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running. Empty topologyKey is not allowed.
+                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -3198,34 +3114,32 @@ spec:
                             type: array
                         type: object
                       podAntiAffinity:
-                        description: Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in the same node, zone, etc. as some other pod(s)).
+                        description: As in Kubernetes.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: The scheduler will prefer to schedule pods to nodes that satisfy the anti-affinity expressions specified by this field, but it may choose a node that violates one or more of the expressions. The node that is most preferred is the one with the greatest sum of weights, i.e. for each node that meets all of the scheduling requirements (resource request, requiredDuringScheduling anti-affinity expressions, etc.), compute a sum by iterating through the elements of this field and subtracting "weight" from the sum if the node has pods which matches the corresponding podAffinityTerm; the node(s) with the highest sum are the most preferred.
+                            description: As in Kubernetes.
                             items:
-                              description: The weights of all of the matched WeightedPodAffinityTerm fields are added per-node to find the most preferred node(s)
                               properties:
                                 podAffinityTerm:
-                                  description: Required. A pod affinity term, associated with the corresponding weight.
+                                  description: As in Kubernetes.
                                   properties:
                                     labelSelector:
-                                      description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -3241,42 +3155,41 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key in (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be set when labelSelector isn't set.
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     mismatchLabelKeys:
-                                      description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key notin (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys cannot be set when labelSelector isn't set.
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     namespaceSelector:
-                                      description: A label query over the set of namespaces that the term applies to. The term is applied to the union of the namespaces selected by this field and the ones listed in the namespaces field. null selector and null or empty namespaces list means "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           items:
-                                            description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                             properties:
                                               key:
-                                                description: key is the label key that the selector applies to.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -3292,26 +3205,26 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: namespaces specifies a static list of namespace names that the term applies to. The term is applied to the union of the namespaces listed in this field and the ones selected by namespaceSelector. null or empty namespaces list and null namespaceSelector means "this pod's namespace".
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     topologyKey:
-                                      description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running. Empty topologyKey is not allowed.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: weight associated with matching the corresponding podAffinityTerm, in the range 1-100.
+                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                               required:
@@ -3321,28 +3234,26 @@ spec:
                             maxItems: 64
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: If the anti-affinity requirements specified by this field are not met at scheduling time, the pod will not be scheduled onto the node. If the anti-affinity requirements specified by this field cease to be met at some point during pod execution (e.g. due to a pod label update), the system may or may not try to eventually evict the pod from its node. When there are multiple elements, the lists of nodes corresponding to each podAffinityTerm are intersected, i.e. all terms must be satisfied.
+                            description: As in Kubernetes.
                             items:
-                              description: Defines a set of pods (namely those matching the labelSelector relative to the given namespace(s)) that this pod should be co-located (affinity) or not co-located (anti-affinity) with, where co-located is defined as running on a node whose value of the label with key <topologyKey> matches that of any node on which a pod of the set of pods is running
                               properties:
                                 labelSelector:
-                                  description: A label query over a set of resources, in this case pods. If it's null, this PodAffinityTerm matches with no Pods.
+                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in Kubernetes.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -3358,42 +3269,41 @@ spec:
                                       additionalProperties:
                                         maxLength: 4096
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                      description: As in Kubernetes.
                                       maxProperties: 64
                                       type: object
                                   type: object
                                 matchLabelKeys:
-                                  description: MatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key in (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be set when labelSelector isn't set.
+                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 mismatchLabelKeys:
-                                  description: MismatchLabelKeys is a set of pod label keys to select which pods will be taken into consideration. The keys are used to lookup values from the incoming pod labels, those key-value labels are merged with `labelSelector` as `key notin (value)` to select the group of existing pods which pods will be taken into consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod labels will be ignored. The default value is empty. The same key is forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys cannot be set when labelSelector isn't set.
+                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 namespaceSelector:
-                                  description: A label query over the set of namespaces that the term applies to. The term is applied to the union of the namespaces selected by this field and the ones listed in the namespaces field. null selector and null or empty namespaces list means "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                                      description: As in Kubernetes.
                                       items:
-                                        description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                         properties:
                                           key:
-                                            description: key is the label key that the selector applies to.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -3409,19 +3319,19 @@ spec:
                                       additionalProperties:
                                         maxLength: 4096
                                         type: string
-                                      description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                                      description: As in Kubernetes.
                                       maxProperties: 64
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: namespaces specifies a static list of namespace names that the term applies to. The term is applied to the union of the namespaces listed in this field and the ones selected by namespaceSelector. null or empty namespaces list and null namespaceSelector means "this pod's namespace".
+                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 topologyKey:
-                                  description: This pod should be co-located (affinity) or not co-located (anti-affinity) with the pods matching the labelSelector in the specified namespaces, where co-located is defined as running on a node whose value of the label with key topologyKey matches that of any node on which any of the selected pods is running. Empty topologyKey is not allowed.
+                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -3446,26 +3356,25 @@ spec:
                   tolerations:
                     description: Taints of nodes that the pods tolerate.
                     items:
-                      description: The pod this Toleration is attached to tolerates any taint that matches the triple <key,value,effect> using the matching operator <operator>.
                       properties:
                         effect:
-                          description: Effect indicates the taint effect to match. Empty means match all taint effects. When specified, allowed values are NoSchedule, PreferNoSchedule and NoExecute.
+                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         key:
-                          description: Key is the taint key that the toleration applies to. Empty means match all taint keys. If the key is empty, operator must be Exists; this combination means to match all values and all keys.
+                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         operator:
-                          description: Operator represents a key's relationship to the value. Valid operators are Exists, Equal, Lt, and Gt. Defaults to Equal. Exists is equivalent to wildcard for value, so that a pod can tolerate all taints of a particular category. Lt and Gt perform numeric comparisons (requires feature gate TaintTolerationComparisonOperators).
+                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         tolerationSeconds:
-                          description: TolerationSeconds represents the period of time the toleration (which must be of effect NoExecute, otherwise this field is ignored) tolerates the taint. By default, it is not set, which means tolerate the taint forever (do not evict). Zero and negative values will be treated as 0 (evict immediately) by the system.
+                          description: As in Kubernetes.
                           format: int64
                           type: integer
                         value:
-                          description: Value is the taint value the toleration matches to. If the operator is Exists, the value should be empty, otherwise just a regular string.
+                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                       type: object
@@ -3474,26 +3383,24 @@ spec:
                   topologySpreadConstraints:
                     description: Replaces the default constraint, which spreads the pods over zones.
                     items:
-                      description: TopologySpreadConstraint specifies how to spread matching pods among the given topology.
                       properties:
                         labelSelector:
-                          description: LabelSelector is used to find matching pods. Pods that match this label selector are counted to determine the number of pods in their corresponding topology domain.
+                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: matchExpressions is a list of label selector requirements. The requirements are ANDed.
+                              description: As in Kubernetes.
                               items:
-                                description: A label selector requirement is a selector that contains values, a key, and an operator that relates the key and values.
                                 properties:
                                   key:
-                                    description: key is the label key that the selector applies to.
+                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: operator represents a key's relationship to a set of values. Valid operators are In, NotIn, Exists and DoesNotExist.
+                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: values is an array of string values. If the operator is In or NotIn, the values array must be non-empty. If the operator is Exists or DoesNotExist, the values array must be empty. This array is replaced during a strategic merge patch.
+                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -3509,51 +3416,39 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels map is equivalent to an element of matchExpressions, whose key field is "key", the operator is "In", and the values array contains only "value". The requirements are ANDed.
+                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
                         matchLabelKeys:
-                          description: |-
-                            MatchLabelKeys is a set of pod label keys to select the pods over which spreading will be calculated. The keys are used to lookup values from the incoming pod labels, those key-value labels are ANDed with labelSelector to select the group of existing pods over which spreading will be calculated for the incoming pod. The same key is forbidden to exist in both MatchLabelKeys and LabelSelector. MatchLabelKeys cannot be set when LabelSelector isn't set. Keys that don't exist in the incoming pod labels will be ignored. A null or empty list means only match against labelSelector.
-
-                            This is a beta field and requires the MatchLabelKeysInPodTopologySpread feature gate to be enabled (enabled by default).
+                          description: As in Kubernetes.
                           items:
                             maxLength: 4096
                             type: string
                           maxItems: 64
                           type: array
                         maxSkew:
-                          description: 'MaxSkew describes the degree to which pods may be unevenly distributed. When `whenUnsatisfiable=DoNotSchedule`, it is the maximum permitted difference between the number of matching pods in the target topology and the global minimum. The global minimum is the minimum number of matching pods in an eligible domain or zero if the number of eligible domains is less than MinDomains. For example, in a 3-zone cluster, MaxSkew is set to 1, and pods with the same labelSelector spread as 2/2/1: In this case, the global minimum is 1. | zone1 | zone2 | zone3 | |  P P  |  P P  |   P   | - if MaxSkew is 1, incoming pod can only be scheduled to zone3 to become 2/2/2; scheduling it onto zone1(zone2) would make the ActualSkew(3-1) on zone1(zone2) violate MaxSkew(1). - if MaxSkew is 2, incoming pod can be scheduled onto any zone. When `whenUnsatisfiable=ScheduleAnyway`, it is used to give higher precedence to topologies that satisfy it. It''s a required field. Default value is 1 and 0 is not allowed.'
+                          description: As in Kubernetes.
                           format: int32
                           type: integer
                         minDomains:
-                          description: |-
-                            MinDomains indicates a minimum number of eligible domains. When the number of eligible domains with matching topology keys is less than minDomains, Pod Topology Spread treats "global minimum" as 0, and then the calculation of Skew is performed. And when the number of eligible domains with matching topology keys equals or greater than minDomains, this value has no effect on scheduling. As a result, when the number of eligible domains is less than minDomains, scheduler won't schedule more than maxSkew Pods to those domains. If value is nil, the constraint behaves as if MinDomains is equal to 1. Valid values are integers greater than 0. When value is not nil, WhenUnsatisfiable must be DoNotSchedule.
-
-                            For example, in a 3-zone cluster, MaxSkew is set to 2, MinDomains is set to 5 and pods with the same labelSelector spread as 2/2/2: | zone1 | zone2 | zone3 | |  P P  |  P P  |  P P  | The number of domains is less than 5(MinDomains), so "global minimum" is treated as 0. In this situation, new pod with the same labelSelector cannot be scheduled, because computed skew will be 3(3 - 0) if new Pod is scheduled to any of the three zones, it will violate MaxSkew.
+                          description: As in Kubernetes.
                           format: int32
                           type: integer
                         nodeAffinityPolicy:
-                          description: |-
-                            NodeAffinityPolicy indicates how we will treat Pod's nodeAffinity/nodeSelector when calculating pod topology spread skew. Options are: - Honor: only nodes matching nodeAffinity/nodeSelector are included in the calculations. - Ignore: nodeAffinity/nodeSelector are ignored. All nodes are included in the calculations.
-
-                            If this value is nil, the behavior is equivalent to the Honor policy.
+                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         nodeTaintsPolicy:
-                          description: |-
-                            NodeTaintsPolicy indicates how we will treat node taints when calculating pod topology spread skew. Options are: - Honor: nodes without taints, along with tainted nodes for which the incoming pod has a toleration, are included. - Ignore: node taints are ignored. All nodes are included.
-
-                            If this value is nil, the behavior is equivalent to the Ignore policy.
+                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         topologyKey:
-                          description: TopologyKey is the key of node labels. Nodes that have a label with this key and identical values are considered to be in the same topology. We consider each <key, value> as a "bucket", and try to put balanced number of pods into each bucket. We define a domain as a particular instance of a topology. Also, we define an eligible domain as a domain whose nodes meet the requirements of nodeAffinityPolicy and nodeTaintsPolicy. e.g. If TopologyKey is "kubernetes.io/hostname", each Node is a domain of that topology. And, if TopologyKey is "topology.kubernetes.io/zone", each zone is a domain of that topology. It's a required field.
+                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         whenUnsatisfiable:
-                          description: 'WhenUnsatisfiable indicates how to deal with a pod if it doesn''t satisfy the spread constraint. - DoNotSchedule (default) tells the scheduler not to schedule it. - ScheduleAnyway tells the scheduler to schedule the pod in any location,   but giving higher precedence to topologies that would help reduce the   skew. A constraint is considered "Unsatisfiable" for an incoming pod if and only if every possible node assignment for that pod would violate "MaxSkew" on some topology. For example, in a 3-zone cluster, MaxSkew is set to 1, and pods with the same labelSelector spread as 3/1/1: | zone1 | zone2 | zone3 | | P P P |   P   |   P   | If WhenUnsatisfiable is set to DoNotSchedule, incoming pod can only be scheduled to zone2(zone3) to become 3/2/1(3/1/2) as ActualSkew(2-1) on zone2(zone3) satisfies MaxSkew(1). In other words, the cluster can still be imbalanced, but scheduler won''t make it *more* imbalanced. It''s a required field.'
+                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                       required:
@@ -3595,7 +3490,6 @@ spec:
                   dataTransferProtection:
                     description: 'Protections that clients with Kerberos can choose from for the contents of files (dfs.data.transfer.protection). Default: the value of protection. A change interrupts clients.'
                     items:
-                      description: What SASL does for a connection. Each value includes the ones before it.
                       enum:
                       - authentication
                       - integrity
@@ -3784,7 +3678,6 @@ spec:
                   protection:
                     description: 'What authenticated clients of Hadoop RPC can choose from (hadoop.rpc.protection). Default: authentication. A change interrupts clients.'
                     items:
-                      description: What SASL does for a connection. Each value includes the ones before it.
                       enum:
                       - authentication
                       - integrity
@@ -3995,21 +3888,15 @@ spec:
                             description: CPU and memory of each worker. A memory limit should be at least 512Mi. A change replaces the workers one by one.
                             properties:
                               claims:
-                                description: |-
-                                  Claims lists the names of resources, defined in spec.resourceClaims, that are used by this container.
-
-                                  This field depends on the DynamicResourceAllocation feature gate.
-
-                                  This field is immutable. It can only be set for containers.
+                                description: As in Kubernetes.
                                 items:
-                                  description: ResourceClaim references one entry in PodSpec.ResourceClaims.
                                   properties:
                                     name:
-                                      description: Name must match the name of one entry in pod.spec.resourceClaims of the Pod where this field is used. It makes that resource available inside a container.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     request:
-                                      description: Request is the name chosen for a request in the referenced claim. If empty, everything from the claim is made available, otherwise only the result of this request.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -4026,7 +3913,7 @@ spec:
                                   maxLength: 64
                                   pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                   x-kubernetes-int-or-string: true
-                                description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                                description: As in Kubernetes.
                                 maxProperties: 64
                                 type: object
                               requests:
@@ -4038,7 +3925,7 @@ spec:
                                   maxLength: 64
                                   pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                   x-kubernetes-int-or-string: true
-                                description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                                description: As in Kubernetes.
                                 maxProperties: 64
                                 type: object
                             type: object
@@ -4050,29 +3937,29 @@ spec:
                                 description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                                 properties:
                                   nodeAffinity:
-                                    description: As in a pod.
+                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in a pod.
+                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             preference:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -4085,19 +3972,19 @@ spec:
                                                   maxItems: 64
                                                   type: array
                                                 matchFields:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -4111,7 +3998,7 @@ spec:
                                                   type: array
                                               type: object
                                             weight:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -4121,26 +4008,26 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in a pod.
+                                        description: As in Kubernetes.
                                         properties:
                                           nodeSelectorTerms:
-                                            description: As in a pod.
+                                            description: As in Kubernetes.
                                             items:
                                               properties:
                                                 matchExpressions:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -4153,19 +4040,19 @@ spec:
                                                   maxItems: 64
                                                   type: array
                                                 matchFields:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -4185,32 +4072,32 @@ spec:
                                         type: object
                                     type: object
                                   podAffinity:
-                                    description: As in a pod.
+                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in a pod.
+                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             podAffinityTerm:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 labelSelector:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -4226,41 +4113,41 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 matchLabelKeys:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 mismatchLabelKeys:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 namespaceSelector:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -4276,26 +4163,26 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 namespaces:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 topologyKey:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   maxLength: 4096
                                                   type: string
                                               required:
                                               - topologyKey
                                               type: object
                                             weight:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -4305,26 +4192,26 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in a pod.
+                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             labelSelector:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -4340,41 +4227,41 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             mismatchLabelKeys:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             namespaceSelector:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -4390,19 +4277,19 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             topologyKey:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                           required:
@@ -4412,32 +4299,32 @@ spec:
                                         type: array
                                     type: object
                                   podAntiAffinity:
-                                    description: As in a pod.
+                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in a pod.
+                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             podAffinityTerm:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 labelSelector:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -4453,41 +4340,41 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 matchLabelKeys:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 mismatchLabelKeys:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 namespaceSelector:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in a pod.
+                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -4503,26 +4390,26 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in a pod.
+                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 namespaces:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 topologyKey:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   maxLength: 4096
                                                   type: string
                                               required:
                                               - topologyKey
                                               type: object
                                             weight:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -4532,26 +4419,26 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in a pod.
+                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             labelSelector:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -4567,41 +4454,41 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             mismatchLabelKeys:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             namespaceSelector:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in a pod.
+                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -4617,19 +4504,19 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in a pod.
+                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             topologyKey:
-                                              description: As in a pod.
+                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                           required:
@@ -4656,23 +4543,23 @@ spec:
                                 items:
                                   properties:
                                     effect:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     key:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     operator:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     tolerationSeconds:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       format: int64
                                       type: integer
                                     value:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   type: object
@@ -4683,22 +4570,22 @@ spec:
                                 items:
                                   properties:
                                     labelSelector:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in a pod.
+                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in a pod.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in a pod.
+                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in a pod.
+                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -4714,39 +4601,39 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in a pod.
+                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     maxSkew:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                     minDomains:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                     nodeAffinityPolicy:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     nodeTaintsPolicy:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     topologyKey:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     whenUnsatisfiable:
-                                      description: As in a pod.
+                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -5045,7 +4932,6 @@ spec:
                       tieredTrees:
                         description: Up to 20 files and directories with the policy WARM or COLD, also while tiering is off.
                         items:
-                          description: A file or directory with the storage policy WARM or COLD.
                           properties:
                             path:
                               description: Path of the file or directory. A very long one is shortened.
@@ -5242,30 +5128,29 @@ spec:
               conditions:
                 description: Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted, FormatCurrent, FeaturesAvailable and OldOperatorsLockedOut. With a backup also Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. With DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks, BlocksFromFuture and BlocksBackedUp. With a trash also TrashEmptied, and with spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a change also Reconciling. Each has a reason, and a message that says what to do.
                 items:
-                  description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
                     lastTransitionTime:
-                      description: lastTransitionTime is the last time the condition transitioned from one status to another. This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
+                      description: As in Kubernetes.
                       format: date-time
                       type: string
                     message:
-                      description: message is a human readable message indicating details about the transition. This may be an empty string.
+                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                     observedGeneration:
-                      description: observedGeneration represents the .metadata.generation that the condition was set based upon. For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date with respect to the current state of the instance.
+                      description: As in Kubernetes.
                       format: int64
                       type: integer
                     reason:
-                      description: reason contains a programmatic identifier indicating the reason for the condition's last transition. Producers of specific condition types may define expected values and meanings for this field, and whether the values are considered a guaranteed API. The value should be a CamelCase string. This field may not be empty.
+                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                     status:
-                      description: status of the condition, one of True, False, Unknown.
+                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                     type:
-                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                   required:
@@ -5363,7 +5248,6 @@ spec:
                   nodes:
                     description: The DataNodes that have registered with the leader.
                     items:
-                      description: State of one DataNode.
                       properties:
                         address:
                           description: IP address and data port.
@@ -5468,7 +5352,6 @@ spec:
                   problems:
                     description: The problems, the worst first. At most 32 are listed.
                     items:
-                      description: One problem of the cluster.
                       properties:
                         level:
                           description: 'How bad the problem is: critical, warning or notice.'
@@ -5507,7 +5390,6 @@ spec:
               members:
                 description: The servers by pod name, including read replicas.
                 items:
-                  description: State of one server.
                   properties:
                     appliedIndex:
                       description: Index of the last log entry that the server has applied.
@@ -5746,7 +5628,6 @@ spec:
                   servers:
                     description: The servers that answer and have data of the cluster, also read replicas.
                     items:
-                      description: What one server has.
                       properties:
                         appliedIndex:
                           description: Index of the last log entry that it has applied.

@@ -4,6 +4,8 @@
 //! size limit for every string, list and map. It also removes `nullable`, so that `null` means
 //! "absent" and gets the default.
 
+use std::collections::BTreeSet;
+
 use kube::CustomResourceExt;
 use serde_json::{Map, Value, json};
 
@@ -13,6 +15,9 @@ use crate::{BackupTimes, MetadataCluster, quantity};
 const MAX_STRING: u64 = 4096;
 const MAX_ITEMS: u64 = 64;
 const MAX_PROPERTIES: u64 = 64;
+
+/// The description of each field of a type of Kubernetes.
+pub(crate) const AS_IN_KUBERNETES: &str = "As in Kubernetes.";
 
 /// The definition could not be generated. The tests of this crate find such a defect of the types.
 #[derive(Debug, thiserror::Error)]
@@ -32,7 +37,7 @@ pub enum DefinitionError {
 pub fn metadatacluster() -> Result<Value, DefinitionError> {
     let mut crd = serde_json::to_value(MetadataCluster::crd())?;
     if let Some(schema) = crd.pointer_mut("/spec/versions/0/schema/openAPIV3Schema") {
-        shorten_worker_scheduling(schema);
+        shorten_descriptions(schema, &kubernetes_descriptions());
         add_tablestore_times(schema);
         complete(schema);
         // Kubernetes checks these itself.
@@ -57,24 +62,31 @@ pub fn metadatacluster_yaml() -> Result<String, DefinitionError> {
     Ok(serde_yaml::to_string(&metadatacluster()?)?)
 }
 
-/// Kubernetes' long descriptions would make the definition too large for a client-side apply.
-fn shorten_worker_scheduling(schema: &mut Value) {
-    let path = ["spec", "backup", "blocks", "workers", "scheduling"];
-    let scheduling = path.iter().fold(schema, |parent, name| &mut parent["properties"][name]);
-    for (_, field) in scheduling["properties"].as_object_mut().into_iter().flatten() {
-        shorten_descriptions_below(field);
-    }
+/// Returns the descriptions of the fields of all types of Kubernetes that the resource contains.
+fn kubernetes_descriptions() -> BTreeSet<String> {
+    let schema = schemars::schema_for!(MetadataCluster).to_value();
+    let types = schema["$defs"].as_object().into_iter().flatten();
+    types
+        .filter(|(name, _)| name.starts_with("io.k8s."))
+        .filter_map(|(_, schema)| schema["properties"].as_object())
+        .flat_map(Map::values)
+        .filter_map(|field| field["description"].as_str().map(str::to_owned))
+        .collect()
 }
 
-fn shorten_descriptions_below(schema: &mut Value) {
+/// Kubernetes' long descriptions would make the definition too large for a client-side apply.
+fn shorten_descriptions(schema: &mut Value, long: &BTreeSet<String>) {
     if let Some(items) = schema.get_mut("items") {
+        // The list has a description of its own.
         items.as_object_mut().and_then(|items| items.remove("description"));
-        shorten_descriptions_below(items);
+        shorten_descriptions(items, long);
     }
     let properties = schema.get_mut("properties").and_then(Value::as_object_mut);
     for (_, field) in properties.into_iter().flatten() {
-        field["description"] = json!("As in a pod.");
-        shorten_descriptions_below(field);
+        if field["description"].as_str().is_some_and(|text| long.contains(text)) {
+            field["description"] = json!(AS_IN_KUBERNETES);
+        }
+        shorten_descriptions(field, long);
     }
 }
 

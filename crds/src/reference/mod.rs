@@ -5,19 +5,7 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 
-use crate::definition::{DefinitionError, metadatacluster};
-
-/// Fields with Kubernetes types. The reference lists them without their fields.
-const KUBERNETES_TYPES: [&str; 8] = [
-    "affinity",
-    "clients",
-    "conditions",
-    "imagePullSecrets",
-    "monitoring",
-    "resources",
-    "tolerations",
-    "topologySpreadConstraints",
-];
+use crate::definition::{AS_IN_KUBERNETES, DefinitionError, metadatacluster};
 
 /// These texts are copied into docs/reference/resource.md, so their links start from there.
 const INTRODUCTION: &str = include_str!("introduction.md");
@@ -58,6 +46,9 @@ fn write_rows(out: &mut String, prefix: &str, schema: &Value) {
     for (name, field) in schema.get("properties").and_then(Value::as_object).into_iter().flatten() {
         let path = format!("{prefix}{name}");
         let text = field.get("description").and_then(Value::as_str).unwrap_or_default();
+        if text == AS_IN_KUBERNETES {
+            continue;
+        }
         let text = text.replace("\n\n", " ").replace('\n', " ").replace('|', "\\|");
         let default = match field.get("default") {
             // The reference lists the defaults of an object's fields instead.
@@ -65,9 +56,6 @@ fn write_rows(out: &mut String, prefix: &str, schema: &Value) {
             Some(value) => format!("`{}`", value.to_string().trim_matches('"')),
         };
         let _ = writeln!(out, "| `{path}` | {} | {default} | {text} |", type_name(field));
-        if KUBERNETES_TYPES.contains(&name.as_str()) {
-            continue;
-        }
         write_rows(out, &format!("{path}."), field);
         if let Some(items) = field.get("items") {
             write_rows(out, &format!("{path}[]."), items);
