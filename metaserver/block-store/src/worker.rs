@@ -228,7 +228,8 @@ impl Work<'_> {
     async fn load(&self, to: &DatanodeAddress) -> Result<JobResult, Stop> {
         let (block, (mut source, kind)) = (self.job.block, self.open(None).await?);
         let link = step(to, self.connect(to, Mode::Write)).await?;
-        let mut sender = step(to, ReplicaSender::open(link, &to.storage, kind)).await?;
+        let mut sender =
+            step(to, ReplicaSender::open(link, &to.storage, to.storage_type, kind)).await?;
         let mut digest = BlockDigest::new(kind);
         while let Some(piece) = source.next().await? {
             digest.update(&piece);

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use metafs_namespace::block_ids::Counters;
 use metafs_namespace::settings::{DatanodeSettings, Service};
+use metafs_namespace::storage_type::StorageType;
 use parking_lot::Mutex;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -15,7 +16,8 @@ use crate::orders::Orders;
 use crate::placement::{self, Candidate, DEFAULT_RACK};
 use crate::replicas::StorageNumber;
 use crate::rules::Standing;
-use crate::{AdminState, Registration, StorageReport};
+use crate::storage_types::Types;
+use crate::{AdminState, Registration, StorageKind, StorageReport};
 
 /// Time without a heartbeat after which a DataNode is stale
 /// (`dfs.namenode.stale.datanode.interval`).
@@ -64,8 +66,8 @@ pub(crate) struct Datanode {
     pub service: Service,
     dead_after: Duration,
     /// Those before and after the last heartbeat. The DataNode may not have reserved space for
-    /// either when it sent that one.
-    scheduled: Mutex<[Scheduled; 2]>,
+    /// either when it sent that one. For each of [`StorageType::ALL`].
+    scheduled: Mutex<[[Scheduled; 2]; 5]>,
     /// Blocks that the Balancer has moved away from here, and that are not deleted yet.
     pub moved: BlockSet,
     /// The highest block id and generation stamp that it has reported since it registered.
@@ -130,8 +132,9 @@ impl Datanode {
 
     pub fn heartbeat(&mut self, transfers: u32, now: Instant) {
         (self.transfers, self.last_seen, self.is_replaced) = (transfers, now, false);
-        let [before, after] = self.scheduled.get_mut();
-        *before = std::mem::take(after);
+        for [before, after] in self.scheduled.get_mut() {
+            *before = std::mem::take(after);
+        }
     }
 
     /// Applies the settings. Entries with a port come before those without.
@@ -187,36 +190,45 @@ impl Datanode {
     }
 
     /// Returns this DataNode as a candidate for a new block.
-    pub fn candidate(&self, block_size: u64, now: Instant) -> Candidate<'_> {
-        let [before, after] = *self.scheduled.lock();
-        let scheduled = before.bytes.saturating_add(after.bytes);
-        let reports = self.storages.values().map(|storage| &storage.report);
+    pub fn candidate(&self, block_size: u64, types: &Types, now: Instant) -> Candidate<'_> {
+        let storage = |storage_type: StorageType| {
+            let [before, after] = self.scheduled.lock()[storage_type as usize];
+            let scheduled = before.bytes.saturating_add(after.bytes);
+            placement::choose_storage(self.reports(), storage_type, block_size, scheduled)
+        };
         Candidate {
             registration: &self.registration,
             rack: &self.rack,
             transfers: self.transfers,
             is_stale: self.is_stale(now),
-            storage: placement::choose_storage(reports, block_size, scheduled),
+            storages: StorageType::ALL.map(|own| types.allows(own).then(|| storage(own))?),
         }
     }
 
     /// Records that a block will be written here.
-    pub fn schedule(&self, block_size: u64) {
-        let [_, Scheduled { blocks, bytes }] = &mut *self.scheduled.lock();
+    pub fn schedule(&self, kind: StorageKind, block_size: u64) {
+        let Some(storage_type) = kind.storage_type() else { return };
+
+        let [_, Scheduled { blocks, bytes }] = &mut self.scheduled.lock()[storage_type as usize];
         (*blocks, *bytes) = (*blocks + 1, bytes.saturating_add(block_size));
     }
 
     /// Records that a block was written here. Otherwise many small files would seem to fill it.
-    pub fn unschedule(&mut self) {
-        if let Some(oldest) = self.scheduled.get_mut().iter_mut().find(|part| part.blocks > 0) {
+    pub fn unschedule(&mut self, kind: StorageKind) {
+        let Some(storage_type) = kind.storage_type() else { return };
+        let parts = &mut self.scheduled.get_mut()[storage_type as usize];
+        if let Some(oldest) = parts.iter_mut().find(|part| part.blocks > 0) {
             oldest.bytes -= oldest.bytes / oldest.blocks;
             oldest.blocks -= 1;
         }
     }
 
-    /// Adds up a field of all storages.
-    pub fn total(&self, field: fn(&StorageReport) -> u64) -> u64 {
-        self.storages.values().map(|storage| field(&storage.report)).fold(0, u64::saturating_add)
+    pub fn reports(&self) -> impl Iterator<Item = &StorageReport> {
+        self.storages.values().map(|storage| &storage.report)
+    }
+
+    pub fn has(&self, kind: StorageKind) -> bool {
+        self.reports().any(|report| report.kind == kind && !report.failed)
     }
 
     pub fn numbers(&self) -> impl Iterator<Item = StorageNumber> {

@@ -10,6 +10,7 @@
 //! - `rules`: the decisions of the manager. Pure.
 //! - [`replicas`]: which storages have a replica of a block, in a few bytes for each block.
 //! - [`placement`]: chooses storages for a new block. Pure.
+//! - [`storage_types`]: which types these storages may have. Pure.
 //! - [`report`]: decodes the block lists of full reports. Pure.
 
 mod block_set;
@@ -29,6 +30,7 @@ pub mod report;
 mod rules;
 mod state;
 mod storage_numbers;
+pub mod storage_types;
 
 use std::net::IpAddr;
 

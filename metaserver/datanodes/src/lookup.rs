@@ -1,5 +1,6 @@
 //! Answers questions about DataNodes and replicas.
 
+use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -7,14 +8,17 @@ use std::time::{Duration, Instant};
 use metafs_namespace::block_ids::Counters;
 use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_namespace::settings::Service;
+use metafs_namespace::storage_policy::StoragePolicy;
+use metafs_namespace::storage_type::StorageType;
 use rand::Rng;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::datanode::Datanode;
-use crate::placement::{self, Candidate};
+use crate::placement::{self, Choice};
 use crate::rules::Holder;
 use crate::state::State;
-use crate::{DatanodeInfo, Location, ReplicaState, StorageReport};
+use crate::storage_types::{Fallback, Types};
+use crate::{DatanodeInfo, Location, ReplicaState, StorageKind, StorageReport};
 
 /// Time in which running DataNodes find a server that has started.
 const REGISTRATION_TIME: Duration = Duration::from_secs(10);
@@ -63,9 +67,10 @@ impl State {
     /// Returns all replicas of a block, also those on dead DataNodes.
     pub fn holders(&self, id: u64, now: Instant) -> Vec<Holder> {
         let holder = |(number, replica)| {
-            let (datanode, _) = self.storage(number)?;
+            let (datanode, storage) = self.storage(number)?;
             Some(Holder {
                 storage: number,
+                kind: storage.report.kind,
                 replica,
                 standing: datanode.standing(now),
                 is_deleting: datanode.orders.is_deleting(&replica),
@@ -144,13 +149,43 @@ impl State {
         rng: &mut impl Rng,
         now: Instant,
     ) -> Vec<Location> {
-        let candidate = |datanode| Datanode::candidate(datanode, request.block_size, now);
+        let request = &*self.adapt(request, now);
+        let candidate = |own| Datanode::candidate(own, request.block_size, &request.types, now);
         let candidates = self.in_service(now).map(candidate).collect();
-        let location = |Candidate { registration, storage, .. }: Candidate<'_>| {
+        let location = |(registration, storage): Choice<'_>| {
             let datanode = self.datanodes.get(&registration.uuid)?;
-            datanode.schedule(request.block_size);
-            Some(self.location(datanode, storage?, now))
+            datanode.schedule(storage.kind, request.block_size);
+            Some(self.location(datanode, storage, now))
         };
         placement::choose(request, candidates, rng).into_iter().filter_map(location).collect()
+    }
+
+    /// Lets COLD use DISK in a cluster without ARCHIVE. Otherwise the end of tiering would leave its
+    /// COLD files without a place.
+    fn adapt<'r>(
+        &self,
+        request: &'r placement::Request,
+        now: Instant,
+    ) -> Cow<'r, placement::Request> {
+        let mut request = Cow::Borrowed(request);
+        if request.types.policy == StoragePolicy::Cold
+            && !self.live_datanodes(now).any(|datanode| datanode.has(StorageKind::Archive))
+        {
+            request.to_mut().types.cold_on_disk = true;
+        }
+        request
+    }
+
+    /// Returns a type that a failed request wants, if a DataNode could serve it with another type.
+    pub fn lacking_type(&self, request: &placement::Request, now: Instant) -> Option<StorageType> {
+        let any = Types { fallback: Fallback::Any, ..Types::default() };
+        let has_room = |datanode: &Datanode| {
+            let uuid = &datanode.registration.uuid;
+            datanode.candidate(request.block_size, &any, now).storage(&StorageType::ALL).is_some()
+                && !request.excluded.contains(uuid)
+                && !request.existing.contains(uuid)
+        };
+        let is_for_type = self.has_types && self.in_service(now).any(has_room);
+        is_for_type.then(|| request.types.wanted(1).first().copied())?
     }
 }

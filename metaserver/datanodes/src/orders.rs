@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use metafs_namespace::block_ids::Jump;
 use metafs_namespace::blocks::Block;
+use metafs_namespace::storage_type::StorageType;
 use metafs_types::{Redundancy, RestoredBlocks};
 
 use crate::block_set::BlockSet;
@@ -74,6 +75,8 @@ pub(crate) struct Orders {
     pub is_drained: bool,
     /// Number of blocks that need it while it leaves; `None` until they are found.
     pub needed_by: Option<u64>,
+    /// The storage types on which some of these blocks find no room.
+    pub awaited_types: Vec<StorageType>,
 }
 
 impl Orders {
@@ -81,6 +84,7 @@ impl Orders {
     pub fn distrust(&mut self) {
         (self.is_verified, self.is_drained, self.verifying_lease) = (false, false, None);
         self.needed_by = None;
+        self.awaited_types.clear();
     }
 
     pub fn is_deleting(&self, replica: &Replica) -> bool {

@@ -6,15 +6,17 @@
 //!
 //! A DataNode gets at most one replica of a block, and needs a disk with room. Overloaded DataNodes
 //! are chosen only if the block would have too few replicas otherwise, and stale ones only if it
-//! would have none.
+//! would have none. A fallback of the storage policy is used when no DataNode has a wanted type.
 
 use std::collections::{HashMap, HashSet};
 use std::net::IpAddr;
 
+use metafs_namespace::storage_type::StorageType;
 use rand::Rng;
 use rand::seq::SliceRandom;
 
-use crate::{Registration, StorageKind, StorageReport};
+use crate::storage_types::{Types, satisfy};
+use crate::{Registration, StorageReport};
 
 /// The rack of DataNodes for which the settings name none.
 pub const DEFAULT_RACK: &str = "/default-rack";
@@ -39,6 +41,7 @@ pub struct Request {
     pub excluded: Vec<String>,
     /// DataNodes that the client prefers: a host name or an IP address, with or without a port.
     pub favored: Vec<String>,
+    pub types: Types,
 }
 
 /// A DataNode that may get a replica.
@@ -50,22 +53,33 @@ pub struct Candidate<'a> {
     pub transfers: u32,
     /// Whether it has sent no heartbeat for some time.
     pub is_stale: bool,
-    /// The result of [`choose_storage`].
-    pub storage: Option<&'a StorageReport>,
+    /// The result of [`choose_storage`] for each of [`StorageType::ALL`] that the request allows.
+    pub storages: [Option<&'a StorageReport>; 5],
 }
 
-/// Returns the disk with the most room; `None`: the DataNode has no room for the block.
+impl<'a> Candidate<'a> {
+    /// Returns its storage of the first of these types that has room.
+    pub(crate) fn storage(&self, types: &[StorageType]) -> Option<&'a StorageReport> {
+        types.iter().find_map(|storage_type| self.storages[*storage_type as usize])
+    }
+}
+
+/// A DataNode for a new replica, and its storage.
+pub type Choice<'a> = (&'a Registration, &'a StorageReport);
+
+/// Returns the disk of a type with the most room; `None`: there is no room for the block.
 ///
 /// `scheduled` is the size of blocks that the DataNode got lately, so that its disks may not show
 /// them yet.
 pub fn choose_storage<'a>(
     storages: impl Iterator<Item = &'a StorageReport>,
+    storage_type: StorageType,
     block_size: u64,
     scheduled: u64,
 ) -> Option<&'a StorageReport> {
     let (mut room, mut largest) = (0_u64, None::<&StorageReport>);
-    for storage in storages {
-        if storage.kind == StorageKind::Disk && !storage.failed && storage.remaining >= block_size {
+    for storage in storages.filter(|own| own.kind.storage_type() == Some(storage_type)) {
+        if !storage.failed && storage.remaining >= block_size {
             room = room.saturating_add(storage.remaining);
             largest =
                 largest.filter(|other| other.remaining >= storage.remaining).or(Some(storage));
@@ -82,7 +96,7 @@ pub fn choose<'a>(
     request: &Request,
     mut candidates: Vec<Candidate<'a>>,
     rng: &mut impl Rng,
-) -> Vec<Candidate<'a>> {
+) -> Vec<Choice<'a>> {
     // Of equal ones, the policy chooses the first one.
     candidates.shuffle(rng);
     let policy = Policy::new(request, &candidates);
@@ -90,15 +104,18 @@ pub fn choose<'a>(
     let unusable: HashSet<&str> =
         request.existing.iter().chain(&request.excluded).map(String::as_str).collect();
     candidates.retain(|candidate| {
-        candidate.storage.is_some() && !unusable.contains(candidate.registration.uuid.as_str())
+        candidate.storage(&StorageType::ALL).is_some()
+            && !unusable.contains(candidate.registration.uuid.as_str())
     });
-    let answering: Vec<_> = candidates.iter().filter(|c| !c.is_stale).copied().collect();
-    let idle = answering.iter().filter(|c| u64::from(c.transfers) <= max_transfers);
-    policy.choose(match idle.copied().collect::<Vec<_>>() {
-        idle if idle.len() >= request.replicas => idle,
-        _ if answering.is_empty() => candidates,
-        _ => answering,
-    })
+    let answering = || candidates.iter().filter(|c| !c.is_stale);
+    let idle = policy.choose(answering().filter(|c| u64::from(c.transfers) <= max_transfers), &[]);
+    if idle.len() >= request.replicas {
+        return idle;
+    }
+    match policy.choose(answering(), request.types.fallbacks()) {
+        none if none.is_empty() => policy.choose(candidates.iter(), request.types.fallbacks()),
+        chosen => chosen,
+    }
 }
 
 /// Returns twice the average of transfers. DataNodes with more are overloaded.
@@ -166,12 +183,23 @@ impl<'r, 'a> Policy<'r, 'a> {
         }
     }
 
-    fn choose(&self, candidates: Vec<Candidate<'a>>) -> Vec<Candidate<'a>> {
+    fn choose<'c>(
+        &self,
+        candidates: impl Iterator<Item = &'c Candidate<'a>>,
+        fallbacks: &[StorageType],
+    ) -> Vec<Choice<'a>>
+    where
+        'a: 'c,
+    {
         let mut candidates: Vec<(usize, Candidate<'a>)> =
-            candidates.into_iter().map(|candidate| (self.favor(&candidate), candidate)).collect();
+            candidates.map(|candidate| (self.favor(candidate), *candidate)).collect();
+        // With one more than there are DataNodes, a single one can have either type of the policy.
+        let mut wanted = self.request.types.wanted(self.request.replicas.min(candidates.len() + 1));
         let mut racks = self.existing.clone();
         let mut chosen = Vec::new();
-        while chosen.len() < self.request.replicas {
+        while chosen.len() < self.request.replicas
+            && let Some((&first, &last)) = wanted.first().zip(wanted.last())
+        {
             let full_racks = full_racks(&racks, self.max_per_rack);
             let preference = |index: &usize| -> Preference {
                 let (favor, Candidate { registration, rack, .. }) = candidates[*index];
@@ -180,12 +208,20 @@ impl<'r, 'a> Policy<'r, 'a> {
                 let is_full = full_racks.contains(&rack);
                 (is_avoided, is_full, favor, self.distance(&racks, rack, is_local))
             };
-            let Some(best) = (0..candidates.len()).min_by_key(preference) else {
+            let best_with = |types: &[StorageType]| {
+                let fit = |index: usize| Some((index, candidates[index].1.storage(types)?));
+                (0..candidates.len()).filter_map(fit).min_by_key(|(index, _)| preference(index))
+            };
+            // A policy has at most two types.
+            let best = best_with(&[first, last]);
+            let Some((best, storage)) = best.or_else(|| fallbacks.chunks(1).find_map(best_with))
+            else {
                 break;
             };
             let (_, best) = candidates.swap_remove(best);
+            satisfy(&mut wanted, storage.kind);
             racks.push(best.rack);
-            chosen.push(best);
+            chosen.push((best.registration, storage));
         }
         chosen
     }
@@ -224,6 +260,7 @@ mod tests {
     use rand::rngs::StdRng;
 
     use super::*;
+    use crate::StorageKind;
 
     struct Datanode {
         registration: Registration,
@@ -271,12 +308,13 @@ mod tests {
                 rack: &datanode.rack,
                 transfers: datanode.transfers,
                 is_stale: datanode.is_stale,
-                storage: datanode.storage.as_ref(),
+                storages: StorageType::ALL
+                    .map(|own| choose_storage(datanode.storage.iter(), own, 0, 0)),
             })
             .collect();
         super::choose(request, candidates, &mut StdRng::seed_from_u64(seed))
             .into_iter()
-            .map(|chosen| chosen.registration.uuid.parse().unwrap())
+            .map(|(chosen, _)| chosen.uuid.parse().unwrap())
             .collect()
     }
 
@@ -359,7 +397,7 @@ mod tests {
         storages[2].kind = StorageKind::Ssd;
         storages[3].failed = true;
         let choose = |block_size, scheduled| {
-            let storage = choose_storage(storages.iter(), block_size, scheduled);
+            let storage = choose_storage(storages.iter(), StorageType::Disk, block_size, scheduled);
             storage.map(|storage| storage.storage.as_str())
         };
         assert_eq!(choose(5, 0), Some("b"));

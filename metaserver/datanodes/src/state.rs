@@ -73,6 +73,8 @@ pub(crate) struct State {
     pub workers: Vec<std::net::SocketAddr>,
     /// See [`crate::Datanodes::set_inherited_stamp`].
     pub inherited_stamp: u64,
+    /// See [`crate::Datanodes::has_storage_types`].
+    pub has_types: bool,
     /// By UUID.
     pub datanodes: BTreeMap<String, Datanode>,
     numbers: StorageNumbers,
@@ -101,6 +103,7 @@ impl State {
             jumped_term: None,
             workers: Vec::new(),
             inherited_stamp: 0,
+            has_types: false,
             datanodes: BTreeMap::new(),
             numbers: StorageNumbers::default(),
             replicas: ReplicaMap::default(),
@@ -172,6 +175,7 @@ impl State {
         let count = reports.len();
         let is_short = |report: &StorageReport| report.storage.len() <= MAX_NAME;
         for report in reports.into_iter().filter(is_short).take(MAX_STORAGES) {
+            self.has_types |= report.kind != StorageKind::Disk;
             let id = report.storage.clone();
             let mut number = missing.remove(&id).and_then(|storage| storage.number);
             if report.failed {
@@ -287,7 +291,7 @@ impl State {
             let id = replica.block;
             let is_known = self.replicas.replicas(id).any(|(other, _)| other == storage);
             if *event == ReplicaEvent::Received {
-                datanode.unschedule();
+                datanode.unschedule(kind);
                 self.unconfirmed.remove(id);
             }
             match event {

@@ -15,7 +15,6 @@ use metafs_namespace::access::Access;
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::blocks::{FileBlock, FileBlocks};
 use metafs_namespace::settings::BackupMode;
-use metafs_namespace::tiers::Tier;
 use metafs_namespace::{Caller, ErrorKind, FsError, RowsError};
 
 use crate::{Backend, CommittedView};
@@ -160,13 +159,13 @@ pub async fn await_replica(backend: &dyn Backend, last: &FileBlock) -> Result<()
         let current = view.block_by_id(block.id)?.filter(|now| now.block.block == block);
         Ok(if view.is_read_only()? { None } else { current })
     };
-    let (mut first_replica, mut was_evicted) = (None, last.tier != Tier::Hot);
+    let (mut first_replica, mut was_evicted) = (None, last.tier.is_tiered());
     while backend.leader_term().is_some()
         && let Some(stored) = backend.applied(find)?
     {
         let now = Instant::now();
         // A block that has just become HOT may still lose the replicas that it has.
-        let may_be_evicted = is_tiering && (stored.block.tier != Tier::Hot || last.mark.is_some());
+        let may_be_evicted = is_tiering && (stored.block.tier.is_tiered() || last.mark.is_some());
         let is_ready = match may_be_evicted.then(|| datanodes.hold(&block, stored.replication, now))
         {
             _ if last.is_being_written() || !datanodes.is_in_store(&stored.block) => true,
@@ -215,7 +214,7 @@ pub async fn prepare_truncate(
     });
     match cut.flatten() {
         Some((start, block))
-            if start < length && (block.backed_up().is_none() || block.tier != Tier::Hot) =>
+            if start < length && (block.backed_up().is_none() || block.tier.is_tiered()) =>
         {
             await_replica(backend, &block).await
         }

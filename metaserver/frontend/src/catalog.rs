@@ -116,5 +116,6 @@ pub fn find_datanode(backend: &dyn Backend, question: &Question) -> Option<Datan
     let found = backend.datanodes().pipeline(target, Instant::now()).pop()?;
     let own = found.datanode.registration;
     let (host_name, storage) = (own.host_name, found.storage);
-    Some(DatanodeAddress { ip: own.ip, port: own.data_port, host_name, storage })
+    let storage_type = crate::storage_type(found.kind).into();
+    Some(DatanodeAddress { ip: own.ip, port: own.data_port, host_name, storage, storage_type })
 }

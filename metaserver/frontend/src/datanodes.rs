@@ -2,7 +2,8 @@
 
 use std::time::Instant;
 
-use metafs_datanodes::{Datanodes, Location};
+use metafs_datanodes::{Datanodes, Location, StorageKind};
+use metafs_hadoop_proto::hdfs::StorageTypeProto;
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::{ErrorKind, FsError};
 
@@ -55,5 +56,17 @@ pub fn has_datanodes(backend: &dyn Backend) -> Result<bool, FsError> {
     match backend.datanodes().capacity(Instant::now()).capacity {
         0 => check_reported(backend).map(|()| false),
         _ => Ok(true),
+    }
+}
+
+/// Converts a storage's type for Hadoop's protocols.
+pub fn storage_type(kind: StorageKind) -> StorageTypeProto {
+    match kind {
+        StorageKind::Disk => StorageTypeProto::Disk,
+        StorageKind::Ssd => StorageTypeProto::Ssd,
+        StorageKind::Archive => StorageTypeProto::Archive,
+        StorageKind::RamDisk => StorageTypeProto::RamDisk,
+        StorageKind::Provided => StorageTypeProto::Provided,
+        StorageKind::Nvdimm => StorageTypeProto::Nvdimm,
     }
 }

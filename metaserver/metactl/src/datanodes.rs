@@ -153,7 +153,10 @@ fn datanode_table(datanodes: &[DatanodeStatus]) -> String {
 }
 
 fn list(status: &DatanodesStatus) -> String {
-    let datanodes = datanode_table(&status.datanodes);
+    let mut datanodes = datanode_table(&status.datanodes);
+    for reason in status.datanodes.iter().filter_map(DatanodeStatus::why_it_cannot_leave) {
+        datanodes += &format!("\n{}\n", reason.escape_default());
+    }
     let blocks = match status.blocks {
         None if status.datanodes.is_empty() => return "No DataNode has registered.\n".to_owned(),
         None => return format!("{datanodes}\nThe leader has not checked all blocks yet.\n"),

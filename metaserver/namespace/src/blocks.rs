@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use crate::block_backup::Mark;
 use crate::error::{ErrorKind, FsError};
 use crate::layout::Layout;
-use crate::tiers::Tier;
+use crate::storage_policy::StoragePolicy;
 
 /// The limit of blocks of one file (`dfs.namenode.fs-limits.max-blocks-per-file`).
 pub const MAX_BLOCKS: u32 = 10_000;
@@ -80,18 +80,24 @@ pub struct FileBlock {
     pub mark: Option<Mark>,
     /// The storage policy of its file. It follows a change of that within a short time.
     #[serde(skip)]
-    pub tier: Tier,
+    pub tier: StoragePolicy,
 }
 
 impl FileBlock {
     /// Returns a block whose length is final.
     pub fn committed(block: Block) -> Self {
-        Self { block, pipeline: None, recovery: None, mark: None, tier: Tier::Hot }
+        Self { block, pipeline: None, recovery: None, mark: None, tier: StoragePolicy::Hot }
     }
 
     /// Returns a block that a client writes.
     pub fn written(block: Block, pipeline: Vec<Target>) -> Self {
-        Self { block, pipeline: Some(pipeline), recovery: None, mark: None, tier: Tier::Hot }
+        Self {
+            block,
+            pipeline: Some(pipeline),
+            recovery: None,
+            mark: None,
+            tier: StoragePolicy::Hot,
+        }
     }
 
     pub fn is_being_written(&self) -> bool {

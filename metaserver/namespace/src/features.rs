@@ -99,6 +99,10 @@ pub const USER_WEIGHTS: Feature = Feature { format: Format::V5, name: "userWeigh
 /// A finished restore can begin again, to load what its backup has gained since.
 pub const RESUMED_RESTORE: Feature = Feature { format: Format::V5, name: "A resumed restore" };
 
+/// The policies for SSD and NVDIMM, and the counts of all storage types besides DISK.
+pub const STORAGE_TYPES: Feature =
+    Feature { format: Format::V5, name: "A storage policy for SSD or NVDIMM" };
+
 /// [`crate::Settings::undelete`], and the rows and commands of [`crate::undelete`].
 pub const UNDELETE: Feature = Feature { format: Format::V4, name: "undelete" };
 

@@ -14,8 +14,8 @@ use crate::differences::Differences;
 use crate::features::{
     ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_BACKUP, BLOCK_FLOOR,
     DIFFERENCES, EMPTY_TRASH, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE,
-    ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP, STORAGE_POLICY, TIERS, TOKENS,
-    TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_WEIGHTS,
+    ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP, STORAGE_POLICY, STORAGE_TYPES, TIERS,
+    TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_WEIGHTS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -25,8 +25,9 @@ use crate::settings::{
     Settings, UndeleteSettings,
 };
 use crate::state::{Lease, State};
-use crate::storage_type::StoredTypeQuotas;
-use crate::tiers::{Tier, TierTotals};
+use crate::storage_policy::StoragePolicy;
+use crate::storage_type::{StoredTypeCounts, StoredTypeQuotas};
+use crate::tiers::TierTotals;
 use crate::time_jumps::TimeJumps;
 use crate::token_keys::Keys;
 use crate::tokens::StoredToken;
@@ -54,6 +55,8 @@ form!(Inode {
     2 => reserved since RESERVED_SPACE,
     3 => disk_below since STORAGE_POLICY,
     4 => type_quotas since TYPE_QUOTA,
+    5 => types_below since STORAGE_TYPES,
+    6 => counts_by_type since STORAGE_TYPES,
 });
 form!(FileStatus { 1 => storage_policy since STORAGE_POLICY });
 form!(Command { 1 => op });
@@ -78,8 +81,9 @@ form!(ProxyUser);
 form!(RestoreState);
 form!(S3Location { 1 => kms_key_id since KMS_KEY });
 form!(StoredToken);
+form!(StoredTypeCounts);
 form!(StoredTypeQuotas);
-form!(Tier);
+form!(StoragePolicy);
 form!(TierTotals);
 form!(TimeJumps);
 form!(UndeleteSettings);
@@ -168,7 +172,14 @@ impl Form for Mutation {
     #[inline]
     fn needs(&self) -> Option<Feature> {
         match self {
-            Self::SetStoragePolicy { policy, .. } if Tier::of(*policy) != Tier::Hot => Some(TIERS),
+            Self::SetStoragePolicy { policy, .. } if StoragePolicy::of(*policy).is_tiered() => {
+                Some(TIERS)
+            }
+            Self::SetStoragePolicy { policy, .. }
+                if StoragePolicy::Hot != StoragePolicy::of(*policy) =>
+            {
+                Some(STORAGE_TYPES)
+            }
             Self::SetStoragePolicy { .. } => Some(STORAGE_POLICY),
             Self::AppendNewBlock { .. } => Some(APPEND_NEW_BLOCK),
             Self::SetTypeQuota { .. } => Some(TYPE_QUOTA),

@@ -10,7 +10,7 @@ use crate::acl::AclEntry;
 use crate::acl::row::StoredAcl;
 use crate::blocks::{Blocks, MAX_BLOCKS};
 use crate::settings::{MAX_INLINE_LIMIT, Settings};
-use crate::storage_type::StoredTypeQuotas;
+use crate::storage_type::{StoredTypeCounts, StoredTypeQuotas};
 
 /// The inode id of the root directory, as in HDFS.
 pub const ROOT: u64 = 16385;
@@ -70,6 +70,13 @@ pub struct Inode {
     pub disk_below: u64,
     #[serde(skip)]
     pub type_quotas: StoredTypeQuotas,
+    /// More counts of the files in `disk_below`, with the space that is not DISK.
+    #[serde(skip)]
+    pub types_below: StoredTypeCounts,
+    /// Whether the `types_below` of the directories above include the files that get this inode's
+    /// storage policy. They lack those of a policy that was set at format 4.
+    #[serde(skip)]
+    pub counts_by_type: bool,
 }
 
 /// Attributes that only files or only directories have.
@@ -145,6 +152,8 @@ impl Inode {
             reserved: 0,
             disk_below: 0,
             type_quotas: Default::default(),
+            types_below: Default::default(),
+            counts_by_type: false,
             body: Body::Directory(DirectoryBody {
                 children: 0,
                 below: Usage::default(),
@@ -162,6 +171,11 @@ impl Inode {
             return self.clone();
         }
         Arc::new(Self { storage_policy, ..Self::clone(self) })
+    }
+
+    /// Whether it has a policy without [`Self::counts_by_type`].
+    pub(crate) fn has_uncounted_policy(&self) -> bool {
+        self.storage_policy != 0 && !self.counts_by_type
     }
 
     pub fn kind(&self) -> Kind {
@@ -247,6 +261,7 @@ impl Inode {
             }
         };
         body && (self.reserved == 0 || self.block_count() > 0)
+            && self.types_below.is_plausible()
             && [self.id, self.parent, self.disk_below].iter().all(|number| *number < MAX_NUMBER)
     }
 

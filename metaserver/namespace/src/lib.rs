@@ -52,6 +52,7 @@ mod row_map;
 pub mod rows;
 pub mod settings;
 pub mod state;
+pub mod storage_policy;
 pub mod storage_type;
 pub mod subtree;
 pub mod survey;

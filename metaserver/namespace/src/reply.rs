@@ -11,7 +11,7 @@ use crate::blocks::{AddedBlock, FileBlock};
 use crate::error::{ErrorKind, FsError};
 use crate::inode::{FileBody, Inode, Kind};
 use crate::layout::Layout;
-use crate::storage_type::TypeQuotas;
+use crate::storage_type::{StorageType, TypeQuotas};
 use crate::xattr::XAttr;
 
 /// The reply of an applied command. The retry cache stores it.
@@ -148,8 +148,15 @@ pub struct ContentSummary {
     pub quota: Option<u64>,
     pub space_quota: Option<u64>,
     pub type_quotas: TypeQuotas,
-    /// The part of the space that counts as DISK; see [`crate::storage_type`].
-    pub disk_consumed: u64,
+    /// The space that counts for each of [`StorageType::ALL`].
+    pub consumed_by_type: [u64; 5],
+}
+
+impl ContentSummary {
+    /// The space that counts against the quota of a storage type.
+    pub fn consumed(&self, storage_type: StorageType) -> u64 {
+        self.consumed_by_type[storage_type as usize]
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,12 +1,14 @@
-//! Quotas by storage type.
+//! Quotas and counts by storage type.
 //!
-//! As in HDFS, only files under a storage policy that was set count against them. The only policy
-//! is HOT, so all such files count as DISK.
+//! As in HDFS, only files under a storage policy that was set are counted, and with the types that
+//! their policy wants. Where their replicas are does not matter.
 
 use serde::{Deserialize, Serialize};
 
+use crate::inode::MAX_NUMBER;
+
 /// The storage types that can have a quota.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum StorageType {
     Ssd,
     Disk,
@@ -51,6 +53,11 @@ pub struct StoredTypeQuotas(Option<Box<TypeQuotas>>);
 
 impl StoredTypeQuotas {
     #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_none()
+    }
+
+    #[inline]
     pub(crate) fn get(&self, storage_type: StorageType) -> Option<u64> {
         self.0.as_ref()?.get(storage_type)
     }
@@ -63,5 +70,81 @@ impl StoredTypeQuotas {
         let mut all = self.all();
         all.0[storage_type as usize] = quota;
         self.0 = (!all.is_empty()).then(|| Box::new(all));
+    }
+}
+
+/// Counts of files that have a storage policy, or a change of them. The rest of their space is DISK.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TypeCounts {
+    /// Bytes.
+    pub length: i64,
+    /// Bytes times replicas, as the next fields.
+    pub ssd: i64,
+    pub archive: i64,
+    pub nvdimm: i64,
+}
+
+impl TypeCounts {
+    pub fn of(storage_type: StorageType, space: i64) -> Self {
+        match storage_type {
+            StorageType::Ssd => Self { ssd: space, ..Self::default() },
+            StorageType::Archive => Self { archive: space, ..Self::default() },
+            StorageType::Nvdimm => Self { nvdimm: space, ..Self::default() },
+            StorageType::Disk | StorageType::Provided => Self::default(),
+        }
+    }
+
+    /// The part of the files' `space` that has this type.
+    pub fn part(self, space: i64, storage_type: StorageType) -> i64 {
+        match storage_type {
+            StorageType::Ssd => self.ssd,
+            StorageType::Archive => self.archive,
+            StorageType::Nvdimm => self.nvdimm,
+            StorageType::Provided => 0,
+            StorageType::Disk => {
+                [self.ssd, self.archive, self.nvdimm].into_iter().fold(space, i64::saturating_sub)
+            }
+        }
+    }
+
+    pub fn plus(self, other: Self) -> Self {
+        self.combine(other, i64::saturating_add)
+    }
+
+    pub fn negated(self) -> Self {
+        Self::default().combine(self, i64::saturating_sub)
+    }
+
+    fn combine(self, other: Self, with: impl Fn(i64, i64) -> i64) -> Self {
+        Self {
+            length: with(self.length, other.length),
+            ssd: with(self.ssd, other.ssd),
+            archive: with(self.archive, other.archive),
+            nvdimm: with(self.nvdimm, other.nvdimm),
+        }
+    }
+}
+
+/// The counts by type of a directory. Few directories have any, so the others spend one pointer.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredTypeCounts(Option<Box<TypeCounts>>);
+
+impl StoredTypeCounts {
+    #[inline]
+    pub(crate) fn get(&self) -> TypeCounts {
+        self.0.as_deref().copied().unwrap_or_default()
+    }
+
+    #[inline]
+    pub(crate) fn add(&mut self, change: TypeCounts) {
+        if change != TypeCounts::default() {
+            let sum = self.get().plus(change);
+            self.0 = (sum != TypeCounts::default()).then(|| Box::new(sum));
+        }
+    }
+
+    pub(crate) fn is_plausible(&self) -> bool {
+        let TypeCounts { length, ssd, archive, nvdimm } = self.get();
+        [length, ssd, archive, nvdimm].iter().all(|count| count.unsigned_abs() < MAX_NUMBER)
     }
 }

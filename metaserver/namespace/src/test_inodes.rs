@@ -37,6 +37,8 @@ fn inode(permission: u16, body: Body) -> Inode {
         reserved: 0,
         disk_below: 0,
         type_quotas: Default::default(),
+        types_below: Default::default(),
+        counts_by_type: false,
         body,
     }
 }

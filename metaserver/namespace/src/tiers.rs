@@ -1,7 +1,7 @@
-//! The storage policies WARM and COLD, as the rows of blocks record them.
+//! Storage policies, as the rows of blocks record them.
 //!
 //! A file inherits its policy, so finding it means reading all directories above. The row of each
-//! block has the result instead: its [`Tier`]. A command that changes the policy of a tree only
+//! block has the result instead: its *tier*. A command that changes the policy of a tree only
 //! puts the tree into a queue, which the leader lets the state machine work off in steps.
 
 use std::sync::Arc;
@@ -11,42 +11,24 @@ use serde::{Deserialize, Serialize};
 use crate::blocks::FileBlock;
 use crate::inode::Inode;
 use crate::keys::{self, table};
+use crate::storage_policy::StoragePolicy;
 
 /// Below a directory of this name, blocks keep their tier. Otherwise the removal of a COLD tree
 /// would load all of it onto the DataNodes.
 pub(crate) const TRASH: &str = ".Trash";
 
-/// The storage policies that metafs has.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Tier {
-    #[default]
-    Hot,
-    Warm,
-    Cold,
-}
-
-impl Tier {
-    pub const ALL: [Self; 3] = [Self::Hot, Self::Warm, Self::Cold];
-
-    /// The id of its policy in HDFS.
-    pub const fn policy(self) -> u8 {
-        match self {
-            Self::Hot => 7,
-            Self::Warm => 5,
-            Self::Cold => 2,
-        }
+impl StoragePolicy {
+    /// Whether tiering lets the object store take the place of replicas.
+    pub fn is_tiered(self) -> bool {
+        self.tiered_replicas().is_some()
     }
 
-    pub const fn name(self) -> &'static str {
+    fn tiered_replicas(self) -> Option<u16> {
         match self {
-            Self::Hot => "HOT",
-            Self::Warm => "WARM",
-            Self::Cold => "COLD",
+            Self::Warm => Some(1),
+            Self::Cold => Some(0),
+            Self::Hot | Self::OneSsd | Self::AllSsd | Self::AllNvdimm => None,
         }
-    }
-
-    pub fn of(policy: u8) -> Self {
-        Self::ALL.into_iter().find(|tier| tier.policy() == policy).unwrap_or_default()
     }
 
     /// The tier of the first inode, which its directories follow up to the root. `None`: it is in a
@@ -67,16 +49,11 @@ pub(crate) fn inherits(inode: &Inode) -> bool {
 impl FileBlock {
     /// The replicas that the block keeps with tiering; `None`: as many as its file asks for.
     pub fn tiered_replicas(&self) -> Option<u16> {
-        let replicas = match self.tier {
-            Tier::Hot => return None,
-            Tier::Warm => 1,
-            Tier::Cold => 0,
-        };
-        (self.is_finished() && self.backed_up().is_some()).then_some(replicas)
+        self.tier.tiered_replicas().filter(|_| self.is_finished() && self.backed_up().is_some())
     }
 }
 
-/// Counts the other rows of [`table::TIER`]. It exists once a tree has been WARM or COLD.
+/// Counts the other rows of [`table::TIER`]. It exists once a tree has had a policy besides HOT.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TierTotals {
     /// Inodes whose own policy is WARM or COLD, with the deleted ones that are kept.

@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use crate::error::{ErrorKind, FsError};
 use crate::inode::{DirectoryBody, Inode, MAX_NUMBER, Usage};
-use crate::storage_type::StorageType;
+use crate::storage_policy::StoragePolicy;
+use crate::storage_type::{StorageType, TypeCounts};
 
 /// A change of recursive counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -18,6 +19,8 @@ pub(crate) struct Delta {
     pub space: i64,
     /// The change of [`Inode::disk_below`].
     pub disk: i64,
+    /// The change of [`Inode::types_below`].
+    pub types: TypeCounts,
 }
 
 impl Delta {
@@ -33,6 +36,7 @@ impl Delta {
             length: self.length + other.length,
             space: self.space.saturating_add(other.space),
             disk: self.disk.saturating_add(other.disk),
+            types: self.types.plus(other.types),
         }
     }
 
@@ -43,35 +47,59 @@ impl Delta {
             length: -self.length,
             space: -self.space,
             disk: -self.disk,
+            types: self.types.negated(),
         }
     }
 
     /// All that an inode and the tree below it add to the counts of its parent.
     #[inline]
     pub fn of(inode: &Inode) -> Self {
-        Self { disk: signed(inode.disk_below), ..inode.usage().delta() }.above(inode)
+        let (disk, types) = (signed(inode.disk_below), inode.types_below.get());
+        Self { disk, types, ..inode.usage().delta() }.above(inode)
     }
 
     /// Converts a change at or below `inode` to the change for its parent.
     #[inline]
     pub fn above(self, inode: &Inode) -> Self {
-        if inode.storage_policy == 0 { self } else { Self { disk: self.space, ..self } }
+        if inode.storage_policy == 0 { self } else { self.under_policy_of(inode) }
+    }
+
+    /// Counts the files without a nearer policy: their length for the type of the first replica,
+    /// and the rest of their space for that of the others.
+    fn under_policy_of(self, inode: &Inode) -> Self {
+        if !inode.counts_by_type {
+            return Self { disk: self.space, ..self };
+        }
+        let policy = StoragePolicy::of(inode.storage_policy);
+        let first = self.length.saturating_sub(self.types.length);
+        let others = self.space.saturating_sub(self.disk).saturating_sub(first);
+        let types = TypeCounts { length: self.length, ..self.types }
+            .plus(TypeCounts::of(policy.type_of(0), first))
+            .plus(TypeCounts::of(policy.type_of(1), others));
+        Self { disk: self.space, types, ..self }
+    }
+
+    /// The space of each of [`StorageType::ALL`], below a chain of inodes that starts at the root.
+    fn by_type(self, chain: &[Arc<Inode>]) -> [i64; 5] {
+        let nearest = chain.iter().rfind(|inode| inode.storage_policy != 0);
+        let Self { disk, types, .. } = nearest.map_or(self, |inode| self.above(inode));
+        StorageType::ALL.map(|storage_type| types.part(disk, storage_type))
     }
 
     /// The change when a file gets a new length.
     pub fn resize(file: &Inode, new_length: u64) -> Self {
         let length = signed(new_length) - signed(file.usage().length);
-        Self { length, ..Self::of_replicas(file, length) }
+        Self { length, ..Self::of_replicas(file, length) }.above(file)
     }
 
     /// The change when a file gets a new [`Inode::reserved`].
     pub fn reserve(file: &Inode, bytes: u64) -> Self {
-        Self::of_replicas(file, signed(bytes) - signed(file.reserved))
+        Self::of_replicas(file, signed(bytes) - signed(file.reserved)).above(file)
     }
 
     fn of_replicas(file: &Inode, bytes: i64) -> Self {
         let space = bytes.signum() * signed(file.space_of(bytes.unsigned_abs()));
-        Self { space, ..Self::default() }.above(file)
+        Self { space, ..Self::default() }
     }
 }
 
@@ -97,7 +125,7 @@ impl Usage {
             files: signed(self.files),
             length: signed(self.length),
             space: signed(self.space),
-            disk: 0,
+            ..Delta::default()
         }
     }
 }
@@ -115,35 +143,39 @@ pub(crate) fn verify_quota(
             continue;
         };
         verify_one(directory, delta, || path_of(&ancestors[..=index]))?;
-        if let Some(quota) = inode.type_quotas.get(StorageType::Disk) {
-            verify_disk(&ancestors[..=index], quota, delta)?;
+        if !inode.type_quotas.is_empty() {
+            verify_types(&ancestors[..=index], inode, delta)?;
         }
         delta = delta.above(inode);
     }
     Ok(())
 }
 
-fn has_policy(chain: &[Arc<Inode>]) -> bool {
-    chain.iter().any(|inode| inode.storage_policy != 0)
+/// The space of each of [`StorageType::ALL`] in the tree of the last inode. The chain starts at the
+/// root.
+pub(crate) fn consumed_by_type(chain: &[Arc<Inode>]) -> [u64; 5] {
+    let tree = chain.last().map(|inode| Delta::of(inode)).unwrap_or_default();
+    tree.by_type(chain).map(|space| u64::try_from(space).unwrap_or(0))
 }
 
-/// The space that counts as DISK in the tree of the last inode. The chain starts at the root.
-pub(crate) fn disk_consumed(chain: &[Arc<Inode>]) -> u64 {
-    let Some(inode) = chain.last() else { return 0 };
-    if has_policy(chain) { inode.usage().space } else { inode.disk_below }
-}
-
-fn verify_disk(chain: &[Arc<Inode>], quota: u64, delta: Delta) -> Result<(), FsError> {
-    let added = if has_policy(chain) { delta.space } else { delta.disk };
-    let space = signed(disk_consumed(chain)).saturating_add(added);
-    let Some(quota) = violated(Some(quota), space, added) else { return Ok(()) };
-    let message = format!(
-        "Quota by storage type : DISK on path : {} is exceeded. quota = {} but space consumed = {}",
-        path_of(chain),
-        binary_prefix(quota),
-        binary_prefix(space)
-    );
-    Err(FsError::new(ErrorKind::TypeQuotaExceeded, message))
+/// Checks the quotas by type of `directory`, which ends the chain.
+fn verify_types(chain: &[Arc<Inode>], directory: &Inode, delta: Delta) -> Result<(), FsError> {
+    let counts = consumed_by_type(chain).into_iter().zip(delta.by_type(chain));
+    for (storage_type, (consumed, added)) in StorageType::ALL.into_iter().zip(counts) {
+        let space = signed(consumed).saturating_add(added);
+        if let Some(quota) = violated(directory.type_quotas.get(storage_type), space, added) {
+            let message = format!(
+                "Quota by storage type : {} on path : {} is exceeded. quota = {} but space \
+                 consumed = {}",
+                storage_type.name(),
+                path_of(chain),
+                binary_prefix(quota),
+                binary_prefix(space)
+            );
+            return Err(FsError::new(ErrorKind::TypeQuotaExceeded, message));
+        }
+    }
+    Ok(())
 }
 
 /// Checks that the bytes of the whole namespace, times replication, do not overflow its counters.

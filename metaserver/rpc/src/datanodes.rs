@@ -6,6 +6,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use metafs_datanodes::{
     AdminState, DatanodeInfo, Location, Registration, StorageKind, StorageReport,
 };
+pub(crate) use metafs_frontend::storage_type;
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::{ErrorKind, Failure};
@@ -56,17 +57,6 @@ pub(crate) fn storage_kind(kind: StorageTypeProto) -> StorageKind {
         StorageTypeProto::RamDisk => StorageKind::RamDisk,
         StorageTypeProto::Provided => StorageKind::Provided,
         StorageTypeProto::Nvdimm => StorageKind::Nvdimm,
-    }
-}
-
-pub(crate) fn storage_type(kind: StorageKind) -> StorageTypeProto {
-    match kind {
-        StorageKind::Disk => StorageTypeProto::Disk,
-        StorageKind::Ssd => StorageTypeProto::Ssd,
-        StorageKind::Archive => StorageTypeProto::Archive,
-        StorageKind::RamDisk => StorageTypeProto::RamDisk,
-        StorageKind::Provided => StorageTypeProto::Provided,
-        StorageKind::Nvdimm => StorageTypeProto::Nvdimm,
     }
 }
 

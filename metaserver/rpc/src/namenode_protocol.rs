@@ -8,7 +8,7 @@ use metafs_frontend::replicas::BlockAccess;
 use metafs_namespace::blocks::{Block, FileBlock};
 
 use crate::call::{Call, CallResult, decode, encode};
-use crate::datanodes::{block_to_proto, storage_type};
+use crate::datanodes::{block_to_proto, storage_kind, storage_type};
 use crate::error::RpcError;
 use crate::method_table::method_table;
 use crate::namespace_info::namespace_info;
@@ -44,8 +44,9 @@ async fn blocks(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let request: GetBlocksRequestProto = decode(request)?;
     let (mut wanted, min_length) = (request.size, request.min_block_size());
+    let kind = request.storage_type.map(|_| storage_kind(request.storage_type()));
     let (backend, uuid) = (Arc::clone(&call.server.backend), request.datanode.datanode_uuid);
-    let sample = move || backend.datanodes().sample(&uuid, min_length, MAX_BLOCKS);
+    let sample = move || backend.datanodes().sample(&uuid, kind, min_length, MAX_BLOCKS);
     let stopped = |_| RpcError::io("The server is stopping");
     let sample = tokio::task::spawn_blocking(sample).await.map_err(stopped)?;
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
@@ -55,8 +56,8 @@ async fn blocks(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     for slice in sample.chunks(SLICE) {
         let lookup = call.read_active(|view, _| {
             for &block in slice {
-                let committed = FileBlock::committed(block);
-                if wanted > 0 && view.block_by_id(block.id)?.is_some_and(|s| s.block == committed) {
+                let is_current = |own: FileBlock| own.block == block && own.is_finished();
+                if wanted > 0 && view.block_by_id(block.id)?.is_some_and(|s| is_current(s.block)) {
                     wanted = wanted.saturating_sub(block.length);
                     blocks.push(with_locations(block, datanodes.locations(&block, now)));
                 }

@@ -76,6 +76,8 @@ pub struct DatanodeAddress {
     pub host_name: String,
     /// The id of the storage that was asked for.
     pub storage: String,
+    /// The number of the storage's type in Hadoop's protocol.
+    pub storage_type: i32,
 }
 
 /// The block keys, and the protection of data transfer.

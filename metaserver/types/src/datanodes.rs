@@ -57,6 +57,23 @@ pub struct DatanodeStatus {
     /// Number of its disks that have failed.
     #[serde(default)]
     pub failed_volumes: u32,
+    /// The storage types, such as `ARCHIVE`, for want of which it cannot leave. Only the leader
+    /// knows them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub awaited_storage_types: Vec<String>,
+}
+
+impl DatanodeStatus {
+    /// Explains [`Self::awaited_storage_types`], if there are any.
+    pub fn why_it_cannot_leave(&self) -> Option<String> {
+        let (host, types) = (&self.host_name, self.awaited_storage_types.join(" and "));
+        (!types.is_empty()).then(|| {
+            format!(
+                "{host} cannot leave: too few other DataNodes have room on the storage type \
+                 {types}. Add such storage, or give its files another storage policy."
+            )
+        })
+    }
 }
 
 /// Whether a DataNode is in service.

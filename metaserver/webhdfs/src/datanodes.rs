@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::time::Instant;
 
 use metafs_auth::Identity;
+use metafs_datanodes::storage_types::Fallback;
 use metafs_datanodes::{Registration, placement};
 use metafs_frontend::{check_reported, has_datanodes};
 use metafs_namespace::blocks::FileBlock;
@@ -84,6 +85,8 @@ fn choose(call: &Call<'_>) -> Option<Registration> {
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
     let writer = Some(call.client.peer().ip());
     let mut request = placement::Request { replicas: 1, writer, ..Default::default() };
+    // This DataNode is only the client that writes or reads the blocks.
+    request.types.fallback = Fallback::Any;
     if call.params.get("excludedatanodes").is_some() {
         let known = datanodes.datanodes(now).into_iter().map(|datanode| datanode.registration);
         let excluded = known.filter(|datanode| is_excluded(call, datanode));

@@ -13,6 +13,7 @@ use metafs_frontend::replicas::BlockAccess;
 use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_proto::common::TokenProto;
 use metafs_namespace::blocks::{Block, FileBlock, INLINE_POOL};
+use metafs_namespace::storage_policy::StoragePolicy;
 
 use crate::error::WebHdfsError;
 use crate::json::blocks::{self, Host, LocatedBlock, LocatedFile};
@@ -24,12 +25,13 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let offset = call.params.long("offset", 0, i64::MAX)?.unwrap_or(0).unsigned_abs();
     let length = call.params.long("length", 0, i64::MAX)?.map_or(u64::MAX, i64::unsigned_abs);
     let server = redirect::authority(call)?;
-    let (status, mut file, pool) = call
+    let (status, mut file, policy, pool) = call
         .backend()
         .query(Freshness::Linearizable, |view| {
             let status = view.read(&call.caller, &call.path, 0, Some(0))?.status;
             let file = view.file_blocks(&call.caller, &call.path, offset, length)?;
-            Ok((status, file, view.block_pool()?))
+            let policy = view.policy_of(status.inode)?;
+            Ok((status, file, policy, view.block_pool()?))
         })
         .await?;
     call.backend().record_access(&call.caller.user, &call.path).await;
@@ -53,7 +55,7 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
                 let is_corrupt = metafs_frontend::is_corrupt(&block, &locations);
                 (locations.into_iter().map(host).collect(), is_corrupt)
             }
-            None => (vec![own_host(&server)], false),
+            None => (vec![own_host(&server, policy)], false),
         };
         let token = access.as_ref().zip(pool.as_ref()).map(|(access, pool)| {
             access.token(&call.caller.user, pool, block.block.id, Mode::Read)
@@ -76,13 +78,14 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     }))
 }
 
-fn host(Location { datanode, .. }: Location) -> Host {
+fn host(Location { datanode, kind, .. }: Location) -> Host {
     let registration = datanode.registration;
     Host {
         name: registration.host_name,
         ip: registration.ip.to_string(),
         uuid: registration.uuid,
         rack: datanode.rack,
+        storage_type: kind.name(),
         data_port: registration.data_port,
         http_port: registration.http_port,
         https_port: registration.https_port,
@@ -90,13 +93,14 @@ fn host(Location { datanode, .. }: Location) -> Host {
     }
 }
 
-fn own_host(server: &Authority) -> Host {
+fn own_host(server: &Authority, policy: StoragePolicy) -> Host {
     let port = server.port_u16().unwrap_or(80).into();
     Host {
         name: server.host().to_owned(),
         ip: server.host().to_owned(),
         uuid: INLINE_POOL.to_owned(),
         rack: DEFAULT_RACK.to_owned(),
+        storage_type: policy.type_of(0).name(),
         data_port: port,
         http_port: port,
         https_port: 0,

@@ -89,7 +89,9 @@ pub(crate) async fn run(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
         }
         Op::UnsetStoragePolicy => set_storage_policy(&call, None).await,
         Op::SatisfyStoragePolicy => {
-            check(&call, |view| storage_policy::check_access(view, &call.caller, &call.path)).await
+            let has_types = call.backend().datanodes().has_storage_types();
+            check(&call, |view| storage_policy::satisfy(view, &call.caller, &call.path, has_types))
+                .await
         }
         Op::SetEcPolicy => {
             let policy = call.params.get("ecpolicy");

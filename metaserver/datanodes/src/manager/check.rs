@@ -159,10 +159,12 @@ impl Manager {
         if let Some(shortage) = rules::shortage(block, replication, holders, round.has_racks) {
             self.findings.under_replicated.insert(id);
             self.findings.last_replica.set(id, shortage.1 == Priority::LastReplica);
-            match self.copies.request(state, round, block, holders, shortage, may_copy) {
+            match self.copies.request(state, round, &stored.block, holders, shortage, may_copy) {
+                Attempt::Accepted if may_copy => self.topology.set_lacking_type(id, None),
                 Attempt::Accepted => {}
                 Attempt::NotNow => self.findings.postponed.insert(id),
-                Attempt::NoTarget => {
+                Attempt::NoTarget(lacking) => {
+                    self.topology.set_lacking_type(id, lacking);
                     self.findings.postponed.insert(id);
                     needs_room = true;
                 }
@@ -173,7 +175,7 @@ impl Manager {
             return;
         }
         let Surplus { delete, keep, is_postponed } =
-            rules::surplus(block, replication, holders, needs_room);
+            rules::surplus(block, replication, stored.block.tier, holders, needs_room);
         if is_postponed || !(round.may_command || delete.is_empty()) {
             self.postpone(state, id, holders);
         }

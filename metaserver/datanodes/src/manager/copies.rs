@@ -3,15 +3,18 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use metafs_namespace::blocks::{Block, StoredBlock};
+use metafs_namespace::blocks::{Block, FileBlock, StoredBlock};
+use metafs_namespace::settings::Service;
+use metafs_namespace::storage_type::StorageType;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
 
 use super::round::Round;
 use crate::block_set::{BlockQueue, BlockSet};
-use crate::rules::{Condition, Holder, Priority};
+use crate::rules::{Condition, Holder, Priority, is_in_maintenance};
 use crate::state::State;
+use crate::storage_types::{Fallback, Types};
 use crate::{CopyCommand, placement};
 
 /// A DataNode that sends and receives so many bytes gets no more copies.
@@ -29,8 +32,8 @@ pub(super) enum Attempt {
     Accepted,
     /// Copying is paused, or no DataNode with a good replica answers.
     NotNow,
-    /// No DataNode can take another replica.
-    NoTarget,
+    /// No DataNode can take another replica. It names the storage type, if that is the reason.
+    NoTarget(Option<StorageType>),
 }
 
 #[derive(Debug)]
@@ -90,11 +93,12 @@ impl Copies {
         &mut self,
         state: &mut State,
         round: &Round,
-        block: &Block,
+        stored: &FileBlock,
         holders: &[Holder],
         (lacking, priority): (usize, Priority),
         is_turn: bool,
     ) -> Attempt {
+        let block = &stored.block;
         if self.pending.contains_key(&block.id) {
             return Attempt::Accepted;
         }
@@ -118,14 +122,26 @@ impl Copies {
             queue.insert(block.id);
             return Attempt::Accepted;
         };
-        let mut request = placement_request(state, round, block, holders, (lacking, priority));
+        let mut request = placement_request(state, round, stored, holders, (lacking, priority));
         let is_candidate = |uuid: &&String| is_busy(uuid) && !request.excluded.contains(uuid);
         let busy: Vec<String> = self.load.keys().filter(is_candidate).cloned().collect();
         request.excluded.extend_from_slice(&busy);
+        let wanted = request.types.wanted(lacking);
+        if busy.iter().filter_map(|uuid| state.datanodes.get(uuid)).any(|datanode| {
+            let candidate = datanode.candidate(block.length, &request.types, round.now);
+            datanode.service == Service::InService && candidate.storage(&wanted).is_some()
+        }) {
+            // Otherwise a large repair would put most of its copies on a fallback type.
+            request.types.fallback = Fallback::None;
+        }
         let targets = state.choose(&request, &mut self.rng, round.now);
         if targets.is_empty() {
             queue.set(block.id, !busy.is_empty());
-            return if busy.is_empty() { Attempt::NoTarget } else { Attempt::Accepted };
+            return if busy.is_empty() {
+                Attempt::NoTarget(state.lacking_type(&request, round.now))
+            } else {
+                Attempt::Accepted
+            };
         }
         self.order(state, source, CopyCommand { block: *block, targets }, round.now);
         Attempt::Accepted
@@ -194,10 +210,11 @@ impl Copies {
 pub(super) fn placement_request(
     state: &State,
     round: &Round,
-    block: &Block,
+    stored: &FileBlock,
     holders: &[Holder],
     (lacking, priority): (usize, Priority),
 ) -> placement::Request {
+    let block = &stored.block;
     let uuid = |holder: &Holder| state.uuid(holder).to_owned();
     let counting = || holders.iter().filter(|holder| holder.counts(block));
     let full_rack = counting().next().filter(|_| priority == Priority::Misplaced);
@@ -206,7 +223,14 @@ pub(super) fn placement_request(
             || datanode.orders.deletions.contains_key(&block.id)
             || full_rack.is_some_and(|holder| holder.standing.rack == datanode.rack)
     });
+    let staying = holders.iter().filter(|own| own.counts(block) || is_in_maintenance(block, own));
     placement::Request {
+        types: Types {
+            policy: stored.tier,
+            fallback: Fallback::Copy,
+            cold_on_disk: round.is_tiering,
+            existing: staying.map(|holder| holder.kind).collect(),
+        },
         replicas: lacking,
         block_size: block.length,
         existing: counting().map(uuid).collect(),

@@ -6,7 +6,7 @@ use metafs_namespace::Settings;
 use metafs_namespace::block_ids::Jump;
 use metafs_namespace::blocks::BlockPool;
 
-use crate::Datanodes;
+use crate::{Datanodes, StorageKind, StorageReport};
 
 /// How far the namespace and its backup are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,6 +40,8 @@ pub(super) struct Round {
     pub reported_blocks: u64,
     /// At least half of the DataNodes in service are nearly full.
     pub is_short_of_space: bool,
+    /// The settings turn tiering on.
+    pub is_tiering: bool,
 }
 
 impl Round {
@@ -53,11 +55,19 @@ impl Round {
         now: Instant,
     ) -> Self {
         let state = datanodes.state.read();
-        let full = state.in_service(now).filter(|datanode| {
-            let capacity = datanode.total(|storage| storage.capacity);
+        // Room on other types does not help the files without a policy.
+        let has_disks = state.in_service(now).any(|datanode| datanode.has(StorageKind::Disk));
+        let counts = |report: &&StorageReport| !has_disks || report.kind == StorageKind::Disk;
+        let counted =
+            || state.in_service(now).filter(|own| !has_disks || own.has(StorageKind::Disk));
+        let full = counted().filter(|datanode| {
+            let total = |field: fn(&StorageReport) -> u64| {
+                datanode.reports().filter(counts).map(field).fold(0, u64::saturating_add)
+            };
+            let capacity = total(|storage| storage.capacity);
             // A small disk has no room for a block long before it is 90% full.
             let reserve = settings.default_block_size.saturating_mul(2);
-            datanode.total(|storage| storage.remaining) < reserve.clamp(capacity / 10, capacity / 2)
+            total(|storage| storage.remaining) < reserve.clamp(capacity / 10, capacity / 2)
         });
         Self {
             now,
@@ -66,10 +76,11 @@ impl Round {
             progress,
             default_replication: settings.default_replication,
             may_command,
+            is_tiering: settings.tiers_blocks(),
             awaits_reports: state.awaits_reports(now),
             has_racks: state.has_racks(now),
             reported_blocks: state.replicas.blocks(),
-            is_short_of_space: 2 * full.count() >= state.in_service(now).count().max(1),
+            is_short_of_space: 2 * full.count() >= counted().count().max(1),
         }
     }
 }

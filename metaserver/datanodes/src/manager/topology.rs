@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use metafs_namespace::blocks::StoredBlock;
 use metafs_namespace::settings::Service;
+use metafs_namespace::storage_type::StorageType;
 
 use super::round::Round;
 use crate::Datanodes;
@@ -32,6 +33,8 @@ pub(super) struct Topology {
     has_racks: bool,
     /// The blocks that need a DataNode that leaves, or that were not checked for it yet, by UUID.
     leaving: BTreeMap<String, BlockSet>,
+    /// Those of `leaving` that have found no room on a storage type.
+    lacking: BTreeMap<(String, StorageType), BlockSet>,
     /// The UUIDs of the DataNodes that wait for the next search.
     changed: BTreeSet<String>,
     search: Option<Search>,
@@ -43,6 +46,8 @@ impl Topology {
         self.known.retain(|uuid, _| state.datanodes.contains_key(uuid));
         let leaves = |service| service != Service::InService;
         self.leaving.retain(|uuid, _| state.datanodes.get(uuid).is_some_and(|d| leaves(d.service)));
+        self.lacking
+            .retain(|(uuid, _), blocks| self.leaving.contains_key(uuid) && !blocks.is_empty());
         let concerns_all =
             std::mem::replace(&mut self.has_racks, round.has_racks) != round.has_racks;
         let mut has_changed = false;
@@ -142,7 +147,27 @@ impl Topology {
             blocks.set(id, needs);
             needs_any |= needs;
         }
+        if !needs_any {
+            self.set_lacking_type(id, None);
+        }
         needs_any
+    }
+
+    /// Records the storage type for want of which the last copy of a block was not ordered.
+    pub fn set_lacking_type(&mut self, id: u64, lacking: Option<StorageType>) {
+        self.lacking.values_mut().for_each(|blocks| blocks.set(id, false));
+        let Some(lacking) = lacking else { return };
+        for (uuid, _) in self.leaving.iter().filter(|(_, blocks)| blocks.contains(id)) {
+            let blocks = self.lacking.entry((uuid.clone(), lacking)).or_insert_with(|| {
+                tracing::warn!(
+                    uuid,
+                    storage_type = lacking.name(),
+                    "a DataNode cannot leave: too few others have room on a storage type"
+                );
+                BlockSet::default()
+            });
+            blocks.insert(id);
+        }
     }
 
     /// Marks the leaving DataNodes that no block needs any more.
@@ -153,6 +178,9 @@ impl Topology {
             let is_known = standing.is_verified || (!standing.is_live && datanode.is_known);
             datanode.orders.needs_report |= !standing.is_verified;
             datanode.orders.needed_by = (!self.is_searching_for(uuid)).then(|| blocks.len());
+            let lacking =
+                self.lacking.iter().filter(|((own, _), ids)| own == uuid && !ids.is_empty());
+            datanode.orders.awaited_types = lacking.map(|((_, lacking), _)| *lacking).collect();
             datanode.orders.is_drained = is_known
                 && blocks.is_empty()
                 && !self.is_searching_for(uuid)

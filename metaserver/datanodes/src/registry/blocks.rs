@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_namespace::storage_type::StorageType;
 use metafs_types::{Orphan, Orphans, RestoredBlocks};
 use rand::seq::SliceRandom;
 
@@ -11,6 +12,7 @@ use crate::rules::{self, Condition, Holder};
 use crate::state::block;
 use crate::{
     BlockHealth, BlockLoad, BlockRisks, BlocksStatus, Registration, Replica, ReplicaState,
+    StorageKind, placement,
 };
 
 /// Limit of steps of a scan for a sample. They cover about four million blocks.
@@ -161,6 +163,34 @@ impl Datanodes {
         self.state.read().datanodes.get(uuid)?.orders.needed_by
     }
 
+    /// Returns the storage types on which the blocks of a leaving DataNode find no room. Only the
+    /// leader knows them.
+    pub fn types_awaited_by(&self, uuid: &str) -> Vec<StorageType> {
+        let state = self.state.read();
+        state.datanodes.get(uuid).map(|own| own.orders.awaited_types.clone()).unwrap_or_default()
+    }
+
+    /// Whether a DataNode has ever reported a type besides DISK to this server. Until then, all
+    /// storage policies place blocks alike.
+    pub fn has_storage_types(&self) -> bool {
+        self.state.read().has_types
+    }
+
+    /// Explains why no DataNode was chosen, if the storage policy is the reason.
+    pub fn explain_lacking_type(
+        &self,
+        request: &placement::Request,
+        now: Instant,
+    ) -> Option<String> {
+        let lacking = self.state.read().lacking_type(request, now)?.name();
+        Some(format!(
+            "its storage policy {} needs the storage type {lacking}, and no usable DataNode has \
+             room there for a block of {} bytes. Add {lacking} storage, or set another policy",
+            request.types.policy.name(),
+            request.block_size
+        ))
+    }
+
     /// Lists the orphans; `None` like [`Self::blocks_status`].
     pub fn orphans(&self) -> Option<Orphans> {
         let count = self.blocks_status()?.orphaned;
@@ -215,9 +245,20 @@ impl Datanodes {
 
     /// Returns up to `limit` finalized replicas of a DataNode with at least `min_length` bytes,
     /// from a random block on. It scans many blocks, so call it on a thread that may block.
-    pub fn sample(&self, uuid: &str, min_length: u64, limit: usize) -> Vec<Block> {
+    pub fn sample(
+        &self,
+        uuid: &str,
+        kind: Option<StorageKind>,
+        min_length: u64,
+        limit: usize,
+    ) -> Vec<Block> {
         let storages: Vec<_> = match self.state.read().datanodes.get(uuid) {
-            Some(datanode) => datanode.numbers().collect(),
+            Some(datanode) => datanode
+                .storages
+                .values()
+                .filter(|storage| kind.is_none_or(|kind| storage.report.kind == kind))
+                .filter_map(|storage| storage.number)
+                .collect(),
             None => return Vec::new(),
         };
         let middle = self.state.read_slice(|state| state.replicas.random_start());

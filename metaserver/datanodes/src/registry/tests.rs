@@ -332,13 +332,14 @@ fn a_started_server_awaits_reports_for_as_long_as_they_arrive() {
 fn a_sample_comes_from_a_part_of_the_blocks_unless_it_needs_all() {
     let datanodes = registered(&["a"], Instant::now());
     full_report(&datanodes, "a", "a", (0..50_000).map(replica)).unwrap();
-    let ids = |limit| Vec::from_iter(datanodes.sample("a", 5, limit).iter().map(|block| block.id));
+    let ids =
+        |limit| Vec::from_iter(datanodes.sample("a", None, 5, limit).iter().map(|block| block.id));
     let few = BTreeSet::from_iter(ids(100));
     assert!(few.len() == 100 && few.last().unwrap() - few.first().unwrap() < 25_000);
     let mut all = ids(usize::MAX);
     all.sort_unstable();
     assert!(all.into_iter().eq(0..50_000));
-    assert_eq!(datanodes.sample("a", 6, 100), []);
+    assert_eq!(datanodes.sample("a", None, 6, 100), []);
 }
 
 #[test]

@@ -17,9 +17,10 @@ use std::sync::Arc;
 use metafs_namespace::block_ids::{Counters, Jump, jump_over};
 use metafs_namespace::blocks::{Block, BlockPool, FileBlock, LAST_RESERVED_BLOCK, StoredBlock};
 use metafs_namespace::settings::Service;
+use metafs_namespace::storage_policy::StoragePolicy;
 
 use crate::replicas::StorageNumber;
-use crate::{BlockHealth, Replica, ReplicaState};
+use crate::{BlockHealth, Replica, ReplicaState, StorageKind, storage_types};
 
 /// No cluster reaches this block id or generation stamp.
 const IMPOSSIBLE: u64 = 1 << 56;
@@ -28,11 +29,12 @@ const IMPOSSIBLE: u64 = 1 << 56;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Holder {
     pub storage: StorageNumber,
+    pub kind: StorageKind,
     pub replica: Replica,
     pub standing: Standing,
     /// The leader has ordered the deletion of this replica.
     pub is_deleting: bool,
-    /// The Balancer has moved this replica to another DataNode.
+    /// The Balancer or the Mover has moved this replica to another DataNode.
     pub is_moved: bool,
     /// Of equal replicas, those with the lowest lots are deleted.
     ///
@@ -269,6 +271,7 @@ pub(crate) struct Surplus<'a> {
 pub(crate) fn surplus<'a>(
     block: &Block,
     replication: u16,
+    policy: StoragePolicy,
     holders: &'a [Holder],
     needs_room: bool,
 ) -> Surplus<'a> {
@@ -279,7 +282,7 @@ pub(crate) fn surplus<'a>(
     // The best replica to delete may be on a DataNode that is about to be verified.
     let is_known = counting().all(|h| h.standing.is_verified || h.standing.is_stale);
     while is_known && keep.len() > replication {
-        delete.push(keep.remove(least_useful(&keep, replication)));
+        delete.push(keep.remove(least_useful(&keep, replication, policy)));
     }
     let mut is_postponed = counting().count() - delete.len() > replication;
     let has_enough = keep.len() >= replication;
@@ -305,7 +308,12 @@ pub(crate) fn surplus<'a>(
 }
 
 /// Returns the position of the replica to delete, of several good ones.
-fn least_useful(holders: &[&Holder], replication: usize) -> usize {
+///
+/// A move counts before the type. The Mover would repeat its work for ever if the block's row had
+/// another policy than its file, as in the trash.
+fn least_useful(holders: &[&Holder], replication: usize, policy: StoragePolicy) -> usize {
+    let kinds = holders.iter().map(|holder| holder.kind).collect();
+    let excess = storage_types::excess(policy, replication, kinds);
     let mut racks: Vec<&str> = holders.iter().map(|holder| &*holder.standing.rack).collect();
     racks.sort_unstable();
     let has_spare_rack = replication == 1 || racks.chunk_by(|a, b| a == b).count() > 2;
@@ -313,7 +321,8 @@ fn least_useful(holders: &[&Holder], replication: usize) -> usize {
         let rack = &*holder.standing.rack;
         let in_rack = racks.partition_point(|r| *r <= rack) - racks.partition_point(|r| *r < rack);
         let is_alone = in_rack == 1;
-        (is_alone && !has_spare_rack, Reverse(holder.is_moved), is_alone, holder.lot)
+        let is_wanted = !excess.contains(&holder.kind);
+        (is_alone && !has_spare_rack, Reverse(holder.is_moved), is_wanted, is_alone, holder.lot)
     };
     (0..holders.len()).min_by_key(|index| usefulness(holders[*index])).unwrap_or_default()
 }

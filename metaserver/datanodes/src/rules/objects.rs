@@ -65,7 +65,7 @@ pub(crate) fn obstacle<'a>(
 ///
 /// `last_stamp`: see [`obstacle`].
 pub(crate) fn evictable<'a>(
-    block: &Block,
+    block: &FileBlock,
     kept: u16,
     holders: &'a [Holder],
     last_stamp: u64,
@@ -74,7 +74,7 @@ pub(crate) fn evictable<'a>(
         return Surplus { is_postponed: true, ..Surplus::default() };
     }
     if kept > 0 {
-        return surplus(block, kept, holders, false);
+        return surplus(&block.block, kept, block.tier, holders, false);
     }
     let present = holders.iter().filter(|holder| holder.standing.is_live && !holder.is_deleting);
     let (silent, delete): (Vec<_>, _) = present.partition(|holder| holder.standing.is_stale);

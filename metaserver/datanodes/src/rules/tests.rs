@@ -8,6 +8,7 @@ const BLOCK: Block = Block { id: LAST_RESERVED_BLOCK + 1, generation_stamp: 1002
 fn holders(racks: &str) -> Vec<Holder> {
     let holder = |(number, rack): (u16, char)| Holder {
         storage: StorageNumber::new(number).unwrap(),
+        kind: StorageKind::Disk,
         replica: Replica {
             block: BLOCK.id,
             generation_stamp: 1002,
@@ -28,12 +29,19 @@ fn holders(racks: &str) -> Vec<Holder> {
     (1..).zip(racks.chars()).map(holder).collect()
 }
 
+/// Like [`holders`], on the storage types with these initials.
+fn typed(racks: &str, kinds: &str) -> Vec<Holder> {
+    let all = [StorageKind::Disk, StorageKind::Ssd, StorageKind::Archive];
+    let kinds = kinds.chars().map(|initial| all["DSA".find(initial).unwrap()]);
+    holders(racks).into_iter().zip(kinds).map(|(holder, kind)| Holder { kind, ..holder }).collect()
+}
+
 fn numbers(holders: Vec<&Holder>) -> Vec<u16> {
     holders.iter().map(|holder| holder.storage.get()).collect()
 }
 
 fn deleted(replication: u16, holders: &[Holder], needs_room: bool) -> Vec<u16> {
-    numbers(surplus(&BLOCK, replication, holders, needs_room).delete)
+    numbers(surplus(&BLOCK, replication, StoragePolicy::Hot, holders, needs_room).delete)
 }
 
 #[test]
@@ -48,6 +56,24 @@ fn the_balancer_chooses_the_excess_replica_unless_one_rack_would_remain() {
         let mut holders = holders(racks);
         holders[2].is_moved = true;
         assert_eq!(deleted(2, &holders, false), [expected], "{racks}");
+    }
+}
+
+#[test]
+fn replicas_of_unwanted_types_are_deleted_first_but_two_racks_remain() {
+    for (policy, racks, kinds, expected) in [
+        (StoragePolicy::Hot, "aaaa", "DADS", &[2, 4][..]),
+        (StoragePolicy::OneSsd, "aaaa", "SSDD", &[1, 3]),
+        (StoragePolicy::Warm, "aaa", "DAA", &[2]),
+        (StoragePolicy::Cold, "aab", "AAD", &[1]),
+        (StoragePolicy::Cold, "aa", "DD", &[]),
+    ] {
+        let holders = typed(racks, kinds);
+        assert_eq!(
+            numbers(surplus(&BLOCK, 2, policy, &holders, false).delete),
+            expected,
+            "{kinds}"
+        );
     }
 }
 
@@ -97,8 +123,10 @@ proptest! {
         flaws in prop::collection::vec(0..20, 7),
         replication in 1..5u16,
         needs_room: bool,
+        kinds in "[DSA]{7}",
+        policy in prop::sample::select(&StoragePolicy::ALL),
     ) {
-        let mut holders = holders(&racks);
+        let mut holders = typed(&racks, &kinds);
         for (holder, flaw) in holders.iter_mut().zip(&flaws) {
             match flaw {
                 0 => holder.replica.generation_stamp -= 1,
@@ -116,7 +144,9 @@ proptest! {
             }
         }
         let flaw = |holder: &Holder| flaws[usize::from(holder.storage.get()) - 1];
-        let Surplus { delete, keep, .. } = surplus(&BLOCK, replication, &holders, needs_room);
+        let Surplus { delete, keep, .. } =
+            surplus(&BLOCK, replication, policy, &holders, needs_room);
+        prop_assert_eq!(delete.len(), deleted(replication, &holders, needs_room).len());
         prop_assert!(keep.iter().all(|holder| flaw(holder) >= 8 && !delete.contains(holder)));
         prop_assert!(delete.is_empty() || !keep.is_empty());
         if delete.iter().any(|holder| flaw(holder) >= 4) {

@@ -32,6 +32,7 @@ pub struct Datanode {
     /// Each replica has the beginning of these bytes.
     pub contents: BTreeMap<u64, Bytes>,
     pub remaining: u64,
+    pub kind: StorageKind,
     links: [Link; SERVERS],
     /// The term of the server that it obeys.
     term: u64,
@@ -134,9 +135,14 @@ impl Cluster {
             known.register(registration, self.now).unwrap();
             (link.is_registered, link.has_reported) = (true, false);
         }
-        let (storage, remaining) = (uuid.clone(), datanode.remaining);
-        let storages =
-            vec![StorageReport { storage, capacity: CAPACITY, remaining, ..Default::default() }];
+        let (storage, kind, remaining) = (uuid.clone(), datanode.kind, datanode.remaining);
+        let storages = vec![StorageReport {
+            storage,
+            kind,
+            capacity: CAPACITY,
+            remaining,
+            ..Default::default()
+        }];
         let heartbeat = Heartbeat {
             storages,
             transfers: 0,
@@ -167,20 +173,20 @@ impl Cluster {
                     }
                     _ => Ok(*replica),
                 });
-            known.full_report(&uuid, &uuid, StorageKind::Disk, replicas).unwrap();
+            known.full_report(&uuid, &uuid, kind, replicas).unwrap();
             known.finish_report(&uuid, reply.report_lease);
         }
     }
 
     /// Sends an incremental report, and reports damaged replicas to the leader.
     pub fn report(&mut self, number: usize, server: usize) {
-        let Datanode { uuid, links, disk, .. } = &mut self.datanodes[number];
+        let Datanode { uuid, links, disk, kind, .. } = &mut self.datanodes[number];
         let (known, link) = (&self.servers[server].known, &mut links[server]);
         if !link.is_registered || self.absent == Some(server) {
             return;
         }
         let events: Vec<_> = std::mem::take(&mut link.events).into_values().collect();
-        let _ = known.incremental_report(uuid, uuid, StorageKind::Disk, &events);
+        let _ = known.incremental_report(uuid, uuid, *kind, &events);
         for &Replica { block: id, generation_stamp, length, state } in disk.values() {
             if state == ReplicaState::Damaged && server == self.leader {
                 known.mark_damaged(uuid, &Block { id, generation_stamp, length }, self.now);

@@ -14,3 +14,4 @@ mod redundancy;
 mod resets;
 mod restores;
 mod scenarios;
+mod storage_types;

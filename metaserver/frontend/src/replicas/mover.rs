@@ -25,6 +25,7 @@ use super::access::BlockAccess;
 use crate::backend::{Backend, CommittedView, Freshness};
 use crate::datanodes::has_datanodes;
 use crate::new_file::{NewFile, Route, Start};
+use crate::{storage_policy, storage_type};
 
 /// Limits the moves of this process, and so their memory and file descriptors.
 /// The inode id selects the lock, so two moves of one file never share their temporary file.
@@ -231,9 +232,16 @@ impl Move {
         let request = placement::Request {
             replicas: self.file.status.replication.min(MAX_REPLICAS).into(),
             block_size: data.len() as u64,
+            types: storage_policy::types_of_file(&*self.backend, self.file.status.inode)?,
             ..placement::Request::default()
         };
-        let locations = self.backend.datanodes().choose(&request, Instant::now());
+        let (datanodes, now) = (self.backend.datanodes(), Instant::now());
+        let locations = datanodes.choose(&request, now);
+        if locations.is_empty()
+            && let Some(reason) = datanodes.explain_lacking_type(&request, now)
+        {
+            return Err(retriable(reason));
+        }
         let target = |location: &Location| Target {
             datanode: location.datanode.registration.uuid.clone(),
             storage: location.storage.clone(),
@@ -250,7 +258,8 @@ impl Move {
         let writes = locations.into_iter().map(|location| async move {
             let write = async {
                 let link = access.connect(USER, pool, block, &location, Mode::Write).await?;
-                let mut writer = BlockWriter::open(link, &location.storage, None).await?;
+                let kind = storage_type(location.kind).into();
+                let mut writer = BlockWriter::open(link, &location.storage, kind, None).await?;
                 writer.write(data).await?;
                 writer.finish(Durability::Synced).await
             };

@@ -29,11 +29,17 @@ impl ReplicaSender {
     ///
     /// # Errors
     /// If the connection fails. So it is for the other methods.
-    pub async fn open(mut link: Link, storage: &str, kind: ChecksumProto) -> io::Result<Self> {
+    pub async fn open(
+        mut link: Link,
+        storage: &str,
+        storage_type: i32,
+        kind: ChecksumProto,
+    ) -> io::Result<Self> {
         let mut request = OpWriteBlockProto {
             header: link.client_header(),
             stage: Stage::PipelineSetupCreate.into(),
             requested_checksum: kind,
+            storage_type: Some(storage_type),
             storage_id: Some(storage.to_owned()),
             ..OpWriteBlockProto::default()
         };

@@ -59,7 +59,7 @@ async fn a_writer_fills_an_open_chunk_first_and_syncs_only_on_request() {
         (Some(9), Durability::Flushed, [(500, 12, false), (512, 32758, false), (33270, 0, false)]),
     ] {
         let (link, received) = datanode(acks(&[0, HEARTBEAT, 1, 2], Status::Success)).await;
-        let mut writer = BlockWriter::open(link, "storage", new_stamp).await.unwrap();
+        let mut writer = BlockWriter::open(link, "storage", 1, new_stamp).await.unwrap();
         writer.write(&[7; 32770]).await.unwrap();
         writer.finish(durability).await.unwrap();
         drop(writer);
@@ -71,7 +71,7 @@ async fn a_writer_fills_an_open_chunk_first_and_syncs_only_on_request() {
 async fn a_write_fails_unless_its_last_packet_is_acknowledged() {
     for last in [acks(&[1], Status::Error), acks(&[2], Status::Success)] {
         let (link, _) = datanode([acks(&[0], Status::Success), last].concat()).await;
-        let mut writer = BlockWriter::open(link, "storage", None).await.unwrap();
+        let mut writer = BlockWriter::open(link, "storage", 1, None).await.unwrap();
         writer.write(b"data").await.unwrap();
         let error = writer.finish(Durability::Synced).await.unwrap_err();
         assert_eq!(error.to_string(), "packet 1 was not acknowledged");

@@ -34,7 +34,12 @@ pub struct BlockWriter {
 impl BlockWriter {
     /// Creates the replica on a storage of the DataNode. With a new generation stamp, it appends
     /// to the existing replica, which must have the length of the link's block.
-    pub async fn open(mut link: Link, storage: &str, new_stamp: Option<u64>) -> io::Result<Self> {
+    pub async fn open(
+        mut link: Link,
+        storage: &str,
+        storage_type: i32,
+        new_stamp: Option<u64>,
+    ) -> io::Result<Self> {
         let (stage, length) = match new_stamp {
             Some(_) => (Stage::PipelineSetupAppend, link.header.block.num_bytes()),
             None => (Stage::PipelineSetupCreate, 0),
@@ -47,6 +52,7 @@ impl BlockWriter {
             max_bytes_rcvd: length,
             latest_generation_stamp: new_stamp.unwrap_or(0),
             requested_checksum: CHECKSUM,
+            storage_type: Some(storage_type),
             storage_id: Some(storage.to_owned()),
             ..OpWriteBlockProto::default()
         };

@@ -33,6 +33,8 @@ fn file() -> Inode {
         reserved: 0,
         disk_below: 0,
         type_quotas: Default::default(),
+        types_below: Default::default(),
+        counts_by_type: false,
         body: Body::File(FileBody {
             length: 300,
             replication: 3,

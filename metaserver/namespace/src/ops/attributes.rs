@@ -5,7 +5,9 @@ use super::{fail, ids};
 use crate::access::Access;
 use crate::acl::storage;
 use crate::batch::{Actor, Batch};
-use crate::error::{ErrorKind, Failure};
+use crate::error::{ErrorKind, Failure, RowsError};
+use crate::features::STORAGE_TYPES;
+use crate::inode::Inode;
 use crate::path;
 use crate::permission::{self, Checks};
 use crate::reply::Reply;
@@ -106,15 +108,26 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let write = Checks { target: Some(Access::WRITE), ..Checks::default() };
         check_access(actor.effective, &resolved, write)?;
         let inode = resolved.target().ok_or_else(|| not_found("File/Directory", path))?;
-        let changed = self.overlay.edit(inode.id)?;
-        changed.storage_policy = policy;
-        let delta = Delta::of(changed).plus(Delta::of(inode).negated());
-        self.add_usage(&ids(resolved.ancestors()), delta)?;
+        self.store_policy(&ids(resolved.ancestors()), inode, policy)?;
         if policy != inode.storage_policy {
             self.list_tree(inode, policy)?;
-            self.queue_tiers(inode.id)?;
+            self.queue_policy(inode.id, policy)?;
         }
         Ok(Reply::Done)
+    }
+
+    /// Sets the policy of an inode, and updates the counts of the directories `above`.
+    pub(super) fn store_policy(
+        &mut self,
+        above: &[u64],
+        inode: &Inode,
+        policy: u8,
+    ) -> Result<(), RowsError> {
+        let changed = self.overlay.edit(inode.id)?;
+        changed.storage_policy = policy;
+        changed.counts_by_type = policy != 0 && self.state.format.has(STORAGE_TYPES);
+        let delta = Delta::of(changed).plus(Delta::of(inode).negated());
+        self.add_usage(above, delta).map(drop)
     }
 
     pub(super) fn set_replication(

@@ -18,7 +18,7 @@ use crate::inode::{FileBody, Inode};
 use crate::keys;
 use crate::reply::Reply;
 use crate::rows::Rows;
-use crate::tiers::Tier;
+use crate::storage_policy::StoragePolicy;
 use crate::usage::{Delta, verify_quota, verify_total};
 
 /// A file that a client writes.
@@ -252,8 +252,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.replace_last(&file, last)?;
         }
         let block = self.next_block(pool)?;
-        let tier =
-            Tier::of_chain(file.ancestors.iter().chain([&file.inode]).rev()).unwrap_or_default();
+        let tier = StoragePolicy::of_chain(file.ancestors.iter().chain([&file.inode]).rev())
+            .unwrap_or_default();
         let value =
             keys::encode(&FileBlock { tier, ..FileBlock::written(block, pipeline.to_vec()) })?;
         self.overlay.set_known_raw(&keys::block(id, count), None, Some(value));

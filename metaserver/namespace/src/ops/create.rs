@@ -101,7 +101,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         match &replaced {
             Some(inode) => {
                 let space = signed(Layout::of_new(&file).space(file.length));
-                let added = Delta { files: 1, space, ..Delta::default() };
+                let added =
+                    Delta { files: 1, length: signed(file.length), space, ..Delta::default() };
                 let delta = added.plus(Delta::of(inode).negated());
                 verify_quota(resolved.ancestors(), 0, delta)?;
                 self.unlink(&ids(resolved.ancestors()), inode)?;

@@ -213,6 +213,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 reserved: 0,
                 disk_below: 0,
                 type_quotas: Default::default(),
+                types_below: Default::default(),
+                counts_by_type: false,
                 body,
             });
             self.link(&inode)?;

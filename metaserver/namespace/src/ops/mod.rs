@@ -216,6 +216,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let inode = self.overlay.edit(id)?;
             inode.disk_below =
                 inode.disk_below.checked_add_signed(delta.disk).ok_or_else(negative)?;
+            inode.types_below.add(delta.types);
             let below = &mut inode.directory_mut()?.below;
             *below = below.after(delta).ok_or_else(negative)?;
             let lost_all_directories = delta.directories < 0 && below.directories == 0;

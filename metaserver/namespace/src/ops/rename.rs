@@ -154,8 +154,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.overlay.set_dentry(source.parent, source.name.as_bytes(), None)?;
         let left = self.add_usage(&ids(&above_from[common..]), added.negated())?;
         let arrived = self.add_usage(&ids(&above_to[common..]), added)?;
-        if left.disk + arrived.disk != 0 {
-            // The source has come under a storage policy, or has left one.
+        if left.plus(arrived) != Delta::default() {
+            // The source has another storage policy now.
             self.add_usage(&ids(&above_to[..common]), left.plus(arrived))?;
         }
         self.touch_directory(source.parent, -1, now)?;

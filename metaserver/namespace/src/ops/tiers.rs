@@ -1,14 +1,16 @@
-//! Brings the policies WARM and COLD into the rows of blocks; see [`crate::tiers`].
+//! Brings storage policies into the rows of blocks; see [`crate::tiers`].
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::ids;
 use crate::blocks::FileBlock;
 use crate::features::TIERS;
 use crate::inode::{Inode, ROOT};
 use crate::resolve::Tree;
-use crate::tiers::{Section, Tier, TierTotals, inherits};
+use crate::storage_policy::StoragePolicy;
+use crate::tiers::{Section, TierTotals, inherits};
 use crate::{Batch, Rows, RowsError, keys};
 
 /// A step ends when it has read so many inodes and blocks.
@@ -43,7 +45,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Keeps the list of trees right when `inode` gets this policy.
     pub(super) fn list_tree(&mut self, inode: &Inode, policy: u8) -> Result<(), RowsError> {
         let [was_listed, is_listed] =
-            [inode.storage_policy, policy].map(|id| Tier::of(id) != Tier::Hot);
+            [inode.storage_policy, policy].map(|id| StoragePolicy::of(id).is_tiered());
         if was_listed == is_listed || !self.state.format.has(TIERS) {
             return Ok(());
         }
@@ -58,15 +60,27 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
     }
 
+    /// Like [`Self::queue_tiers`], for an inode that has got this policy.
+    pub(super) fn queue_policy(&mut self, id: u64, policy: u8) -> Result<(), RowsError> {
+        if StoragePolicy::of(policy) == StoragePolicy::Hot {
+            return self.queue_tiers(id);
+        }
+        self.set_tier_row(Section::Queue, id, Some(keys::encode_raw(b"")))
+    }
+
     /// Follows a rename. Each side is an inode with its directories, from the root on.
     pub(super) fn queue_moved(
         &mut self,
         (from, before): (&[Arc<Inode>], &Inode),
         (to, after): (&[Arc<Inode>], &Inode),
     ) -> Result<(), RowsError> {
+        if after.has_uncounted_policy() {
+            return self.queue_tiers(after.id);
+        }
         let Some(totals) = self.tier_totals()?.filter(|_| inherits(after)) else { return Ok(()) };
         let mut is_due = !inherits(before)
-            || Tier::of_chain(from.iter().rev()) != Tier::of_chain(to.iter().rev());
+            || StoragePolicy::of_chain(from.iter().rev())
+                != StoragePolicy::of_chain(to.iter().rev());
         // It may have left a directory before its turn there.
         for directory in from.iter().filter(|_| totals.queued > 0) {
             is_due |= self.overlay.raw(&Section::Queue.key(directory.id))?.is_some();
@@ -88,6 +102,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 return Err(keys::corrupt(&from, "the queue of tiers is too short".into()));
             };
             self.set_tier_row(Section::Queue, id, None)?;
+            cost += self.count_policy(id)?;
             let tier = self.find_tier(id, &mut cost)?;
             match self.overlay.inode(id)?.zip(tier) {
                 Some((inode, tier)) if inode.is_directory() => {
@@ -100,13 +115,33 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(())
     }
 
+    /// Counts a policy of format 4 by type. Until then, WARM or ONE_SSD above it would count the
+    /// length of its files as their own. Returns the number of directories above.
+    fn count_policy(&mut self, id: u64) -> Result<usize, RowsError> {
+        if let Some(inode) = self.overlay.inode(id)?.filter(|inode| inode.has_uncounted_policy())
+            && let Some(above) = self.find_ancestors(id)?
+        {
+            self.store_policy(&ids(&above), &inode, inode.storage_policy)?;
+            return Ok(above.len());
+        }
+        Ok(0)
+    }
+
     /// `None`: the inode is deleted or in a trash, so its blocks stay as they are.
-    fn find_tier(&mut self, mut id: u64, cost: &mut usize) -> Result<Option<Tier>, RowsError> {
+    fn find_tier(
+        &mut self,
+        mut id: u64,
+        cost: &mut usize,
+    ) -> Result<Option<StoragePolicy>, RowsError> {
         loop {
             *cost += 1;
             match self.overlay.inode(id)? {
                 Some(inode) if inherits(&inode) && id != ROOT => id = inode.parent,
-                found => return Ok(found.and_then(|inode| Tier::of_chain([&inode].into_iter()))),
+                found => {
+                    return Ok(
+                        found.and_then(|inode| StoragePolicy::of_chain([&inode].into_iter()))
+                    );
+                }
             }
         }
     }
@@ -116,12 +151,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         &mut self,
         id: u64,
         after: &[u8],
-        tier: Tier,
+        tier: StoragePolicy,
         cost: &mut usize,
     ) -> Result<(), RowsError> {
         for (name, entry) in self.overlay.children(id, after, STEP)? {
             *cost += 1;
-            match self.overlay.inode(entry.child)?.filter(|child| inherits(child)) {
+            match self.overlay.inode(entry.child)? {
+                Some(child) if child.has_uncounted_policy() => self.queue_tiers(child.id)?,
+                Some(child) if !inherits(&child) => {}
                 Some(child) if child.is_directory() => self.queue_tiers(child.id)?,
                 Some(file) => *cost += self.set_tiers(&file, tier)?,
                 None => {}
@@ -134,7 +171,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Returns the number of the file's blocks.
-    fn set_tiers(&mut self, file: &Inode, tier: Tier) -> Result<usize, RowsError> {
+    fn set_tiers(&mut self, file: &Inode, tier: StoragePolicy) -> Result<usize, RowsError> {
         for index in 0..file.block_count() {
             let stored = self.block(file.id, index)?;
             if stored.tier != tier {

@@ -34,7 +34,7 @@ use crate::resolve::{Committed, ResolvedPath, check_access, not_formed, not_foun
 use crate::rows::Rows;
 use crate::settings::{Settings, TablestoreMode};
 use crate::state::State;
-use crate::usage::disk_consumed;
+use crate::usage::consumed_by_type;
 use crate::xattr::{self, RequestedXAttrs, Scope, XAttr, XAttrName};
 
 pub use listable::ListCheck;
@@ -353,7 +353,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
                 quota: directory.and_then(|d| d.quota),
                 space_quota: directory.and_then(|d| d.space_quota),
                 type_quotas: inode.type_quotas.all(),
-                disk_consumed: disk_consumed(&resolved.inodes),
+                consumed_by_type: consumed_by_type(&resolved.inodes),
             })
         })
     }

@@ -1,12 +1,30 @@
-//! Lists the trees that are WARM or COLD. Nothing here checks permissions.
+//! Finds storage policies, and the trees that are WARM or COLD. Nothing here checks permissions.
 
 use super::View;
 use crate::error::RowsError;
+use crate::inode::ROOT;
 use crate::keys;
+use crate::path::MAX_PATH_DEPTH;
 use crate::rows::{Rows, read_row};
-use crate::tiers::{Section, Tier, TierTotals};
+use crate::storage_policy::StoragePolicy;
+use crate::tiers::{Section, TierTotals};
 
 impl<R: Rows + ?Sized> View<'_, R> {
+    /// The policy that an inode has or inherits.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn policy_of(&self, mut id: u64) -> Result<StoragePolicy, RowsError> {
+        // Renames can make a deeper tree, in which no file can be written.
+        for _ in 0..=MAX_PATH_DEPTH {
+            match self.rows.inode(id)? {
+                Some(inode) if inode.storage_policy == 0 && id != ROOT => id = inode.parent,
+                found => return Ok(StoragePolicy::of(found.map_or(0, |own| own.storage_policy))),
+            }
+        }
+        Ok(StoragePolicy::Hot)
+    }
+
     /// # Errors
     /// If the row cannot be read.
     pub fn tier_totals(&self) -> Result<TierTotals, RowsError> {
@@ -18,7 +36,10 @@ impl<R: Rows + ?Sized> View<'_, R> {
     ///
     /// # Errors
     /// If rows cannot be read.
-    pub fn tiered_trees(&self, limit: usize) -> Result<(Vec<(String, Tier)>, u64), RowsError> {
+    pub fn tiered_trees(
+        &self,
+        limit: usize,
+    ) -> Result<(Vec<(String, StoragePolicy)>, u64), RowsError> {
         let (mut count, mut ids, mut trees) = (self.tier_totals()?.trees, Vec::new(), Vec::new());
         if count > 0 && self.check_readable().is_ok() && !self.is_importing() {
             let prefix = Section::Trees.prefix();
@@ -29,7 +50,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         }
         for id in ids {
             match self.path_of(id)?.zip(self.rows.inode(id)?) {
-                Some((path, inode)) => trees.push((path, Tier::of(inode.storage_policy))),
+                Some((path, inode)) => trees.push((path, StoragePolicy::of(inode.storage_policy))),
                 None => count = count.saturating_sub(1),
             }
         }

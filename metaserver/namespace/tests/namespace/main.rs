@@ -16,6 +16,7 @@ mod inode_ids;
 mod inode_paths;
 mod limits;
 mod model;
+mod policies;
 mod random;
 mod restore;
 mod rules;

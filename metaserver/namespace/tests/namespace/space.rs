@@ -122,7 +122,7 @@ fn a_quota_for_disk_limits_the_files_under_a_storage_policy() {
     );
     let usage = |fs: &Fs| {
         let summary = fs.view().quota_usage(&fs.hdfs(), "/q").unwrap();
-        (summary.type_quotas.get(StorageType::Disk), summary.disk_consumed)
+        (summary.type_quotas.get(StorageType::Disk), summary.consumed(StorageType::Disk))
     };
     assert_eq!(usage(&fs), (Some(205), 200));
     fs.must(rename("/q/hot/f", "/q/f", RenameMode::NoReplace));

@@ -5,16 +5,17 @@ use metafs_namespace::command::{BlockOp, RenameMode};
 use metafs_namespace::settings::{
     BackupMode, BackupSettings, BlockBackupSettings, Location, S3Location,
 };
-use metafs_namespace::tiers::Tier;
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Format, Mutation, Op, Settings};
 use proptest::prelude::*;
 
 use crate::blocks::write;
 use crate::fs::*;
 
-const COLD: u8 = Tier::Cold.policy();
+const WARM: u8 = StoragePolicy::Warm.id();
+const COLD: u8 = StoragePolicy::Cold.id();
 
-fn new() -> Fs {
+pub fn new() -> Fs {
     let mut fs = Fs::formed(Some(Format::V5), Settings::default());
     fs.apply(Op::CreateBlockPool(Box::new(block_pool()))).unwrap();
     fs
@@ -24,27 +25,28 @@ fn step(fs: &mut Fs) {
     fs.apply(Op::Blocks(BlockOp::Backup(BlockBackupOp::ApplyTiers))).unwrap();
 }
 
-fn settle(fs: &mut Fs) {
+pub fn settle(fs: &mut Fs) {
     while fs.view().tier_totals().unwrap().queued > 0 {
         step(fs);
     }
 }
 
-fn tier(fs: &Fs, block: u64) -> Tier {
+fn tier(fs: &Fs, block: u64) -> StoragePolicy {
     fs.view().block_by_id(block).unwrap().unwrap().block.tier
 }
 
 proptest! {
     #[test]
     fn each_block_gets_the_policy_of_its_file(
-        acts in prop::collection::vec((0..9_usize, "(/[ab]){1,3}", "(/[ab]){1,3}"), 40),
+        acts in prop::collection::vec((0..10_usize, "(/[ab]){1,3}", "(/[ab]){1,3}"), 40),
     ) {
         let mut fs = new();
         for (number, (act, path, other)) in acts.into_iter().enumerate() {
             match act {
-                0..4 => drop(fs.mutate(set_policy(&path, [0, HOT, Tier::Warm.policy(), COLD][act]))),
+                0..4 => drop(fs.mutate(set_policy(&path, [0, HOT, WARM, COLD][act]))),
                 4 | 5 => drop(write(&mut fs, &format!("{path}/{number}"), &[100, 1])),
                 6 | 7 => drop(fs.mutate(rename(&path, &other, RenameMode::Legacy))),
+                8 => drop(fs.mutate(set_policy(&path, StoragePolicy::AllSsd.id()))),
                 _ => step(&mut fs),
             }
         }
@@ -52,7 +54,7 @@ proptest! {
         for id in fs.view().block_ids(0, usize::MAX).unwrap() {
             let file = fs.view().block_by_id(id).unwrap().unwrap().file;
             let status = fs.status(&fs.view().path_of(file).unwrap().unwrap()).unwrap();
-            prop_assert_eq!(tier(&fs, id), Tier::of(status.storage_policy));
+            prop_assert_eq!(tier(&fs, id), StoragePolicy::of(status.storage_policy));
         }
     }
 }
@@ -64,14 +66,17 @@ fn a_large_directory_takes_several_steps_which_an_import_continues() {
         Vec::from_iter((1000..1600).map(|name| write(&mut fs, &format!("/d/{name}"), &[1])[0].id));
     fs.must(set_policy("/d", COLD));
     step(&mut fs);
-    assert_eq!((tier(&fs, ids[0]), tier(&fs, ids[599])), (Tier::Cold, Tier::Hot));
+    assert_eq!((tier(&fs, ids[0]), tier(&fs, ids[599])), (StoragePolicy::Cold, StoragePolicy::Hot));
     fs.must(rename("/d/1599", "/d/0", RenameMode::NoReplace));
 
     let mut copy = Fs::formed(Some(Format::V5), Settings::default());
     copy.import(&fs);
     settle(&mut copy);
-    assert!(ids.iter().all(|id| tier(&copy, *id) == Tier::Cold));
-    assert_eq!(copy.view().tiered_trees(20).unwrap(), (vec![("/d".into(), Tier::Cold)], 1));
+    assert!(ids.iter().all(|id| tier(&copy, *id) == StoragePolicy::Cold));
+    assert_eq!(
+        copy.view().tiered_trees(20).unwrap(),
+        (vec![("/d".into(), StoragePolicy::Cold)], 1)
+    );
 }
 
 #[test]
@@ -84,15 +89,15 @@ fn blocks_keep_their_tier_in_the_trash_and_take_that_of_a_concatenation() {
     fs.must(rename("/cold/f", "/user/joe/.Trash/f", RenameMode::ToTrash));
     fs.must(set_policy("/user", HOT));
     settle(&mut fs);
-    assert_eq!(tier(&fs, id), Tier::Cold);
+    assert_eq!(tier(&fs, id), StoragePolicy::Cold);
     fs.must(rename("/user/joe/.Trash/f", "/f", RenameMode::NoReplace));
     write(&mut fs, "/warm", &[1]);
-    fs.must(set_policy("/warm", Tier::Warm.policy()));
+    fs.must(set_policy("/warm", StoragePolicy::Warm.id()));
     settle(&mut fs);
-    assert_eq!(tier(&fs, id), Tier::Hot);
+    assert_eq!(tier(&fs, id), StoragePolicy::Hot);
     fs.must(Mutation::Concat { target: "/warm".into(), sources: vec!["/f".into()] });
     settle(&mut fs);
-    assert_eq!(tier(&fs, id), Tier::Warm);
+    assert_eq!(tier(&fs, id), StoragePolicy::Warm);
     fs.must(delete("/cold", true));
     assert_eq!(fs.view().tier_totals().unwrap().trees, 1);
 }

@@ -6,9 +6,10 @@
 use std::net::IpAddr;
 use std::time::Instant;
 
+use metafs_datanodes::storage_types::{Fallback, Types};
 use metafs_datanodes::{Datanodes, Location, placement};
-use metafs_frontend::CommittedView;
 use metafs_frontend::replicas::BlockAccess;
+use metafs_frontend::{CommittedView, storage_policy, storage_type};
 use metafs_hadoop_client::token::Mode;
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, LAST_RESERVED_BLOCK, Target};
@@ -23,9 +24,8 @@ use crate::file_rights::{self, Subject};
 use crate::proto::hdfs::{
     AbandonBlockRequestProto, AddBlockFlagProto, AddBlockRequestProto, AddBlockResponseProto,
     DatanodeInfoProto, ExtendedBlockProto, GetAdditionalDatanodeRequestProto,
-    GetAdditionalDatanodeResponseProto, LocatedBlockProto, StorageTypeProto,
-    UpdateBlockForPipelineRequestProto, UpdateBlockForPipelineResponseProto,
-    UpdatePipelineRequestProto,
+    GetAdditionalDatanodeResponseProto, LocatedBlockProto, UpdateBlockForPipelineRequestProto,
+    UpdateBlockForPipelineResponseProto, UpdatePipelineRequestProto,
 };
 
 /// Returns the inode that a client has opened, from the id in its request. Checks its right.
@@ -143,6 +143,7 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
         existing: Vec::new(),
         excluded: excluded(call, &request.exclude_nodes),
         favored: call.server.favored.resolve(datanodes, &request.favored_nodes).await,
+        types: storage_policy::types_of_file(call.backend(), inode)?,
     };
     let pipeline = choose_pipeline(call, &path, &placement)?;
     let holder = request.client_name;
@@ -183,6 +184,11 @@ fn choose_pipeline(
         // This server has just started.
         let message = "The DataNodes have not registered with this server yet; retry";
         return Err(FsError::new(ErrorKind::Retriable, message).into());
+    }
+    if let Some(reason) = datanodes.explain_lacking_type(placement, now) {
+        return Err(RpcError::io(format!(
+            "File {path} could not be written to any DataNode: {reason}"
+        )));
     }
     let live = known.iter().filter(|datanode| datanode.is_live).count();
     Err(RpcError::io(format!(
@@ -229,6 +235,18 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
     // A token to copy a block also lets the client read it.
     file_rights::require(call, Subject::File { path: &path, inode }, Access::READ).await?;
     check_storages(existings.len(), existing_storage_uuids.len())?;
+    let kind = |(datanode, storage): (&DatanodeInfoProto, &String)| {
+        let target =
+            Target { datanode: datanode.id.datanode_uuid.clone(), storage: storage.clone() };
+        let found = call.backend().datanodes().pipeline(&[target], Instant::now()).pop();
+        found.map(|location| location.kind).unwrap_or_default()
+    };
+    let types = Types {
+        fallback: Fallback::Copy,
+        existing: existings.iter().zip(&existing_storage_uuids).map(kind).collect(),
+        ..storage_policy::types_of_file(call.backend(), inode)?
+    };
+    let storage_types = types.existing.iter().map(|kind| storage_type(*kind).into()).collect();
     let placement = placement::Request {
         replicas: usize::try_from(num_additional_nodes).unwrap_or(usize::MAX),
         block_size: file.block_size,
@@ -237,15 +255,25 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
         existing: uuids(&existings),
         excluded: excluded(call, &excludes),
         favored: Vec::new(),
+        types,
     };
     let mut block = LocatedBlockProto {
         b: blk,
-        storage_types: vec![StorageTypeProto::Disk.into(); existings.len()],
+        storage_types,
         storage_ids: existing_storage_uuids,
         locs: existings,
         ..LocatedBlockProto::default()
     };
-    add_locations(&mut block, call.backend().datanodes().choose(&placement, Instant::now()));
+    let (datanodes, now) = (call.backend().datanodes(), Instant::now());
+    let chosen = datanodes.choose(&placement, now);
+    // An error would also stop the clients that can continue with a shorter pipeline.
+    if chosen.is_empty()
+        && placement.replicas > 0
+        && let Some(reason) = datanodes.explain_lacking_type(&placement, now)
+    {
+        tracing::warn!(path, reason, "a pipeline gets no further DataNode");
+    }
+    add_locations(&mut block, chosen);
     add_token(call, &mut block, Mode::Copy).await?;
     encode(&GetAdditionalDatanodeResponseProto { block })
 }

@@ -6,7 +6,7 @@ use metafs_datanodes::{AdminState, BlocksStatus, DatanodeInfo};
 use metafs_frontend::replicas::BlockAccess;
 use metafs_frontend::{SafeMode, Space, storage_policy};
 use metafs_namespace::blocks::INLINE_POOL;
-use metafs_namespace::tiers::Tier;
+use metafs_namespace::storage_policy::StoragePolicy;
 
 use super::convert;
 use crate::call::{Call, CallResult, decode, encode};
@@ -62,7 +62,7 @@ pub(super) async fn data_encryption_key(call: &mut Call<'_>, _request: &[u8]) ->
 pub(super) async fn storage_policies(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.read(|_, _| Ok(())).await?;
     encode(&GetStoragePoliciesResponseProto {
-        policies: Tier::ALL.map(convert::storage_policy).into(),
+        policies: StoragePolicy::ALL.map(convert::storage_policy).into(),
     })
 }
 

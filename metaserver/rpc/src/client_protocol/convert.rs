@@ -1,13 +1,13 @@
 //! Converts between types of the namespace and Hadoop's messages.
 
 use metafs_frontend::erasure_coding;
-use metafs_frontend::storage_policy::{HOT_ID, consumed, is_stored, storage_types};
+use metafs_frontend::storage_policy::{HOT_ID, is_stored, storage_types};
 use metafs_namespace::Format;
 use metafs_namespace::acl::{AclEntry, AclScope, AclType};
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{AclStatus, ContentSummary, FileStatus};
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::storage_type::StorageType;
-use metafs_namespace::tiers::Tier;
 use metafs_namespace::xattr::{XAttr, XAttrName, XAttrNamespace};
 
 use crate::proto::hdfs::acl_entry_proto::{AclEntryScopeProto as Scope, AclEntryTypeProto as Type};
@@ -111,7 +111,7 @@ pub(super) fn quota_usage(summary: &ContentSummary) -> QuotaUsageProto {
     }
 }
 
-pub(super) fn storage_type(storage_type: StorageType) -> StorageTypeProto {
+pub(crate) fn storage_type(storage_type: StorageType) -> StorageTypeProto {
     match storage_type {
         StorageType::Ssd => StorageTypeProto::Ssd,
         StorageType::Disk => StorageTypeProto::Disk,
@@ -126,19 +126,19 @@ fn type_quotas(summary: &ContentSummary) -> Option<StorageTypeQuotaInfosProto> {
     let info = |kind| StorageTypeQuotaInfoProto {
         r#type: Some(storage_type(kind).into()),
         quota: summary.type_quotas.get(kind).unwrap_or(NO_QUOTA),
-        consumed: consumed(summary, kind),
+        consumed: summary.consumed(kind),
     };
-    (!summary.type_quotas.is_empty() || summary.disk_consumed > 0)
+    (!summary.type_quotas.is_empty() || summary.consumed_by_type != [0; 5])
         .then(|| StorageTypeQuotaInfosProto { type_quota_info: StorageType::ALL.map(info).into() })
 }
 
-pub(super) fn storage_policy(tier: Tier) -> BlockStoragePolicyProto {
+pub(super) fn storage_policy(policy: StoragePolicy) -> BlockStoragePolicyProto {
     let number = |kind: &StorageType| i32::from(storage_type(*kind));
-    let [creation_policy, for_creation, for_replication] = storage_types(tier)
+    let [creation_policy, for_creation, for_replication] = storage_types(policy)
         .map(|all| StorageTypesProto { storage_types: all.iter().map(number).collect() });
     BlockStoragePolicyProto {
-        policy_id: tier.policy().into(),
-        name: tier.name().to_owned(),
+        policy_id: policy.id().into(),
+        name: policy.name().to_owned(),
         creation_policy,
         creation_fallback_policy: Some(for_creation),
         replication_fallback_policy: Some(for_replication),

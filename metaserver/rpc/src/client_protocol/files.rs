@@ -11,7 +11,7 @@ use metafs_namespace::blocks::{Block, FileBlocks};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation};
 use metafs_namespace::features::{APPEND_NEW_BLOCK, TIERS};
 use metafs_namespace::reply::{FileEnd, FileStatus};
-use metafs_namespace::tiers::Tier;
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{ErrorKind, FsError, Reply, path};
 
 use super::blocks::{self, opened_inode};
@@ -56,7 +56,7 @@ pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let find = |name: String| {
         call.backend().applied(|view| Ok(storage_policy::find(&name, view.format())?))
     };
-    let tier = policy.filter(|name| !name.is_empty()).map(find).transpose()?;
+    let policy = policy.filter(|name| !name.is_empty()).map(find).transpose()?;
     if create_flag & CREATE == 0 {
         call.read_active(|view, caller| require_existing(view, caller, &path)).await?;
     }
@@ -72,8 +72,8 @@ pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let file = NewFile { path, options, start: Start::Open { holder } };
     let route = Route::Direct(call.retry_id());
     let mut status = file.create(call.backend(), &*call.caller()?, route).await?;
-    if let Some(tier) = tier {
-        set_first_policy(call, &mut status, tier).await?;
+    if let Some(policy) = policy {
+        set_first_policy(call, &mut status, policy).await?;
     }
     encode(&CreateResponseProto { fs: Some(convert::status(status)) })
 }
@@ -82,7 +82,7 @@ pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
 async fn set_first_policy(
     call: &Call<'_>,
     file: &mut FileStatus,
-    tier: Tier,
+    policy: StoragePolicy,
 ) -> Result<(), RpcError> {
     let (backend, settings, user) = (call.backend(), call.settings()?, &call.caller()?.user);
     let may_set = backend.applied(|view| {
@@ -91,7 +91,7 @@ async fn set_first_policy(
         Ok(is_own && view.format().has(TIERS))
     })?;
     if may_set {
-        let (path, policy) = (format!("/.reserved/.inodes/{}", file.inode), tier.policy());
+        let (path, policy) = (format!("/.reserved/.inodes/{}", file.inode), policy.id());
         let set = Mutation::SetStoragePolicy { path, policy };
         backend.mutate(settings.caller(&settings.superuser), set, None).await?;
         file.storage_policy = policy;
@@ -147,7 +147,7 @@ async fn check_last_block(
         return Ok(());
     }
     let (datanodes, block) = (call.backend().datanodes(), last.block);
-    if datanodes.is_in_store(&last) || last.tier != Tier::Hot {
+    if datanodes.is_in_store(&last) || last.tier.is_tiered() {
         let stays = last.backed_up().is_some() && (new_block || block.length == file.block_size);
         // The mutation has the right error for a cluster that is read-only.
         if stays || call.backend().applied(|view| Ok(view.is_read_only()?))? {

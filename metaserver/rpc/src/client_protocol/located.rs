@@ -6,7 +6,6 @@ use std::time::Instant;
 use metafs_datanodes::{Datanodes, Location};
 use metafs_frontend::{Backend, CommittedView, Role, block_store};
 use metafs_namespace::blocks::{Block, FileBlock, FileBlocks};
-use metafs_namespace::tiers::Tier;
 use metafs_namespace::{ErrorKind, FsError, RowsError};
 
 use crate::call::Call;
@@ -52,7 +51,7 @@ impl<'a> Locator<'a> {
     }
 
     pub(super) fn is_tiered(&self, block: &FileBlock) -> bool {
-        self.is_tiering && block.tier != Tier::Hot && block.is_finished()
+        self.is_tiering && block.tier.is_tiered() && block.is_finished()
     }
 
     pub(super) fn block_of(

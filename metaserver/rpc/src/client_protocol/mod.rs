@@ -9,7 +9,7 @@
 mod attributes;
 mod blocks;
 mod cluster;
-mod convert;
+pub(crate) mod convert;
 mod corrupt_files;
 mod encoded;
 mod encoded_blocks;

@@ -8,7 +8,7 @@ use metafs_frontend::{CommittedView, Freshness, counts, erasure_coding};
 use metafs_namespace::blocks::FileBlocks;
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{FileStatus, Listing};
-use metafs_namespace::tiers::Tier;
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, RowsError, path};
 
 use super::located::{Locator, check_locations};
@@ -438,8 +438,9 @@ pub(super) async fn storage_policy(call: &mut Call<'_>, request: &[u8]) -> CallR
     let GetStoragePolicyRequestProto { path: src } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
-    let tier = Tier::of(call.read(|view, caller| view.storage_policy(caller, &src)).await?);
-    encode(&GetStoragePolicyResponseProto { storage_policy: convert::storage_policy(tier) })
+    let policy =
+        StoragePolicy::of(call.read(|view, caller| view.storage_policy(caller, &src)).await?);
+    encode(&GetStoragePolicyResponseProto { storage_policy: convert::storage_policy(policy) })
 }
 
 /// Returns no policy.

@@ -16,11 +16,12 @@ pub(super) async fn unset(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     change(call, &src, None).await
 }
 
-/// Only checks the request, which is like that of [`unset`]. Policies apply by themselves.
+/// Its request is like that of [`unset`].
 pub(super) async fn satisfy(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let UnsetStoragePolicyRequestProto { src } = decode(request)?;
     let src = path::normalize(src)?;
-    call.read_active(|view, caller| storage_policy::check_access(view, caller, &src)).await?;
+    let has_types = call.backend().datanodes().has_storage_types();
+    call.read_active(|view, caller| storage_policy::satisfy(view, caller, &src, has_types)).await?;
     Ok(Vec::new())
 }
 

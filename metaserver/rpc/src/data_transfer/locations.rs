@@ -8,12 +8,13 @@ use metafs_hadoop_client::checksum::{BYTES_PER_CRC, is_valid_block_size};
 use metafs_namespace::blocks::INLINE_POOL;
 use metafs_namespace::reply::FileStatus;
 use metafs_namespace::settings::MAX_INLINE_LIMIT;
+use metafs_namespace::storage_policy::StoragePolicy;
 
 use super::token::{Extent, TokenSigner};
+use crate::client_protocol::convert::storage_type;
 use crate::proto::common::TokenProto;
 use crate::proto::hdfs::{
     DatanodeIdProto, DatanodeInfoProto, ExtendedBlockProto, LocatedBlockProto, LocatedBlocksProto,
-    StorageTypeProto,
 };
 
 /// Maximum number of blocks of an inline file, and of their locations together.
@@ -49,6 +50,8 @@ pub(crate) fn locate(
     let count = file.length.div_ceil(size).max(1);
     // `hadoop fs -setrep -w` waits until each block has as many locations as replicas.
     let replicas = u64::from(file.replication).min(MAX_BLOCKS / count) as usize;
+    // The Mover fails on replicas of other types that it cannot move.
+    let policy = StoragePolicy::of(file.storage_policy);
     let datanode = as_datanode(server);
     let token = |extent: Extent| {
         let Opened { signer, path, content, user } = opened?;
@@ -69,7 +72,7 @@ pub(crate) fn locate(
             },
             offset,
             locs: vec![datanode.clone(); replicas],
-            storage_types: vec![StorageTypeProto::Disk.into(); replicas],
+            storage_types: policy.types_of(replicas).map(|own| storage_type(own).into()).collect(),
             storage_ids: vec![INLINE_POOL.to_owned(); replicas],
             block_token: token(extent).unwrap_or_default(),
             ..LocatedBlockProto::default()

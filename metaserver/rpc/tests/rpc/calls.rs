@@ -126,9 +126,9 @@ fn create_accepts_only_the_storage_policy_hot() {
     let mut client = Client::new(&server, "hdfs");
     let with =
         |name: &str| CreateRequestProto { storage_policy: Some(name.into()), ..create("/f", 1) };
-    let (class, message) = client.call("create", &with("ALL_SSD")).exception();
+    let (class, message) = client.call("create", &with("PROVIDED")).exception();
     assert_eq!(class, "UnsupportedOperationException");
-    assert!(message.contains("ALL_SSD"), "{message}");
+    assert!(message.contains("PROVIDED"), "{message}");
     assert_eq!(file_info(&mut client, "/f"), None);
     client.call("create", &with("HOT")).message::<CreateResponseProto>();
 }

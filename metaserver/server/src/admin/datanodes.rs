@@ -6,7 +6,7 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use metafs_admin_api::{DatanodeStatus, DatanodesStatus, Done, ErrorCode, Orphans, SafeMode};
-use metafs_datanodes::DatanodeInfo;
+use metafs_datanodes::{DatanodeInfo, Datanodes};
 use metafs_namespace::Op;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::DatanodeSettings;
@@ -19,7 +19,11 @@ pub async fn get(State(admin): State<AdminState>) -> Result<Json<DatanodesStatus
     let known = admin.server.datanodes();
     Ok(Json(DatanodesStatus {
         settings: settings.map_err(|e| AdminError::new(ErrorCode::Internal, e.to_string()))?,
-        datanodes: known.datanodes(Instant::now()).into_iter().map(status).collect(),
+        datanodes: known
+            .datanodes(Instant::now())
+            .into_iter()
+            .map(|own| status(known, own))
+            .collect(),
         // In this order, the counts are never older than the other fields.
         checking: known.is_checking(Instant::now()),
         blocks: known.blocks_status(),
@@ -27,8 +31,10 @@ pub async fn get(State(admin): State<AdminState>) -> Result<Json<DatanodesStatus
     }))
 }
 
-pub(super) fn status(datanode: DatanodeInfo) -> DatanodeStatus {
+pub(super) fn status(known: &Datanodes, datanode: DatanodeInfo) -> DatanodeStatus {
+    let awaited = known.types_awaited_by(&datanode.registration.uuid);
     DatanodeStatus {
+        awaited_storage_types: awaited.iter().map(|own| own.name().to_owned()).collect(),
         capacity_bytes: datanode.total(|storage| storage.capacity),
         used_bytes: datanode.total(|storage| storage.used),
         remaining_bytes: datanode.total(|storage| storage.remaining),

@@ -28,7 +28,9 @@ pub(super) fn vitals(server: &ServerState) -> Vitals {
 
 fn storage(server: &ServerState) -> StorageTotals {
     let (known, now) = (server.datanodes(), Instant::now());
-    let datanodes = Vec::from_iter(known.datanodes(now).into_iter().map(super::datanodes::status));
+    let datanodes = Vec::from_iter(
+        known.datanodes(now).into_iter().map(|own| super::datanodes::status(known, own)),
+    );
     let pool = server.node().map(|node| node.view(|view| view.block_pool()));
     StorageTotals {
         // A pool that cannot be read may exist.

@@ -19,6 +19,8 @@ pub fn test_file(id: u64, parent: u64, name: &str, owner: &str) -> Inode {
         reserved: 0,
         disk_below: 0,
         type_quotas: Default::default(),
+        types_below: Default::default(),
+        counts_by_type: false,
         body: Body::File(body),
     }
 }

@@ -1,7 +1,7 @@
 //! Describes a file or a directory, with the totals of all that is below it.
 
 use metafs_namespace::inode::Inode;
-use metafs_namespace::tiers::Tier;
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Failure, ListCheck, path};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -127,7 +127,7 @@ pub(crate) fn details(at: Scope<'_, '_>) -> Result<Value, Failure> {
         "blocks": inode.block_count(),
         "replication": inode.file().map_or(0, |file| file.replication),
         "blockSize": inode.file().map_or(0, |file| file.block_size),
-        "policy": Tier::of(inode.storage_policy).name(),
+        "policy": StoragePolicy::of(inode.storage_policy).name(),
         "trash": at.view.trash_root(at.caller, at.path),
         "undeleteSeconds": retention.unwrap_or_default().as_secs_f64(),
         "superuser": at.caller.superuser,

@@ -11,6 +11,7 @@ use metafs_frontend::walk::{Entry, Walk};
 use metafs_frontend::{Backend, CommittedView, Freshness};
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::inode::Kind;
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Caller, ErrorKind, FsError, Mutation, Settings};
 
 use super::options::{Mode, Options};
@@ -111,7 +112,10 @@ impl Fsck {
         live.retain(|datanode| datanode.is_live);
         totals.shows_store =
             self.backend.peek(|view| Ok(view.eras()?.all.is_empty())) == Some(false);
-        let summary = totals.summary(&live, self.settings.default_replication);
+        let mut summary = totals.summary(&live, self.settings.default_replication);
+        if self.options.policies {
+            summary += &totals.policies.text();
+        }
         drop(live);
         let (now, ms, status) = (Timestamp::now(), started.elapsed().as_millis(), totals.status());
         out.write(&format!(
@@ -131,6 +135,13 @@ impl Fsck {
         let blocks: Vec<_> =
             file.blocks.iter().map(|block| self.check_block(block, status.replication)).collect();
         totals.add_file(status.length, &blocks);
+        if options.policies {
+            let policy = StoragePolicy::of(status.storage_policy);
+            for block in &file.blocks {
+                let kinds = self.replicas(block).into_iter().map(|replica| replica.kind);
+                totals.policies.add(policy, kinds.collect());
+            }
+        }
         // The first problem continues the line of the file.
         let mut heading =
             (options.files || status.under_construction).then(|| report::file_heading(file));

@@ -6,6 +6,7 @@
 mod check;
 mod options;
 mod output;
+mod policies;
 mod report;
 
 use std::pin::pin;

@@ -5,15 +5,8 @@ use metafs_namespace::path;
 use crate::error::WebHdfsError;
 use crate::params::Params;
 
-const UNSUPPORTED: [&str; 7] = [
-    "includeSnapshots",
-    "maintenance",
-    "move",
-    "replicaDetails",
-    "replicate",
-    "storagepolicies",
-    "upgradedomains",
-];
+const UNSUPPORTED: [&str; 6] =
+    ["includeSnapshots", "maintenance", "move", "replicaDetails", "replicate", "upgradedomains"];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Mode {
@@ -35,6 +28,7 @@ pub(super) struct Options {
     pub(super) racks: bool,
     pub(super) open_files: bool,
     pub(super) delete: bool,
+    pub(super) policies: bool,
 }
 
 impl Options {
@@ -59,6 +53,7 @@ impl Options {
             racks: has("racks"),
             open_files: has("openforwrite"),
             delete: has("delete"),
+            policies: has("storagepolicies"),
         })
     }
 }

@@ -7,6 +7,7 @@ use metafs_frontend::walk::Entry;
 use metafs_namespace::blocks::{Block, FileBlock};
 
 use super::options::Options;
+use super::policies::PolicySummary;
 
 pub(super) const LOST_LAST_BLOCK: &str = "The file stays open until a DataNode returns with its \
     last block. To close it without that block, run metactl datanodes give-up-block.";
@@ -77,11 +78,12 @@ impl CheckedBlock<'_> {
             State::Missing => "MISSING!".to_owned(),
             State::Readable | State::Corrupt => format!("Live_repl={}", self.health.in_service),
         };
-        let place = |Location { datanode, storage, .. }: &Location| {
+        let place = |Location { datanode, storage, kind, .. }: &Location| {
+            let kind = kind.name();
             let (ip, port) = (datanode.registration.ip, datanode.registration.data_port);
             match options.racks {
                 true => format!("{}/{ip}:{port}", datanode.rack),
-                false => format!("DatanodeInfoWithStorage[{ip}:{port},{storage},DISK]"),
+                false => format!("DatanodeInfoWithStorage[{ip}:{port},{storage},{kind}]"),
             }
         };
         let places = match (options.locations || options.racks) && !replicas.is_empty() {
@@ -157,6 +159,7 @@ pub(super) struct Totals {
     /// Open files that were not checked.
     pub(super) open_files: usize,
     pub(super) suspect_blocks: usize,
+    pub(super) policies: PolicySummary,
     /// The cluster has a block backup.
     pub(super) shows_store: bool,
     only_in_store: usize,

@@ -32,6 +32,7 @@ pub(crate) struct Host {
     pub(crate) ip: String,
     pub(crate) uuid: String,
     pub(crate) rack: String,
+    pub(crate) storage_type: &'static str,
     pub(crate) data_port: u32,
     pub(crate) http_port: u32,
     pub(crate) https_port: u32,
@@ -64,7 +65,7 @@ pub(crate) fn block_locations(file: &LocatedFile<'_>) -> Vec<u8> {
             "length": block.length,
             "names": each(Host::address),
             "offset": offset,
-            "storageTypes": vec!["DISK"; hosts.len()],
+            "storageTypes": Vec::from_iter(hosts.iter().map(|host| host.storage_type)),
             "topologyPaths": each(|host| format!("{}/{}", host.rack, host.address())),
         })
     };
@@ -95,7 +96,7 @@ pub(crate) fn located_blocks(file: &LocatedFile<'_>) -> Vec<u8> {
             "isCorrupt": is_corrupt,
             "locations": hosts.iter().map(datanode).collect::<Vec<_>>(),
             "startOffset": offset,
-            "storageTypes": vec!["DISK"; hosts.len()],
+            "storageTypes": Vec::from_iter(hosts.iter().map(|host| host.storage_type)),
         })
     };
     let blocks = Blocks {

@@ -12,8 +12,8 @@ use metafs_hadoop_client::checksum::FileChecksum;
 use metafs_namespace::Settings;
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{AclStatus, ContentSummary, FileStatus, Listing};
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::storage_type::StorageType;
-use metafs_namespace::tiers::Tier;
 use metafs_namespace::xattr::{XAttr, XAttrName};
 use serde::ser::{SerializeMap, SerializeSeq};
 use serde::{Serialize, Serializer};
@@ -175,7 +175,7 @@ struct TypeQuota {
 fn type_quotas(summary: &ContentSummary) -> BTreeMap<&'static str, TypeQuota> {
     let entry = |kind: StorageType| {
         let quota = summary.type_quotas.get(kind)?;
-        Some((kind.name(), TypeQuota { consumed: storage_policy::consumed(summary, kind), quota }))
+        Some((kind.name(), TypeQuota { consumed: summary.consumed(kind), quota }))
     };
     StorageType::ALL.into_iter().filter_map(entry).collect()
 }
@@ -345,7 +345,7 @@ pub(crate) fn fs_status(space: Space) -> Vec<u8> {
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct StoragePolicy {
+struct Policy {
     copy_on_create_file: bool,
     creation_fallbacks: Vec<&'static str>,
     id: u8,
@@ -354,12 +354,12 @@ struct StoragePolicy {
     storage_types: Vec<&'static str>,
 }
 
-impl From<Tier> for StoragePolicy {
-    fn from(tier: Tier) -> Self {
+impl From<StoragePolicy> for Policy {
+    fn from(policy: StoragePolicy) -> Self {
         let [storage_types, creation_fallbacks, replication_fallbacks] =
-            storage_policy::storage_types(tier)
+            storage_policy::storage_types(policy)
                 .map(|all| all.iter().map(|kind| kind.name()).collect());
-        let (id, name) = (tier.policy(), tier.name());
+        let (id, name) = (policy.id(), policy.name());
         Self {
             copy_on_create_file: false,
             creation_fallbacks,
@@ -373,14 +373,14 @@ impl From<Tier> for StoragePolicy {
 
 /// GETSTORAGEPOLICY.
 pub(crate) fn storage_policy(id: u8) -> Vec<u8> {
-    single("BlockStoragePolicy", &StoragePolicy::from(Tier::of(id)))
+    single("BlockStoragePolicy", &Policy::from(StoragePolicy::of(id)))
 }
 
 /// GETALLSTORAGEPOLICY.
 pub(crate) fn storage_policies() -> Vec<u8> {
     single(
         "BlockStoragePolicies",
-        &Single("BlockStoragePolicy", &Tier::ALL.map(StoragePolicy::from)),
+        &Single("BlockStoragePolicy", &StoragePolicy::ALL.map(Policy::from)),
     )
 }
 

@@ -61,7 +61,8 @@ impl FanOut {
         for location in &locations {
             opening.push(step(location, async move {
                 let link = cluster.connect(location, block, Mode::Write).await?;
-                BlockWriter::open(link, &location.storage, new_stamp).await
+                let kind = metafs_frontend::storage_type(location.kind).into();
+                BlockWriter::open(link, &location.storage, kind, new_stamp).await
             }));
         }
         let writers = join_all(opening).await;

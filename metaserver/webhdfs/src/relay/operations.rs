@@ -8,6 +8,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
+use metafs_datanodes::storage_types::Types;
 use metafs_datanodes::{Datanodes, Location};
 use metafs_frontend::new_file::{NewFile, Route};
 use metafs_frontend::replicas::reader::{self, Reader};
@@ -17,6 +18,7 @@ use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_client::transfer::Link;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::reply::{FileEnd, FileStatus};
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Caller, ErrorKind, FsError, Mutation, Reply};
 use metafs_ports::MemoryReservation;
 use metafs_ports::port::catch_panic;
@@ -67,6 +69,10 @@ impl Transfer {
 impl Cluster for Transfer {
     fn datanodes(&self) -> &Datanodes {
         self.connector.backend.datanodes()
+    }
+
+    fn types_for(&self, policy: StoragePolicy) -> Types {
+        metafs_frontend::storage_policy::types_for(&*self.connector.backend, policy)
     }
 
     fn create(&self, file: NewFile) -> BoxFuture<'_, Result<FileStatus, FsError>> {

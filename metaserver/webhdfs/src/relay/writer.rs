@@ -10,6 +10,7 @@ use metafs_hadoop_client::transfer::packet;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::CreateOptions;
 use metafs_namespace::reply::{FileEnd, FileStatus};
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{ErrorKind, FsError, Mutation, Reply};
 
 use super::cluster::Cluster;
@@ -165,10 +166,16 @@ impl Writer {
                 replicas: self.status.replication.min(MAX_REPLICAS).into(),
                 block_size: self.status.block_size,
                 excluded: self.excluded.clone(),
+                types: cluster.types_for(StoragePolicy::of(self.status.storage_policy)),
                 ..placement::Request::default()
             };
             let locations = cluster.datanodes().choose(&request, Instant::now());
             if locations.is_empty() {
+                if let Some(reason) =
+                    cluster.datanodes().explain_lacking_type(&request, Instant::now())
+                {
+                    error.message = format!("{}: {reason}", error.message);
+                }
                 break;
             }
             let (previous, pipeline) = (self.last, locations.iter().map(target).collect());
@@ -247,6 +254,7 @@ mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicBool, Ordering};
 
+    use metafs_datanodes::storage_types::Types;
     use metafs_datanodes::{Datanodes, Location};
     use metafs_frontend::Backend as _;
     use metafs_frontend::new_file::Route;
@@ -276,6 +284,10 @@ mod tests {
     impl Cluster for Unsteady {
         fn datanodes(&self) -> &Datanodes {
             self.0.datanodes()
+        }
+
+        fn types_for(&self, policy: StoragePolicy) -> Types {
+            Types { policy, ..Types::default() }
         }
 
         fn create(&self, file: NewFile) -> BoxFuture<'_, Result<FileStatus, FsError>> {

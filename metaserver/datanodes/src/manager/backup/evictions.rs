@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 
 use metafs_namespace::block_backup::Mark;
 use metafs_namespace::blocks::FileBlock;
-use metafs_namespace::tiers::Tier;
 
 use super::Backup;
 use super::gate::Gate;
@@ -101,7 +100,7 @@ impl Backup {
         let own = &mut self.evictions;
         own.due.remove(id);
         let is_tiered =
-            self.context.is_tiering && block.is_some_and(|block| block.tier != Tier::Hot);
+            self.context.is_tiering && block.is_some_and(|block| block.tier.is_tiered());
         let is_fresh = self.waiting.is_fresh(id);
         let was_hot = is_fresh && (!is_tiered || own.fresh_and_hot.contains(id));
         own.fresh_and_hot.set(id, was_hot);
@@ -127,7 +126,7 @@ impl Backup {
         let may_evict = round.may_command && !round.awaits_reports && self.damaged.is_empty();
         let Some(era) = self.context.era.filter(|_| may_evict) else { return true };
         let Surplus { delete, keep, is_postponed } =
-            objects::evictable(&block.block, kept, holders, round.pool.last_generation_stamp);
+            objects::evictable(block, kept, holders, round.pool.last_generation_stamp);
         if is_postponed {
             deletions::request_reports(state, holders);
         }

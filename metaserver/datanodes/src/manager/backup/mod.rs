@@ -16,7 +16,6 @@ use metafs_namespace::block_backup::{BlockBackupOp, Eras, Mark};
 use metafs_namespace::blocks::{BlockChanges, FileBlock};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::BackupMode;
-use metafs_namespace::tiers::Tier;
 use metafs_namespace::{Rows, RowsError, View};
 use metafs_types::BlockBackupStatus;
 
@@ -178,7 +177,7 @@ impl Backup {
             &self.evictions.blocks,
         ];
         (self.context.is_enabled && !block.backed_up().is_some_and(is_own))
-            || (block.tier != Tier::Hot && self.context.is_tiering)
+            || (block.tier.is_tiered() && self.context.is_tiering)
             || sets.iter().any(|set| !set.is_empty() && set.contains(block.block.id))
     }
 

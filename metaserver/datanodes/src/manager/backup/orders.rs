@@ -13,6 +13,7 @@ use crate::manager::round::Round;
 use crate::manager::{STEP, copies, deletions};
 use crate::rules::{Holder, Priority, objects};
 use crate::state::State;
+use crate::storage_types::Fallback;
 use crate::{Datanodes, Location};
 
 /// Bytes of the jobs of a lane that wait for a worker.
@@ -149,7 +150,9 @@ fn load(
         return None;
     }
     let shortage = (1, Priority::LastReplica);
-    let request = copies::placement_request(state, round, &block.block, holders, shortage);
+    let mut request = copies::placement_request(state, round, block, holders, shortage);
+    // A restored cluster may have other disks than the former one.
+    request.types.fallback = Fallback::Any;
     if let Some(location) = state.choose(&request, &mut rng, round.now).pop() {
         return Some(Task::Load(target(location)));
     }

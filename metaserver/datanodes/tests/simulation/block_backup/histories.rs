@@ -1,7 +1,7 @@
 //! Random histories of a world.
 
 use metafs_namespace::settings::BackupMode;
-use metafs_namespace::tiers::Tier;
+use metafs_namespace::storage_policy::StoragePolicy;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use rand::{Rng, SeedableRng};
@@ -59,7 +59,7 @@ fn history(rng: &mut StdRng) {
 /// Returns the block to which the client wants to append.
 fn client(site: &mut Site, rng: &mut StdRng) -> Option<u64> {
     let ids = site.cluster.view().block_ids(0, usize::MAX).unwrap();
-    let (replication, tier) = (rng.random_range(1..=3), *Tier::ALL.choose(rng).unwrap());
+    let (replication, tier) = (rng.random_range(1..=3), *StoragePolicy::ALL.choose(rng).unwrap());
     match (rng.random_range(0..20), ids.choose(rng).copied()) {
         (0..3, id @ Some(_)) => return id,
         (3..5, Some(id)) => site.truncate(id),

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::settings::Service;
-use metafs_namespace::tiers::Tier;
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{MemoryRows, View};
 
 use super::blocks;
@@ -158,8 +158,8 @@ impl World {
                 continue;
             }
             let wanted = match row.tier {
-                Tier::Cold if is_tiering => 0,
-                Tier::Warm if is_tiering => 1,
+                StoragePolicy::Cold if is_tiering => 0,
+                StoragePolicy::Warm if is_tiering => 1,
                 _ => cluster.stored(block.id).unwrap().replication.into(),
             };
             let good = cluster.datanodes.iter().filter(|datanode| datanode.serves(block)).count();

@@ -1,7 +1,7 @@
 //! Orders of events that random histories seldom reach. The world checks its invariants meanwhile.
 
 use metafs_namespace::command::BlockOp;
-use metafs_namespace::tiers::Tier;
+use metafs_namespace::storage_policy::StoragePolicy;
 
 use super::site::Role;
 use super::world::World;
@@ -35,13 +35,13 @@ impl World {
     }
 
     fn evict(&mut self, at: usize, id: u64) {
-        self.sites[at].set_policy(path(id), Tier::Cold);
+        self.sites[at].set_policy(path(id), StoragePolicy::Cold);
         self.run_until(|world| world.replicas(at, id) == 0);
     }
 
     /// Takes a block up to the moment when a worker has read its object.
     fn start_eviction(&mut self, id: u64) {
-        self.sites[0].set_policy(path(id), Tier::Cold);
+        self.sites[0].set_policy(path(id), StoragePolicy::Cold);
         self.run_until(|world| world.store.checked.contains(&id));
     }
 }
@@ -103,7 +103,7 @@ fn a_damaged_object_stops_the_eviction_of_other_blocks() {
     world.lose_object(0, damaged);
     world.sites[0].verify(&world.store);
     let id = world.sites[0].cluster.write(1, &[0], false);
-    world.sites[0].set_policy(path(id), Tier::Cold);
+    world.sites[0].set_policy(path(id), StoragePolicy::Cold);
     world.run(60);
     assert_eq!(world.replicas(0, id), 1);
     world.sites[0].cluster.delete(damaged);
@@ -113,7 +113,7 @@ fn a_damaged_object_stops_the_eviction_of_other_blocks() {
 #[test]
 fn an_append_at_any_moment_of_an_eviction_keeps_its_pipeline() {
     for (seconds, tier) in
-        (0..15).flat_map(|seconds| [(seconds, Tier::Warm), (seconds, Tier::Cold)])
+        (0..15).flat_map(|seconds| [(seconds, StoragePolicy::Warm), (seconds, StoragePolicy::Cold)])
     {
         let (mut world, id) = with_block();
         world.sites[0].cluster.set_replication(id, 2);

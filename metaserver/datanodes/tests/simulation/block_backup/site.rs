@@ -11,7 +11,7 @@ use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::{
     BackupMode, BackupSettings, BlockBackupSettings, DirectoryLocation, Location, S3Location,
 };
-use metafs_namespace::tiers::Tier;
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{MemoryRows, Mutation, Op, Settings};
 use metafs_types::block_jobs::{Job, JobResult, Task};
 
@@ -181,8 +181,8 @@ impl Site {
         self.cluster.known().doubt_with_absences(&unlisted);
     }
 
-    pub fn set_policy(&mut self, path: String, tier: Tier) {
-        self.cluster.mutate(Mutation::SetStoragePolicy { path, policy: tier.policy() }).unwrap();
+    pub fn set_policy(&mut self, path: String, tier: StoragePolicy) {
+        self.cluster.mutate(Mutation::SetStoragePolicy { path, policy: tier.id() }).unwrap();
     }
 
     /// Whether an append may start. A frontend asks until it may.

@@ -6,6 +6,7 @@
 mod attributes;
 mod blocks;
 mod files;
+pub mod types;
 
 use std::collections::BTreeMap;
 

@@ -232,10 +232,10 @@ fn only_the_storage_policy_hot_is_accepted() {
     server.post("/f?op=UNSETSTORAGEPOLICY&user.name=mallory").expect(403);
     server.post("/none?op=UNSETSTORAGEPOLICY").expect(404);
     let unsupported = "java.lang.UnsupportedOperationException";
-    server.put("/f?op=SETSTORAGEPOLICY&storagepolicy=ALL_SSD").expect_error(
+    server.put("/f?op=SETSTORAGEPOLICY&storagepolicy=PROVIDED").expect_error(
         400,
         unsupported,
-        "ALL_SSD",
+        "PROVIDED",
     );
 }
 

@@ -44,10 +44,10 @@ class EmbeddedNode extends Node {
     return datanode != null;
   }
 
-  /** Sets the size of the volume until the DataNode stops. */
+  /** Sets the size of each volume until the DataNode stops. */
   void setCapacity(long bytes) throws IOException {
     try (var volumes = datanode.getFSDataset().getFsVolumeReferences()) {
-      ((FsVolumeImpl) volumes.get(0)).setCapacityForTesting(bytes);
+      for (var volume : volumes) ((FsVolumeImpl) volume).setCapacityForTesting(bytes);
     }
   }
 }

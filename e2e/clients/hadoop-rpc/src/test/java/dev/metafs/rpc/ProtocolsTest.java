@@ -206,11 +206,11 @@ public class ProtocolsTest {
   }
 
   @Test
-  public void acceptsOnlyTheStoragePolicyHot() throws Exception {
+  public void acceptsTheStoragePolicyHotButNotProvided() throws Exception {
     client.setStoragePolicy(top, "HOT");
     assertEquals("HOT", client.getStoragePolicy(top).getName());
     client.unsetStoragePolicy(top);
-    Exception error = assertThrows(Exception.class, () -> client.setStoragePolicy(top, "ALL_SSD"));
-    assertTrue(error.toString(), error.getMessage().contains("ALL_SSD is not supported"));
+    Exception error = assertThrows(Exception.class, () -> client.setStoragePolicy(top, "PROVIDED"));
+    assertTrue(error.toString(), error.getMessage().contains("PROVIDED is not supported"));
   }
 }
