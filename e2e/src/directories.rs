@@ -87,6 +87,8 @@ impl Builder {
             reserved: 0,
             disk_below: 0,
             type_quotas: Default::default(),
+            types_below: Default::default(),
+            counts_by_type: false,
             body: Body::Directory(DirectoryBody {
                 children: u32::try_from(children).unwrap_or(u32::MAX),
                 below: Usage { directories: below, ..Usage::default() },

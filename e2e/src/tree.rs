@@ -130,6 +130,8 @@ impl Tree {
             reserved: 0,
             disk_below: 0,
             type_quotas: Default::default(),
+            types_below: Default::default(),
+            counts_by_type: false,
             body,
         })
     }
