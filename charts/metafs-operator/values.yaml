@@ -25,6 +25,10 @@ watchNamespaces: []
 # their reclaim policy to Retain before it replaces a DataNode. Otherwise it waits until you do.
 patchPersistentVolumes: false
 
+# Lets an operator with watchNamespaces read the pods of all namespaces, as one without can. Clients
+# in other namespaces then read and write in their own zone too.
+locateAllPods: false
+
 # For OpenShift: the pods of the operator, the servers and the DataNodes name no user and group ids,
 # because the platform assigns them. Do not change it once DataNodes have volumes.
 assignedUserIds: false

@@ -22,6 +22,7 @@ pub use spec::{
     ProxyUser, Raft, S3Bucket, Scheduling, SecretValue, Security, ServiceAccounts, Storage,
     Tablestore, TablestoreInstance, TablestoreMode, Tls, Tokens, Undelete, User, VolumeRetention,
 };
+pub use spec::{External, ExternalType};
 pub use status::{
     BackfillStatus, BackupOwner, BackupStatus, BackupSummary, BlockBackupStatus, DataNodeStatus,
     DataNodesStatus, ForcedRole, FormatVersionStatus, HealthStatus, MemberRole, MemberStatus,

@@ -137,6 +137,7 @@ mode: nftables
 bindAddress: $API_HOST
 hostnameOverride: node1
 clusterCIDR: $CLUSTER_CIDR
+nodePortAddresses: [${API_HOST%.*}.0/24]
 healthzBindAddress: $API_HOST:10256
 metricsBindAddress: $API_HOST:10249
 clientConnection: {kubeconfig: $PKI/proxy.kubeconfig}

@@ -75,6 +75,17 @@ impl Reporter {
         disks: usize,
         server: SocketAddr,
     ) -> anyhow::Result<Self> {
+        Self::named(session, "localhost", number, disks, server).await
+    }
+
+    /// Like [`Self::in_session`], with this host name.
+    pub async fn named(
+        session: Session,
+        host_name: &str,
+        number: u32,
+        disks: usize,
+        server: SocketAddr,
+    ) -> anyhow::Result<Self> {
         let storage = |disk| DatanodeStorageProto {
             storage_uuid: format!("DS-{number}-{disk}"),
             ..Default::default()
@@ -94,7 +105,7 @@ impl Reporter {
         let registration = DatanodeRegistrationProto {
             datanode_id: DatanodeIdProto {
                 ip_addr: "127.0.0.1".into(),
-                host_name: "localhost".into(),
+                host_name: host_name.into(),
                 datanode_uuid: format!("datanode-{number}"),
                 xfer_port: 9866 + number,
                 ..Default::default()

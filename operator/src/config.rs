@@ -36,6 +36,10 @@ pub struct Options {
     #[arg(long, env = "METAFS_WATCH_NAMESPACES", value_delimiter = ',')]
     pub watch_namespaces: Vec<String>,
 
+    /// Watch the pods of all namespaces despite --watch-namespaces, so that they read in their zone.
+    #[arg(long, env = "METAFS_LOCATE_ALL_PODS")]
+    pub locate_all_pods: bool,
+
     /// Namespace that the operator runs in, and of the Lease for the leader election. Together with
     /// the name of the Lease it identifies this installation, in the annotation
     /// metafs.dev/operator of the resources that it manages.

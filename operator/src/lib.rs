@@ -14,7 +14,8 @@
 //! 8. [`status`]: computes the new status of the resource, and events about changes. Pure.
 //!
 //! Each step is a directory, which also has what the step does for the backup and for DataNodes.
-//! [`triggers`] starts reconciles for changes that Kubernetes does not report.
+//! [`triggers`] starts reconciles for changes that Kubernetes does not report. [`locality`] tells
+//! the servers on which nodes their clients run.
 //!
 //! No decision depends on memory of earlier reconciles. If the operator dies at any point, another
 //! one continues from what it observes.
@@ -30,6 +31,7 @@ pub mod convert;
 mod crashes;
 pub mod decide;
 pub mod election;
+pub mod endpoints;
 pub mod error;
 pub mod events;
 pub mod execute;
@@ -40,6 +42,7 @@ pub mod finalize;
 pub mod format_lock;
 pub mod http;
 pub mod installation;
+pub mod locality;
 pub mod metrics;
 pub mod names;
 pub mod observe;

@@ -8,11 +8,13 @@ use std::time::Duration;
 use futures::future::join_all;
 use kube::Client;
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 use tracing::info;
 
 use crate::config::{Options, Settings};
 use crate::controller::{self, Context};
 use crate::election::Elector;
+use crate::locality::Locality;
 use crate::metrics::Metrics;
 
 /// Why the operator ended.
@@ -51,11 +53,17 @@ pub async fn run(
         () = &mut shutdown => return ExitReason::Shutdown,
     }
     metrics.set_leading(true);
+    let locality = Arc::new(Locality::default());
+    let watched = if options.locate_all_pods { &[][..] } else { &options.watch_namespaces };
+    // The set ends its task when it is dropped.
+    let mut informer = JoinSet::new();
+    informer.spawn(locality.clone().run(client.clone(), controller_namespaces(watched)));
     let (stop, stopped) = watch::channel(false);
     let controllers =
         controller_namespaces(&options.watch_namespaces).into_iter().map(|namespace| {
             let (client, metrics) = (client.clone(), metrics.clone());
-            let context = Context::new(client, Settings::from(options), metrics, namespace);
+            let context =
+                Context::new(client, Settings::from(options), metrics, locality.clone(), namespace);
             let mut stopped = stopped.clone();
             controller::run(Arc::new(context), async move {
                 // An error means that the sender is dropped, which also stops the controller.
@@ -65,11 +73,12 @@ pub async fn run(
     let controllers: Vec<_> = controllers.collect();
     let mut controllers = tokio::spawn(join_all(controllers));
     let reason = tokio::select! {
-        () = elector.hold() => ExitReason::LostElection,
-        () = &mut shutdown => ExitReason::Shutdown,
-        // The controllers never end by themselves. After a panic another operator may do better.
-        _ = &mut controllers => ExitReason::LostElection,
-    };
+            () = elector.hold() => ExitReason::LostElection,
+            () = &mut shutdown => ExitReason::Shutdown,
+            // The controllers never end by themselves. After a panic another operator may do better.
+            _ = &mut controllers => ExitReason::LostElection,
+    _ = informer.join_next() => ExitReason::LostElection,
+        };
     metrics.set_leading(false);
     match reason {
         // Another operator may be working already, so running reconciles are aborted.

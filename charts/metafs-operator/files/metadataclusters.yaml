@@ -2358,6 +2358,51 @@ spec:
               emptyTrash:
                 description: 'Whether the leader makes checkpoints of the trash, and deletes those that are older than trashIntervalMinutes. Default: true in a new cluster, and false in one that was upgraded, imported or restored. False stays in force if the field is removed. A change restarts nothing.'
                 type: boolean
+              external:
+                description: 'Services for clients and DataNodes outside Kubernetes. Their configuration is in the ConfigMap NAME-discovery-external. Default: none. Adding or removing the field restarts the servers one by one.'
+                properties:
+                  allowUnauthenticated:
+                    description: 'Must be true to expose a cluster without authentication in spec.security. Everyone who reaches the Services can then act as any user and as a DataNode. Default: false.'
+                    type: boolean
+                  annotations:
+                    additionalProperties:
+                      maxLength: 4096
+                      type: string
+                    description: Annotations of these Services. In a value, {pod} stands for the name of the pod, or for NAME-active.
+                    maxProperties: 64
+                    type: object
+                  host:
+                    description: 'DNS name or IP address that clients use. {pod} stands for the name of the pod, or for NAME-active, and is required with LoadBalancer. Default: the address of the load balancer, or of the pod''s node.'
+                    maxLength: 190
+                    minLength: 1
+                    type: string
+                  loadBalancerClass:
+                    description: The implementation of the load balancers. Kubernetes cannot change it in existing Services.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  loadBalancerSourceRanges:
+                    description: 'Networks that the load balancers admit, as in 10.0.0.0/8. Include those of the pods and nodes, because DataNodes connect to each other through the load balancers. Default: all.'
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 64
+                    type: array
+                  preserveClientAddresses:
+                    description: 'Sets externalTrafficPolicy to Local, so that the audit log and spec.access.clients see the addresses of clients instead of those of nodes. Default: false.'
+                    type: boolean
+                  type:
+                    description: Type of the Services. There is one for each server, one for each DataNode, and one for the active server.
+                    enum:
+                    - NodePort
+                    - LoadBalancer
+                    type: string
+                required:
+                - type
+                type: object
+                x-kubernetes-validations:
+                - message: spec.external.type must be LoadBalancer with loadBalancerClass, loadBalancerSourceRanges or preserveClientAddresses
+                  rule: self.type == 'LoadBalancer' || !(has(self.loadBalancerClass) || has(self.loadBalancerSourceRanges) || has(self.preserveClientAddresses))
               formatVersion:
                 description: When the operator raises the format version after an upgrade. Until the raise, the upgrade can be rolled back, and features of the new format are not available.
                 properties:
@@ -2683,7 +2728,7 @@ spec:
                 minimum: 0
                 type: integer
               relayContents:
-                description: 'Whether the servers relay file contents between WebHDFS clients and DataNodes, instead of redirecting the clients. Set it for clients outside Kubernetes, which cannot reach the DataNodes. Default: false. A change restarts the servers one by one.'
+                description: 'Whether the servers relay file contents between WebHDFS clients and DataNodes, instead of redirecting the clients. Set it for clients behind an Ingress, which cannot reach the DataNodes. Default: false. A change restarts the servers one by one.'
                 type: boolean
               replicas:
                 default: 3
@@ -5864,6 +5909,9 @@ spec:
         - fieldPath: .spec.backup
           message: 'spec.backup and spec.tablestore cannot both be set: a cluster has one backup'
           rule: '!has(self.spec.backup) || !has(self.spec.tablestore)'
+        - fieldPath: .spec.external
+          message: 'spec.external would let everyone who reaches it act as any user: set kerberos or serviceAccounts in spec.security, or set spec.external.allowUnauthenticated to true'
+          rule: '!has(self.spec.external) || (has(self.spec.external.allowUnauthenticated) && self.spec.external.allowUnauthenticated) || (has(self.spec.security) && (has(self.spec.security.kerberos) || has(self.spec.security.serviceAccounts)))'
         - fieldPath: .spec.tablestore.mode
           message: 'spec.tablestore.mode can be Recovery only from the creation of a MetadataCluster on, because only an empty namespace can be restored into: create another MetadataCluster with this mode'
           rule: '(has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.mode) ? self.spec.tablestore.mode : '''') != ''Recovery'' || ((has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.mode) ? oldSelf.spec.tablestore.mode : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : '''')) == ''Recovery'' || (has(self.status) && has(self.status.conditions) && self.status.conditions.exists(c, c.reason == ''TargetTimeRefused'')))'

@@ -53,6 +53,10 @@ spec:
               value: {{ printf "%s:%s" .Values.image.repository .Values.image.tag | quote }}
             - name: METAFS_CLUSTER_DOMAIN
               value: {{ .Values.clusterDomain | quote }}
+            {{- if .Values.locateAllPods }}
+            - name: METAFS_LOCATE_ALL_PODS
+              value: "true"
+            {{- end }}
             {{- with .Values.watchNamespaces }}
             - name: METAFS_WATCH_NAMESPACES
               value: {{ join "," . | quote }}

@@ -22,6 +22,10 @@
 - apiGroups: [""]
   resources: [services, configmaps, serviceaccounts]
   verbs: [get, list, watch, create, patch]
+# The objects for outside clients are deleted with spec.external, or with their pods.
+- apiGroups: [""]
+  resources: [services, configmaps]
+  verbs: [delete]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [get, list, watch, create, patch, delete]
@@ -68,6 +72,12 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumes]
     verbs: [get]
+  {{- if and .Values.locateAllPods .Values.watchNamespaces }}
+  # It tells the servers on which nodes their clients run.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list, watch]
+  {{- end }}
   {{- if or .Values.patchPersistentVolumes (not .Values.watchNamespaces) }}
   # It sets the reclaim policy to Retain before it deletes a claim whose data may still be needed.
   - apiGroups: [""]

@@ -10,6 +10,7 @@ mod backup;
 mod backup_rules;
 mod block_backup;
 mod datanodes;
+mod external;
 mod format;
 mod hdfs;
 mod kubernetes;
@@ -28,6 +29,7 @@ use crate::status::MetadataClusterStatus;
 pub use backup::{Backup, BackupTimes, Undelete};
 pub use block_backup::{BlockBackup, BlockWorkers};
 pub use datanodes::{DataNodeStorage, DataNodes};
+pub use external::{External, ExternalType};
 pub use format::FormatVersion;
 pub use hdfs::{Defaults, Leases, Limits, ObserverReads, Permissions, ProxyUser, User};
 pub use kubernetes::{Access, ImagePullPolicy, Scheduling, Storage, VolumeRetention};
@@ -268,6 +270,16 @@ pub use tablestore::{CredentialsSecret, Tablestore};
     validation = Rule::new("!has(self.spec.backup) || !has(self.spec.tablestore)")
         .message("spec.backup and spec.tablestore cannot both be set: a cluster has one backup")
         .field_path(".spec.backup"),
+    validation = Rule::new(
+        "!has(self.spec.external) || (has(self.spec.external.allowUnauthenticated) && \
+         self.spec.external.allowUnauthenticated) || (has(self.spec.security) && \
+         (has(self.spec.security.kerberos) || has(self.spec.security.serviceAccounts)))"
+    )
+    .message(
+        "spec.external would let everyone who reaches it act as any user: set kerberos or \
+         serviceAccounts in spec.security, or set spec.external.allowUnauthenticated to true"
+    )
+    .field_path(".spec.external"),
     validation = backup_rules::recovery_starts_at_creation("tablestore"),
     validation = backup_rules::recovery_starts_at_creation("backup"),
     validation = backup_rules::target_time_changes_before_the_restore(),
@@ -388,8 +400,14 @@ pub struct MetadataClusterSpec {
     #[serde(default)]
     pub access: Access,
 
+    /// Services for clients and DataNodes outside Kubernetes. Their configuration is in the
+    /// ConfigMap NAME-discovery-external. Default: none. Adding or removing the field restarts the
+    /// servers one by one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub external: Option<External>,
+
     /// Whether the servers relay file contents between WebHDFS clients and DataNodes, instead of
-    /// redirecting the clients. Set it for clients outside Kubernetes, which cannot reach the
+    /// redirecting the clients. Set it for clients behind an Ingress, which cannot reach the
     /// DataNodes. Default: false. A change restarts the servers one by one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub relay_contents: Option<bool>,
@@ -591,6 +609,7 @@ impl Default for MetadataClusterSpec {
             scheduling: Scheduling::default(),
             paused: false,
             access: Access::default(),
+            external: None,
             relay_contents: None,
             allow_key_in_clear: None,
             security: None,

@@ -69,6 +69,8 @@ pub mod condition {
     pub const SYNCED: &str = "Synced";
     /// The backup contains every block that was finished 5 seconds ago.
     pub const BLOCKS_BACKED_UP: &str = "BlocksBackedUp";
+    /// All servers and DataNodes have external addresses. Absent without `spec.external`.
+    pub const EXTERNAL_READY: &str = "ExternalReady";
     /// All declared workers of the block backup are ready. Absent if none is declared.
     pub const WORKERS_READY: &str = "WorkersReady";
     /// The leader writes the backup.

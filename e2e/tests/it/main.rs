@@ -24,6 +24,7 @@ mod ldap;
 mod logs;
 mod lost_majority;
 mod metactl_undelete;
+mod network;
 mod object_stores;
 mod observers;
 mod power;

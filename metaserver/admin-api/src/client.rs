@@ -418,6 +418,20 @@ impl Client {
         self.call(Method::PUT, "/v1/log-level", Some(level)).await
     }
 
+    /// Returns the addresses that this server gives to outside peers. `None`: it has no ports for
+    /// them.
+    pub async fn external(&self) -> Result<Option<crate::ExternalAddresses>, ClientError> {
+        self.call(Method::GET, "/v1/external", None::<&()>).await
+    }
+
+    /// Tells this server on which machines its clients are.
+    pub async fn update_machines(
+        &self,
+        update: &crate::MachinesUpdate,
+    ) -> Result<Done, ClientError> {
+        self.call(Method::PUT, "/v1/machines", Some(update)).await
+    }
+
     /// Starts an export of the namespace and returns its content.
     pub async fn export(
         &self,

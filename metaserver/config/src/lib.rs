@@ -4,6 +4,7 @@
 //! stands for the server's name, so that all members can use the same file. Relative paths start at
 //! the directory of the file. The operator writes this file into a ConfigMap.
 
+mod external;
 mod security;
 mod worker;
 
@@ -16,6 +17,7 @@ use metafs_types::Member;
 use serde::Deserialize;
 use tracing_subscriber::EnvFilter;
 
+pub use external::ExternalConfig;
 pub use security::sections::*;
 pub use worker::{WorkerConfig, WorkerOverrides, check_worker};
 
@@ -26,6 +28,9 @@ const DATANODES_PORT: u16 = 8022;
 const KEY_IN_CLEAR_VARIABLE: &str = "METAFS_ALLOW_KEY_IN_CLEAR";
 /// The environment variable that overrides `webhdfs.relayContents`.
 const RELAY_VARIABLE: &str = "METAFS_RELAY_CONTENTS";
+
+/// The environment variable that stands for the section `external` with this `addressesFile`.
+const EXTERNAL_VARIABLE: &str = "METAFS_EXTERNAL_ADDRESSES";
 
 /// The content of the file; see [`Config`].
 #[derive(Debug, Deserialize)]
@@ -49,6 +54,7 @@ struct ConfigFile {
     allow_key_in_clear: bool,
     #[serde(default)]
     security: SecurityConfig,
+    external: Option<ExternalConfig>,
 }
 
 /// Options of WebHDFS.
@@ -246,6 +252,7 @@ pub struct Config {
     /// Whether the admin API accepts the cluster key in place of a signature.
     pub allow_key_in_clear: bool,
     pub security: SecurityConfig,
+    pub external: Option<ExternalConfig>,
 }
 
 /// Why a configuration is invalid. The message explains what to change.
@@ -289,6 +296,9 @@ impl Config {
                 other => return Err(ConfigError::Variable(name, other.to_owned())),
             }
         }
+        if let Some(file) = get(EXTERNAL_VARIABLE).filter(|file| !file.is_empty()) {
+            self.external.get_or_insert_with(|| ExternalConfig::new(file.into()));
+        }
         Ok(self)
     }
 
@@ -305,6 +315,7 @@ impl Config {
             webhdfs,
             allow_key_in_clear,
             mut security,
+            external,
         } = file.parse()?;
         let invalid = |field, reason: &str| ConfigError::from(file.invalid(field, reason));
         let name = overrides.name.or(name).filter(|name| !name.is_empty()).ok_or_else(|| {
@@ -366,6 +377,8 @@ impl Config {
             webhdfs,
             allow_key_in_clear,
             security,
+            external: external
+                .map(|own| ExternalConfig { addresses_file: resolve(own.addresses_file), ..own }),
         })
     }
 }

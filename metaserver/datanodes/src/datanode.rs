@@ -48,6 +48,10 @@ pub(crate) struct Datanode {
     pub last_seen: Instant,
     /// The time of its last registration.
     pub registered: Instant,
+    /// The time of its first registration with its present IP address.
+    pub at_address_since: Instant,
+    /// It needs the external addresses of other DataNodes.
+    pub is_outside: bool,
     /// It has sent a full report since then.
     pub is_reported: bool,
     /// It has sent any full report.
@@ -93,6 +97,8 @@ impl Datanode {
             failed_volumes: 0,
             last_seen: now,
             registered: now,
+            at_address_since: now,
+            is_outside: false,
             is_reported: false,
             is_known: false,
             last_report: None,
@@ -111,6 +117,9 @@ impl Datanode {
 
     /// Records another registration. The DataNode may have restarted, and may have lost replicas.
     pub fn register(&mut self, registration: Registration, now: Instant) {
+        if registration.ip != self.registration.ip {
+            self.at_address_since = now;
+        }
         self.registration = registration;
         self.may_skip_report = self.last_report == Some(self.last_seen)
             || (self.may_skip_report && self.registered == self.last_seen);
@@ -199,6 +208,7 @@ impl Datanode {
         Candidate {
             registration: &self.registration,
             rack: &self.rack,
+            distance: None,
             transfers: self.transfers,
             is_stale: self.is_stale(now),
             storages: StorageType::ALL.map(|own| types.allows(own).then(|| storage(own))?),

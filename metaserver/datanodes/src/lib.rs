@@ -11,6 +11,7 @@
 //! - [`replicas`]: which storages have a replica of a block, in a few bytes for each block.
 //! - [`placement`]: chooses storages for a new block. Pure.
 //! - [`storage_types`]: which types these storages may have. Pure.
+//! - `locality`: how far a client is from a DataNode. Pure.
 //! - [`report`]: decodes the block lists of full reports. Pure.
 
 mod block_set;
@@ -19,6 +20,7 @@ mod datanode;
 mod job_board;
 mod leases;
 mod leftovers;
+mod locality;
 mod lock;
 mod lookup;
 mod manager;
@@ -39,10 +41,12 @@ use metafs_namespace::blocks::Block;
 pub use block_set::BlockSet;
 pub use datanode::STALE_AFTER;
 pub use job_board::{BackupFacts, BackupReport, Lane};
+pub use locality::{Distance, MachinesError};
 pub use manager::{Manager, Outcome, Progress};
-pub use metafs_types::{AdminState, BlocksStatus};
+pub use metafs_types::{AdminState, BlocksStatus, ExternalAddress};
 pub use registry::Datanodes;
 pub use registry::finder::ReplicaFinder;
+pub use registry::network::{External, Route};
 pub use state::{FullReportError, RegistrationError};
 
 /// How a DataNode identifies itself when it registers.
@@ -50,7 +54,7 @@ pub use state::{FullReportError, RegistrationError};
 pub struct Registration {
     /// Identifies the DataNode, also when its address changes.
     pub uuid: String,
-    /// The address of its connection.
+    /// The address of its connection. Behind a proxy or a NAT, the address of its host name.
     pub ip: IpAddr,
     pub host_name: String,
     pub data_port: u32,

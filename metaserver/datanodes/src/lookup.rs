@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use metafs_namespace::block_ids::Counters;
@@ -14,6 +13,7 @@ use rand::Rng;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::datanode::Datanode;
+use crate::locality::Position;
 use crate::placement::{self, Choice};
 use crate::rules::Holder;
 use crate::state::State;
@@ -42,10 +42,12 @@ impl State {
         racks.next().is_some_and(|first| racks.any(|rack| rack != first))
     }
 
-    /// The rack of the DataNode on the client's machine, if there is one.
-    pub fn rack_of(&self, client: IpAddr) -> Option<Arc<str>> {
-        let local = self.datanodes.values().find(|datanode| datanode.registration.ip == client);
-        local.map(|datanode| datanode.rack.clone())
+    /// Finds a client. Without `needs_rack`, it does not search for a DataNode with its address.
+    pub fn position(&self, address: IpAddr, needs_rack: bool) -> Position {
+        let machine = self.machines.get(address).cloned();
+        let find = || self.datanodes.values().find(|datanode| datanode.registration.ip == address);
+        let local = (needs_rack && machine.is_none()).then(find).flatten();
+        Position { address, machine, rack: local.map(|datanode| datanode.rack.clone()) }
     }
 
     /// Returns the highest block id and generation stamp that live DataNodes have reported.
@@ -151,7 +153,12 @@ impl State {
     ) -> Vec<Location> {
         let request = &*self.adapt(request, now);
         let candidate = |own| Datanode::candidate(own, request.block_size, &request.types, now);
-        let candidates = self.in_service(now).map(candidate).collect();
+        let mut candidates = Vec::from_iter(self.in_service(now).map(candidate));
+        if let Some(writer) = request.writer.map(|address| self.position(address, true)) {
+            for own in &mut candidates {
+                own.distance = Some(self.machines.distance(&writer, own.registration.ip, own.rack));
+            }
+        }
         let location = |(registration, storage): Choice<'_>| {
             let datanode = self.datanodes.get(&registration.uuid)?;
             datanode.schedule(storage.kind, request.block_size);

@@ -15,6 +15,7 @@ use metafs_namespace::storage_type::StorageType;
 use rand::Rng;
 use rand::seq::SliceRandom;
 
+use crate::locality::Distance;
 use crate::storage_types::{Types, satisfy};
 use crate::{Registration, StorageReport};
 
@@ -49,6 +50,8 @@ pub struct Request {
 pub struct Candidate<'a> {
     pub registration: &'a Registration,
     pub rack: &'a str,
+    /// How far it is from the writer. `None`: the request names none.
+    pub distance: Option<Distance>,
     /// Number of connections that transfer data.
     pub transfers: u32,
     /// Whether it has sent no heartbeat for some time.
@@ -148,15 +151,14 @@ fn full_racks<'a>(racks: &[&'a str], limit: usize) -> Vec<&'a str> {
 /// How much a DataNode is preferred as the next one. The smallest value is best.
 ///
 /// The parts: whether it is to be avoided, whether its rack has enough replicas, its position among
-/// the favored ones, and how well its location fits.
-type Preference = (bool, bool, usize, u8);
+/// the favored ones, its distance if it would be the first, and whether its rack does not fit.
+type Preference = (bool, bool, usize, Option<Distance>, bool);
 
 struct Policy<'r, 'a> {
     request: &'r Request,
     /// Positions of the favored DataNodes.
     favored: HashMap<&'r str, usize>,
-    /// The rack of the writer's own DataNode.
-    writer_rack: Option<&'a str>,
+
     /// The racks of the existing replicas, in the order of the pipeline.
     existing: Vec<&'a str>,
     max_per_rack: usize,
@@ -173,11 +175,11 @@ impl<'r, 'a> Policy<'r, 'a> {
         existing.sort_unstable();
         let replicas = existing.len().saturating_add(request.replicas).min(candidates.len());
         let racks: HashSet<&str> = candidates.iter().map(|candidate| candidate.rack).collect();
-        let local = candidates.iter().find(|c| Some(c.registration.ip) == request.writer);
+
         Self {
             request,
             favored: request.favored.iter().map(String::as_str).zip(0..request.replicas).collect(),
-            writer_rack: local.map(|candidate| candidate.rack),
+
             existing: existing.into_iter().map(|(_, rack)| rack).collect(),
             max_per_rack: max_per_rack(replicas, racks.len()),
         }
@@ -202,11 +204,17 @@ impl<'r, 'a> Policy<'r, 'a> {
         {
             let full_racks = full_racks(&racks, self.max_per_rack);
             let preference = |index: &usize| -> Preference {
-                let (favor, Candidate { registration, rack, .. }) = candidates[*index];
-                let is_local = Some(registration.ip) == self.request.writer;
+                let (favor, Candidate { distance, rack, .. }) = candidates[*index];
+                let is_local = distance.is_some_and(|own| own <= Distance::SameMachine);
                 let is_avoided = is_local && self.request.avoid_writer;
                 let is_full = full_racks.contains(&rack);
-                (is_avoided, is_full, favor, self.distance(&racks, rack, is_local))
+                (
+                    is_avoided,
+                    is_full,
+                    favor,
+                    distance.filter(|_| racks.is_empty()),
+                    is_misfit(&racks, rack),
+                )
             };
             let best_with = |types: &[StorageType]| {
                 let fit = |index: usize| Some((index, candidates[index].1.storage(types)?));
@@ -235,19 +243,15 @@ impl<'r, 'a> Policy<'r, 'a> {
         let positions = names.iter().filter_map(|name| self.favored.get(name.as_str()));
         positions.min().copied().unwrap_or(usize::MAX)
     }
+}
 
-    /// Returns how far a DataNode is from the best location for the next replica, after those on
-    /// `racks`.
-    fn distance(&self, racks: &[&str], rack: &str, is_local: bool) -> u8 {
-        match racks {
-            [] if is_local => 0,
-            [] if self.writer_rack == Some(rack) => 1,
-            [] => 2,
-            [first] => u8::from(rack == *first),
-            [first, second] if first == second => u8::from(rack == *first),
-            [_, second] => u8::from(rack != *second),
-            _ => 0,
-        }
+/// Whether `rack` is not the one for the next replica, after those on `racks`.
+fn is_misfit(racks: &[&str], rack: &str) -> bool {
+    match racks {
+        [first] => rack == *first,
+        [first, second] if first == second => rack == *first,
+        [_, second] => rack != *second,
+        _ => false,
     }
 }
 
@@ -261,6 +265,7 @@ mod tests {
 
     use super::*;
     use crate::StorageKind;
+    use crate::locality::{Machines, Position};
 
     struct Datanode {
         registration: Registration,
@@ -306,6 +311,15 @@ mod tests {
             .map(|datanode| Candidate {
                 registration: &datanode.registration,
                 rack: &datanode.rack,
+                distance: request.writer.map(|address| {
+                    let own = datanodes.iter().find(|own| own.registration.ip == address);
+                    let writer = Position {
+                        address,
+                        machine: None,
+                        rack: own.map(|own| own.rack[..].into()),
+                    };
+                    Machines::default().distance(&writer, datanode.registration.ip, &datanode.rack)
+                }),
                 transfers: datanode.transfers,
                 is_stale: datanode.is_stale,
                 storages: StorageType::ALL

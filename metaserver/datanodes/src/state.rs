@@ -75,6 +75,8 @@ pub(crate) struct State {
     pub inherited_stamp: u64,
     /// See [`crate::Datanodes::has_storage_types`].
     pub has_types: bool,
+    pub machines: crate::locality::Machines,
+    pub external: std::sync::Arc<crate::External>,
     /// By UUID.
     pub datanodes: BTreeMap<String, Datanode>,
     numbers: StorageNumbers,
@@ -104,6 +106,8 @@ impl State {
             workers: Vec::new(),
             inherited_stamp: 0,
             has_types: false,
+            machines: Default::default(),
+            external: Default::default(),
             datanodes: BTreeMap::new(),
             numbers: StorageNumbers::default(),
             replicas: ReplicaMap::default(),

@@ -20,7 +20,7 @@ use metafs_namespace::{Caller, ErrorKind, FsError, RowsError};
 use crate::{Backend, CommittedView};
 
 /// The storage in the location of a worker.
-const STORAGE: &str = "metafs-store";
+pub const STORAGE: &str = "metafs-store";
 /// How long an append waits for a replica. Hadoop's client without HA does not repeat the call.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(50);
 /// How long it then waits for the other replicas of a WARM or COLD block.

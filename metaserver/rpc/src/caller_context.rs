@@ -72,7 +72,10 @@ impl Call<'_> {
     /// The address near which replicas are placed and read. It must not decide any access.
     pub(crate) fn client_ip(&self) -> IpAddr {
         let forwarded = || field(self.forwarded()?, "clientIp")?.parse().ok();
-        forwarded().unwrap_or(self.context.ip)
+        forwarded().unwrap_or_else(|| match self.is_outside() {
+            true => self.backend().datanodes().outside_position(self.context.ip),
+            false => self.context.ip,
+        })
     }
 }
 

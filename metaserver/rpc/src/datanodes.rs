@@ -21,7 +21,7 @@ use crate::proto::hdfs::{
 
 const MAX_VERSION_LENGTH: usize = 100;
 
-/// Returns the identity of a DataNode with the address of its connection.
+/// Returns the identity of a DataNode at this address.
 pub(crate) fn registration(id: &DatanodeIdProto, ip: IpAddr, version: &str) -> Registration {
     Registration {
         uuid: id.datanode_uuid.clone(),
@@ -35,11 +35,16 @@ pub(crate) fn registration(id: &DatanodeIdProto, ip: IpAddr, version: &str) -> R
     }
 }
 
+/// Clients append a colon and the port, so an IPv6 address needs its brackets.
+pub(crate) fn ip_addr(ip: IpAddr) -> String {
+    if ip.is_ipv6() { format!("[{ip}]") } else { ip.to_string() }
+}
+
 pub(crate) fn datanode_id(registration: Registration) -> DatanodeIdProto {
     let Registration { uuid, ip, host_name, data_port, http_port, https_port, rpc_port, .. } =
         registration;
     DatanodeIdProto {
-        ip_addr: ip.to_string(),
+        ip_addr: ip_addr(ip),
         host_name,
         datanode_uuid: uuid,
         xfer_port: data_port,
@@ -220,7 +225,7 @@ pub(crate) fn mark_damaged(call: &Call<'_>, located: &LocatedBlockProto) {
 }
 
 /// Returns the time in milliseconds since the epoch.
-fn now_ms() -> u64 {
+pub(crate) fn now_ms() -> u64 {
     let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)
 }

@@ -31,6 +31,7 @@ mod datanode_protocol;
 mod datanodes;
 mod dispatch;
 mod error;
+mod external;
 mod file_rights;
 mod go_client;
 mod ha_protocol;

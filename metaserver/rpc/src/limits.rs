@@ -31,6 +31,8 @@ pub struct Limits {
     pub list_page: usize,
     /// Time for the calls in progress at shutdown. A call of the Go client may wait for 5 s.
     pub grace: Duration,
+    /// The port for peers outside the cluster's network.
+    pub external_port: Option<u16>,
 }
 
 impl Default for Limits {
@@ -46,6 +48,7 @@ impl Default for Limits {
             peer_timeout: Duration::from_secs(120),
             list_page: 1000,
             grace: Duration::from_secs(7),
+            external_port: None,
         }
     }
 }

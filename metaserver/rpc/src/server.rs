@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use metafs_auth::Impersonation;
-use metafs_frontend::{Backend, FavoredNodes};
+use metafs_frontend::{Backend, FavoredNodes, HostNames};
 use tokio::sync::Semaphore;
 
 use crate::data_transfer::retained::RetainedContents;
@@ -20,6 +20,7 @@ pub struct RpcServer {
     pub(crate) metrics: RpcMetrics,
     pub(crate) impersonation: Impersonation,
     pub(crate) favored: FavoredNodes,
+    pub(crate) datanode_names: HostNames,
     pub(crate) signer: TokenSigner,
     pub(crate) retained: RetainedContents,
     pub(crate) upgrade_status: UpgradeStatus,
@@ -40,6 +41,7 @@ impl RpcServer {
             metrics,
             impersonation: Impersonation::new("rpc"),
             favored: FavoredNodes::default(),
+            datanode_names: HostNames::default(),
             retained: RetainedContents::default(),
             upgrade_status: UpgradeStatus::default(),
             report_turn: Arc::new(Semaphore::new(1)),

@@ -16,6 +16,7 @@ mod continuation;
 mod datanodes;
 mod integrity;
 pub mod moment;
+mod network;
 mod node_id;
 mod redundancy;
 mod restored_blocks;
@@ -41,6 +42,7 @@ pub use datanodes::{
 };
 pub use integrity::{Integrity, Verification};
 pub use metafs_format::{Feature, Format, FormatRange};
+pub use network::{ExternalAddress, ExternalAddresses, Machine, MachinesUpdate};
 pub use node_id::NodeId;
 pub use redundancy::Redundancy;
 pub use restored_blocks::RestoredBlocks;

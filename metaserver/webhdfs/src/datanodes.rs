@@ -52,7 +52,7 @@ pub(crate) fn redirect_to_replica(
             None => {}
         }
     }
-    let replicas = metafs_frontend::locate(call.backend().datanodes(), block, Instant::now());
+    let mut replicas = metafs_frontend::locate(call.backend().datanodes(), block, Instant::now());
     if replicas.is_empty() {
         check_reported(call.backend())?;
         let message = format!("No live DataNode has the block {name} of {path}");
@@ -62,11 +62,11 @@ pub(crate) fn redirect_to_replica(
         }
         return Err(WebHdfsError::io(message));
     }
+    call.backend().datanodes().sort_for(call.position(), &mut replicas);
     let nearest = replicas
-        .into_iter()
-        .map(|replica| replica.datanode.registration)
-        .filter(|datanode| !is_excluded(call, datanode))
-        .min_by_key(|datanode| datanode.ip != call.client.peer().ip());
+        .iter()
+        .map(|replica| call.reachable(&replica.datanode.registration))
+        .find(|datanode| !is_excluded(call, datanode));
     match nearest.or_else(|| choose(call)) {
         Some(datanode) => redirect_to(call, &datanode, opened),
         None => Err(WebHdfsError::io(format!(
@@ -83,16 +83,20 @@ pub(crate) fn redirect_to_any(call: &Call<'_>) -> Result<Option<Outcome>, WebHdf
 
 fn choose(call: &Call<'_>) -> Option<Registration> {
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
-    let writer = Some(call.client.peer().ip());
+    let writer = Some(call.position());
     let mut request = placement::Request { replicas: 1, writer, ..Default::default() };
     // This DataNode is only the client that writes or reads the blocks.
     request.types.fallback = Fallback::Any;
     if call.params.get("excludedatanodes").is_some() {
-        let known = datanodes.datanodes(now).into_iter().map(|datanode| datanode.registration);
+        let known =
+            datanodes.datanodes(now).into_iter().map(|own| call.reachable(&own.registration));
         let excluded = known.filter(|datanode| is_excluded(call, datanode));
         request.excluded = excluded.map(|datanode| datanode.uuid).collect();
     }
-    datanodes.choose(&request, now).pop().map(|location| location.datanode.registration)
+    datanodes
+        .choose(&request, now)
+        .pop()
+        .map(|chosen| call.reachable(&chosen.datanode.registration))
 }
 
 /// Whether `excludedatanodes` has the host of a DataNode, alone or with one of its ports.
@@ -119,7 +123,7 @@ fn needs_relay(call: &Call<'_>, datanode: &Registration) -> bool {
     let has_token = call.tokens.is_some() && call.backend().security().kerberos.is_some();
     call.server.limits.relay_contents
         || call.origin.sender.is_some() && !has_token
-        || web_port(call, datanode) == 0 && call.origin.may_be_relayed()
+        || web_port(call, datanode) == 0 && (call.origin.may_be_relayed() || call.is_outside())
 }
 
 fn redirect_to(

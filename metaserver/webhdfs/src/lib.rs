@@ -25,6 +25,7 @@ mod destination;
 mod dispatch;
 mod download;
 mod error;
+mod external;
 mod fsck;
 mod gate;
 mod json;

@@ -34,6 +34,8 @@ pub struct Limits {
     pub peer_timeout: Duration,
     /// Time for the requests in progress at shutdown.
     pub grace: Duration,
+    /// The port for peers outside the cluster's network.
+    pub external_port: Option<u16>,
     /// Maximum number of entries in one page of a listing (dfs.ls.limit).
     pub list_page: usize,
     /// Whether browsers must send a special header to change anything
@@ -59,6 +61,7 @@ impl Default for Limits {
             discard_timeout: Duration::from_secs(60),
             peer_timeout: Duration::from_secs(30),
             grace: Duration::from_secs(15),
+            external_port: None,
             list_page: 1000,
             rest_csrf: true,
             relay_contents: false,

@@ -51,9 +51,10 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let locate = |(offset, block): (u64, FileBlock)| {
         let (hosts, is_corrupt) = match pool {
             Some(_) => {
-                let locations = metafs_frontend::locate(datanodes, &block, now);
+                let mut locations = metafs_frontend::locate(datanodes, &block, now);
+                datanodes.sort_for(call.position(), &mut locations);
                 let is_corrupt = metafs_frontend::is_corrupt(&block, &locations);
-                (locations.into_iter().map(host).collect(), is_corrupt)
+                (locations.into_iter().map(|own| host(call, own)).collect(), is_corrupt)
             }
             None => (vec![own_host(&server, policy)], false),
         };
@@ -78,11 +79,15 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     }))
 }
 
-fn host(Location { datanode, kind, .. }: Location) -> Host {
-    let registration = datanode.registration;
+fn host(call: &Call<'_>, Location { datanode, kind, .. }: Location) -> Host {
+    let registration = call.reachable(&datanode.registration);
+    let ip = match registration.host_name == datanode.registration.host_name {
+        true => registration.ip.to_string(),
+        false => registration.host_name.clone(),
+    };
     Host {
         name: registration.host_name,
-        ip: registration.ip.to_string(),
+        ip,
         uuid: registration.uuid,
         rack: datanode.rack,
         storage_type: kind.name(),

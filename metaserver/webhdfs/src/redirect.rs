@@ -33,6 +33,7 @@ pub(crate) fn to_object_relay(
     // With `relayContents`, clients may reach nothing else. A browser stays with its origin, and
     // Hadoop's client names the hosts that have failed.
     let stays = call.server.limits.relay_contents
+        || call.is_outside()
         || call.origin.sender.is_some() && call.tokens.is_none()
         || call
             .headers

@@ -78,6 +78,7 @@ impl Call<'_> {
         self.params.get(REDIRECTED) == Some(RELAYED)
             && (self.origin.may_be_relayed()
                 || self.server.limits.relay_contents
+                || self.is_outside()
                 || may_read_objects())
     }
 

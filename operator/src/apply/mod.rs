@@ -3,6 +3,7 @@
 //! So objects that a user deletes or changes come back. Objects that others made are left alone
 //! ([`crate::ownership`]).
 
+mod external;
 mod image_check;
 pub mod resize;
 pub mod security;
@@ -41,6 +42,8 @@ pub struct AppliedObjects {
     pub workers: Option<Box<Deployment>>,
     /// Why an object of the workers cannot be applied. The servers do not depend on them.
     pub workers_error: Option<String>,
+    /// Why an object for outside peers cannot be applied.
+    pub external_error: Option<String>,
     /// The pod that checks the declared image.
     pub image_check: Option<Pod>,
     /// Why that pod cannot be created.
@@ -114,6 +117,7 @@ pub async fn apply(
     let client = &applier.client;
     let mut applied = AppliedObjects::default();
     applied.record(applier.ensure(upgrade_record).await)?;
+    applied.external_error = Box::pin(external::apply(applier, cluster, fetched)).await?;
     let policy = apply_policy(applier, cluster, &cluster.name, network_policy.as_ref()).await;
     let is_exposed = policy.is_err() && cluster.security.spec.is_without_kdc();
     applied.record(policy)?;
@@ -128,6 +132,7 @@ pub async fn apply(
     for service in [members, client_service, active, observers] {
         applied.record(applier.ensure(service).await)?;
     }
+    Box::pin(external::refresh(applier, cluster, fetched)).await;
     applied.resize_error = resize::resize_claims(client, cluster, fetched).await?;
     apply_credentials(applier, cluster, fetched, &mut applied).await?;
     if has_foreign || is_exposed {

@@ -40,7 +40,9 @@ pub async fn apply(
         fetched.secret = Some(secret);
     }
     let Some(version) = version else { return Ok(()) };
-    for pods in [&fetched.pods, &fetched.workers.pods] {
+    // The certificate of the DataNodes names their external addresses.
+    let datanodes = cluster.external.as_ref().map(|_| &fetched.datanodes.pods);
+    for pods in [&fetched.pods, &fetched.workers.pods].into_iter().chain(datanodes) {
         refresh_files(client, pods, names::FILES_VERSION, &version).await;
     }
     Ok(())

@@ -86,9 +86,13 @@ pub fn build(cluster: &ValidatedCluster) -> Result<Config, Error> {
     let text = server_yaml(cluster, &cluster.log_level)?;
     // The log filter is changed through the admin API, without a restart.
     let restart_hash = hash(&server_yaml(cluster, "")?);
+    let addresses = cluster
+        .external
+        .as_ref()
+        .map(|_| (names::external::FILE.to_owned(), super::external::file(cluster)));
     let object = ConfigMap {
         metadata: metadata(cluster, names::config(&cluster.name)),
-        data: Some([(FILE.to_owned(), text)].into()),
+        data: Some([(FILE.to_owned(), text)].into_iter().chain(addresses).collect()),
         ..ConfigMap::default()
     };
     Ok(Config { object, restart_hash })

@@ -24,6 +24,22 @@ const ACTIVE_ONLY: &str =
 /// try several of them in one call.
 const CONNECT_TIMEOUT_MS: u32 = 400;
 
+/// Hadoop's scripts warn at each call if this file is missing. They choose the level, and one of
+/// the two appenders, in `hadoop.root.logger`.
+const LOG4J: &str = "\
+hadoop.root.logger=WARN,console
+log4j.rootLogger=${hadoop.root.logger}
+log4j.logger.org.apache.hadoop.util.NativeCodeLoader=ERROR
+log4j.appender.console=org.apache.log4j.ConsoleAppender
+log4j.appender.console.target=System.err
+log4j.appender.console.layout=org.apache.log4j.PatternLayout
+log4j.appender.console.layout.ConversionPattern=%d{ISO8601} %p %c{2}: %m%n
+log4j.appender.RFA=org.apache.log4j.RollingFileAppender
+log4j.appender.RFA.File=${hadoop.log.dir}/${hadoop.log.file}
+log4j.appender.RFA.layout=org.apache.log4j.PatternLayout
+log4j.appender.RFA.layout.ConversionPattern=%d{ISO8601} %p %c{2}: %m%n
+";
+
 /// Value of `fs.defaultFS` for clients.
 pub fn uri(cluster: &ValidatedCluster) -> String {
     match cluster.datanodes {
@@ -43,11 +59,26 @@ pub fn rpc_uri(nameservice: &str) -> String {
 /// Builds the ConfigMap. It lists the present pods, so that it is correct while the cluster grows
 /// or shrinks.
 pub fn build(cluster: &ValidatedCluster, pods: PodCounts) -> ConfigMap {
+    build_with(cluster, pods, names::discovery(&cluster.name), &Some)
+}
+
+/// Like [`build`]. `change` replaces or removes lines of core-site.xml and hdfs-site.xml.
+pub(super) fn build_with(
+    cluster: &ValidatedCluster,
+    pods: PodCounts,
+    name: String,
+    change: &dyn Fn(Line) -> Option<Line>,
+) -> ConfigMap {
+    let changed = |lines: Vec<Line>| site(&Vec::from_iter(lines.into_iter().filter_map(change)));
     let security = &cluster.security;
     let mut hdfs = hdfs(cluster, pods);
     // Tools such as fsck choose their port by it.
     hdfs.extend(security.spec.is_https_only().then(|| property("dfs.http.policy", "HTTPS_ONLY")));
-    let mut texts = vec![("core-site.xml", site(&core(cluster))), ("hdfs-site.xml", site(&hdfs))];
+    let mut texts = vec![
+        ("core-site.xml", changed(core(cluster))),
+        ("hdfs-site.xml", changed(hdfs)),
+        ("log4j.properties", LOG4J.to_owned()),
+    ];
     if security.has_tls() {
         texts.push((files::AUTHORITIES, security.authorities.clone()));
         texts.push(("ssl-client.xml", site(&hadoop::ssl_client())));
@@ -60,7 +91,7 @@ pub fn build(cluster: &ValidatedCluster, pods: PodCounts) -> ConfigMap {
         BTreeMap::from([(files::TRUSTSTORE.to_owned(), store)])
     };
     ConfigMap {
-        metadata: metadata(cluster, names::discovery(&cluster.name)),
+        metadata: metadata(cluster, name),
         data: Some(texts.into_iter().map(|(name, text)| (name.to_owned(), text)).collect()),
         binary_data: security.has_tls().then(truststore),
         ..ConfigMap::default()

@@ -4,6 +4,7 @@ pub mod config_map;
 pub mod credentials;
 pub mod datanodes;
 pub mod discovery;
+pub mod external;
 mod hash;
 mod metadata;
 pub mod network_policy;

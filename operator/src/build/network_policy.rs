@@ -49,6 +49,10 @@ pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
         allow(monitoring.as_deref(), &[names::HEALTH_PORT]),
         allow(Some(datanodes.as_slice()), &for_datanodes),
         allow_workers(cluster, names::ADMIN_PORT),
+        cluster
+            .external
+            .as_ref()
+            .and_then(|_| allow(clients.as_deref(), &numbers(&names::external::PORTS))),
     ];
     let metadata = metadata(cluster, cluster.name.clone());
     Some(ingress_policy(metadata, names::cluster_selector(&cluster.name), rules))

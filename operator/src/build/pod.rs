@@ -134,6 +134,12 @@ fn container(cluster: &ValidatedCluster) -> Container {
         value: Some("true".into()),
         value_from: None,
     }));
+    let mut ports = cluster.security.ports();
+    if cluster.external.is_some() {
+        let value = Some(format!("{CONFIG_DIR}/{}", names::external::FILE));
+        env.push(EnvVar { name: "METAFS_EXTERNAL_ADDRESSES".into(), value, value_from: None });
+        ports.extend(names::external::PORTS);
+    }
     let data = mount(names::VOLUME, DATA_DIR, false);
     Container {
         name: names::CONTAINER.into(),
@@ -141,7 +147,7 @@ fn container(cluster: &ValidatedCluster) -> Container {
         env: Some(env),
         volume_mounts: Some([data].into_iter().chain(file_mounts()).collect()),
         resources: Some(cluster.resources.clone()),
-        ..probed_container(cluster, &cluster.security.ports())
+        ..probed_container(cluster, &ports)
     }
 }
 

@@ -12,6 +12,7 @@ use kube::{Client, Resource};
 use crate::apply::server_side::Applier;
 use crate::config::Settings;
 use crate::events::Recorder;
+use crate::locality::Locality;
 use crate::metrics::{ClusterLabels, Metrics};
 use crate::names;
 use crate::triggers::Triggers;
@@ -25,6 +26,7 @@ pub struct Context {
     pub(super) recorder: Recorder,
     pub(super) metrics: Arc<Metrics>,
     pub(super) triggers: Triggers,
+    pub(super) locality: Arc<Locality>,
     histories: Mutex<HashMap<ClusterLabels, History>>,
 }
 
@@ -46,6 +48,7 @@ impl Context {
         client: Client,
         settings: Settings,
         metrics: Arc<Metrics>,
+        locality: Arc<Locality>,
         namespace: Option<String>,
     ) -> Self {
         let reporter = Reporter {
@@ -61,6 +64,7 @@ impl Context {
             namespace,
             settings,
             metrics,
+            locality,
         }
     }
 
@@ -90,6 +94,7 @@ impl Context {
         self.histories.lock().unwrap_or_else(PoisonError::into_inner).remove(cluster);
         self.metrics.set_ready(cluster, None);
         self.triggers.forget(cluster);
+        self.locality.inform(cluster, None);
         self.applier.forget(&cluster.namespace, &cluster.name);
     }
 }

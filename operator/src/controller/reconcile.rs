@@ -35,7 +35,7 @@ use crate::validate::invalid::Invalid;
 use crate::validate::{ValidatedCluster, fallback};
 use crate::view::View;
 use crate::view::backup::TriggerState;
-use crate::{build, events};
+use crate::{build, events, locality};
 
 /// Timeout for a reconcile. Steps and requests to servers have shorter ones.
 const RECONCILE_TIMEOUT: Duration = Duration::from_secs(120);
@@ -197,10 +197,12 @@ async fn reconcile_cluster(
         let (generation, now) = (cluster.generation, Timestamp::now());
         writer.write(&status::stalled(generation, reason.as_str(), message, previous, now)).await?;
         context.triggers.forget(labels);
+        context.locality.inform(labels, None);
         return Ok(Action::requeue(context.settings.poll));
     }
     fetched.datanodes = fetch::datanodes::fetch(client, &cluster).await?;
     fetched.workers = Box::pin(fetch::workers::fetch(client, &cluster)).await?;
+    fetched.external = Box::pin(fetch::external::fetch(client, &cluster)).await?;
     retain_deleted(client, &cluster, &mut fetched.datanodes).await;
     Box::pin(retain_unscheduled(client, &cluster, &fetched)).await;
     add_existing_state(&mut cluster, &fetched);
@@ -242,6 +244,7 @@ async fn reconcile_cluster(
     let admin = AdminClients::new(&cluster, &fetched);
     let last_format = previous.and_then(|status| status.format_version.as_ref());
     let view = Box::pin(observe(client, &cluster, &fetched, &applied, &admin, last_format)).await?;
+    context.locality.inform(labels, locality::Audience::of(&cluster, &view, &admin));
     let decision = decide(&view);
     debug!(cluster = cluster.name, namespace = cluster.namespace, ?decision, "decided");
     let step_context =
@@ -265,6 +268,7 @@ async fn reconcile_cluster(
 fn add_existing_state(cluster: &mut ValidatedCluster, fetched: &FetchedObjects) {
     cluster.image = build::upgrade::template_image(cluster, fetched);
     cluster.secret_owner = fetched.secret.as_ref().and_then(|secret| secret.owner_ref(&()));
+    cluster.endpoints = build::external::endpoints(cluster, fetched);
     cluster.new_volume_size = resize::new_volume_size(cluster, &fetched.claims);
     if let Some(mut backup) = cluster.settings.backup() {
         backup.stands_in_for = fetched.record().stands_in_for;
@@ -355,6 +359,9 @@ fn requeue_delay(
         Decision { housekeeping, .. } if housekeeping.contains(&Housekeeping::PutSettings) => {
             AFTER_STEP
         }
+        _ if view.external.as_ref().is_some_and(|own| !own.behind.is_empty()) => {
+            WHILE_UNREADY.min(poll)
+        }
         // Deployments are not watched, so that clusters without workers need no right to them.
         _ if are_workers_changing => WHILE_UNREADY.min(poll),
         Decision { reason: Reason::Ready, .. } => poll,
@@ -386,6 +393,7 @@ async fn leave_alone(
 ) -> Action {
     context.metrics.set_ready(labels, None);
     context.triggers.forget(labels);
+    context.locality.inform(labels, None);
     let is_due = context.with_history(labels, |history| {
         let last = history.other_manager_reported;
         let is_due = last.is_none_or(|last| last.elapsed() >= EVENT_INTERVAL);
@@ -442,7 +450,7 @@ mod tests {
     #[tokio::test]
     async fn a_resource_that_becomes_unreadable_gets_a_condition() {
         let api = FakeApi::default();
-        let context = Context::new(api.client(), config(), Arc::default(), None);
+        let context = Context::new(api.client(), config(), Arc::default(), Arc::default(), None);
         let mut resource = resource(MetadataClusterSpec::default());
         resource.annotations_mut().insert(OPERATOR_ANNOTATION.into(), config().installation);
         let mut resource = serde_json::to_value(resource).unwrap();
@@ -476,7 +484,13 @@ mod tests {
         for (name, reason) in [("demo-upgrade", RECONCILE_FAILED), ("demo-config", "ObjectRefused")]
         {
             let api = FakeApi::default();
-            let context = Arc::new(Context::new(api.client(), config(), Arc::default(), None));
+            let context = Arc::new(Context::new(
+                api.client(),
+                config(),
+                Arc::default(),
+                Arc::default(),
+                None,
+            ));
             let mut resource = resource(MetadataClusterSpec::default());
             resource.annotations_mut().insert(OPERATOR_ANNOTATION.into(), config().installation);
             api.put::<MetadataCluster>(&resource);

@@ -1,6 +1,7 @@
 //! Step 2: fetches the existing objects of a cluster from Kubernetes.
 
 pub mod datanodes;
+pub mod external;
 mod replicas;
 pub mod security;
 pub mod upgrade;
@@ -50,6 +51,8 @@ pub struct FetchedObjects {
     pub datanodes: FetchedDataNodes,
     /// Objects of the workers, which [`workers::fetch`] adds.
     pub workers: workers::FetchedWorkers,
+    /// The external Services, which [`external::fetch`] adds.
+    pub external: external::FetchedExternal,
     /// Secrets by their names, which [`security::fetch`] adds. Others may have made them.
     pub security: BTreeMap<String, Secret>,
 }
@@ -128,6 +131,7 @@ pub async fn fetch(
             .context(|| "reading the Secret with the backup's credentials".into())?,
         datanodes: FetchedDataNodes::default(),
         workers: workers::FetchedWorkers::default(),
+        external: external::FetchedExternal::default(),
         security: BTreeMap::new(),
     })
 }

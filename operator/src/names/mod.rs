@@ -4,6 +4,7 @@
 //! their names.
 
 pub mod datanodes;
+pub mod external;
 pub mod files;
 pub mod workers;
 

@@ -4,6 +4,7 @@
 mod admin;
 pub mod datanodes;
 mod drains;
+mod external;
 mod local_volumes;
 mod outage;
 mod pods;
@@ -150,6 +151,7 @@ pub async fn observe(
         stored_backup: None,
         credentials_version: applied.credentials_version.clone(),
         datanodes: None,
+        external: None,
         workers: workers::observe(cluster, &fetched.workers, applied, now),
         upgrade,
         security,
@@ -163,7 +165,15 @@ pub async fn observe(
         Some(_) => stored_backup::observe(admin, &view).await,
         None => None,
     };
-    Ok(View { datanodes, stored_backup, settings_generation: settings.generation, ..view })
+    let error = applied.external_error.clone();
+    let external = Box::pin(external::observe(cluster, fetched, error, admin, &view)).await;
+    Ok(View {
+        datanodes,
+        external,
+        stored_backup,
+        settings_generation: settings.generation,
+        ..view
+    })
 }
 
 /// What a server answered.

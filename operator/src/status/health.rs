@@ -14,6 +14,7 @@ const OWN_REASONS: &[Reason] =
 
 /// Conditions that are False while a part of the spec is not in force.
 const DECLARED: &[&str] = &[
+    condition::EXTERNAL_READY,
     condition::STORAGE_READY,
     condition::SECURITY_READY,
     condition::FEATURES_AVAILABLE,
@@ -24,8 +25,15 @@ const DECLARED: &[&str] = &[
 const DECLARED_AT_REST: &[&str] = &[condition::READY, condition::OBSERVERS_READY];
 
 /// Reasons of those conditions that end by themselves.
-const PASSING: &[&str] =
-    &["Unbound", "Resizing", "Rolling", "ChangingKey", "ChangingAuthority", "HandingOver"];
+const PASSING: &[&str] = &[
+    "Unbound",
+    "Resizing",
+    "Rolling",
+    "ChangingKey",
+    "ChangingAuthority",
+    "HandingOver",
+    super::external::AWAITING_ADDRESS,
+];
 
 /// Returns the health after a reconcile that has asked the servers.
 pub fn observed(view: &View, conditions: &[Condition]) -> HealthStatus {

@@ -6,6 +6,7 @@ mod continuation;
 mod datanodes;
 mod dropped_settings;
 pub mod events;
+mod external;
 mod health;
 mod integrity;
 pub mod observers;
@@ -90,6 +91,8 @@ pub fn status(
     values.extend(summary.reconciling(&reported).map(|value| (condition_type::RECONCILING, value)));
     values.extend(backup.iter().flat_map(|(_, conditions)| conditions.clone()));
     values.extend(backup::blocks::backed_up(cluster.backup.as_ref(), has_datanodes, &values));
+    let external = view.external.as_ref().map(|own| external::condition(&cluster.name, own));
+    values.extend(external.map(|value| (condition_type::EXTERNAL_READY, value)));
     let workers = view.workers.as_ref().map(workers::condition);
     values.extend(workers.map(|value| (condition_type::WORKERS_READY, value)));
     values.extend(view.datanodes.iter().flat_map(datanodes::conditions));

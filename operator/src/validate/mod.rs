@@ -6,6 +6,7 @@
 pub mod backup;
 pub(crate) mod block_backup;
 pub mod datanodes;
+pub mod external;
 pub mod fallback;
 pub mod invalid;
 mod kept;
@@ -98,6 +99,9 @@ pub struct ValidatedCluster {
     /// The survivor from which to continue without a majority.
     pub continue_from: Option<NodeId>,
     pub access: Access,
+    pub external: Option<metafs_crds::External>,
+    /// What is exposed, with the addresses that Kubernetes has assigned.
+    pub endpoints: Vec<crate::endpoints::Endpoint>,
     pub relay_contents: bool,
     pub allow_key_in_clear: bool,
     pub declared_security: Security,
@@ -184,6 +188,7 @@ pub fn validate(
         scheduling,
         paused,
         access,
+        external,
         relay_contents,
         allow_key_in_clear,
         security,
@@ -234,6 +239,7 @@ pub fn validate(
         &access,
         data_nodes.is_some(),
     )?;
+    external.iter().try_for_each(|spec| external::check(spec, &declared_security, &access))?;
     let storage_bytes = quantity::value(&storage.size)?;
     let nameservice = nameservice.unwrap_or_else(|| name.clone());
     let backup = backup::declared(backup, tablestore, tablestore_times)?
@@ -296,6 +302,8 @@ pub fn validate(
         node_loss_grace: Duration::from_secs(node_loss_grace_seconds.into()),
         continue_from,
         access,
+        external,
+        endpoints: Vec::new(),
         relay_contents: relay_contents.unwrap_or(false),
         allow_key_in_clear: allow_key_in_clear.unwrap_or(false),
         declared_security,

@@ -4,6 +4,7 @@
 
 pub mod backup;
 pub mod datanodes;
+pub mod external;
 mod pod;
 pub mod scheduling;
 pub mod security;
@@ -88,6 +89,8 @@ pub struct View {
     pub credentials_version: Option<String>,
     /// `None`: the cluster has no DataNodes.
     pub datanodes: Option<DataNodesView>,
+    /// `None`: the cluster is not exposed.
+    pub external: Option<external::ExternalView>,
     /// `None`: the block backup has no workers of its own.
     pub workers: Option<workers::WorkersView>,
     pub upgrade: UpgradeView,

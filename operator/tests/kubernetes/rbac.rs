@@ -43,8 +43,10 @@ async fn chart_grants_only_the_needed_permissions() {
         ("", "persistentvolumes", "delete", false),
         ("policy", "poddisruptionbudgets", "delete", true),
         ("networking.k8s.io", "networkpolicies", "delete", true),
-        ("", "configmaps", "delete", false),
-        ("", "services", "delete", false),
+        // The operator removes the objects of spec.external.
+        ("", "configmaps", "delete", true),
+        ("", "services", "delete", true),
+        ("", "serviceaccounts", "delete", false),
         ("", "serviceaccounts/token", "create", false),
         ("apps", "statefulsets", "patch", true),
         ("apps", "deployments", "patch", true),

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Instant;
 
 use metafs_namespace::blocks::Block;
@@ -11,6 +10,7 @@ use rand::seq::SliceRandom as _;
 
 use super::Datanodes;
 use crate::Location;
+use crate::locality::Position;
 use crate::replicas::StorageNumber;
 use crate::rules::Holder;
 
@@ -21,7 +21,7 @@ pub struct ReplicaFinder<'a, T> {
     now: Instant,
     describe: fn(Location) -> T,
     /// Set once a block has replicas in several racks.
-    client_rack: Option<Option<Arc<str>>>,
+    position: Option<Position>,
     known: BTreeMap<StorageNumber, (IpAddr, T)>,
 }
 
@@ -32,7 +32,7 @@ impl<'a, T> ReplicaFinder<'a, T> {
         now: Instant,
         describe: fn(Location) -> T,
     ) -> Self {
-        Self { datanodes, client, now, describe, client_rack: None, known: BTreeMap::new() }
+        Self { datanodes, client, now, describe, position: None, known: BTreeMap::new() }
     }
 
     /// Does the same as [`Datanodes::locations`] and [`Datanodes::sort_for`] in the usual case.
@@ -53,11 +53,13 @@ impl<'a, T> ReplicaFinder<'a, T> {
             }
         }
         let has_racks = holders.windows(2).any(|two| two[0].standing.rack != two[1].standing.rack);
-        let rack = has_racks
-            .then(|| self.client_rack.get_or_insert_with(|| state.rack_of(self.client)).as_ref());
+        let client = match has_racks {
+            true => &*self.position.get_or_insert_with(|| state.position(self.client, true)),
+            false => &state.position(self.client, false),
+        };
         holders.shuffle(&mut rand::rng());
         holders.sort_by_key(|own| {
-            (self.known[&own.storage].0 != self.client, rack.flatten() != Some(&own.standing.rack))
+            state.machines.distance(client, self.known[&own.storage].0, &own.standing.rack)
         });
         Some(holders.iter().map(|own| &self.known[&own.storage].1).collect())
     }

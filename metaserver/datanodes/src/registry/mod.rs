@@ -4,6 +4,7 @@ mod blocks;
 pub(crate) mod finder;
 mod give_up;
 mod guard;
+pub(crate) mod network;
 mod objects;
 
 use std::net::IpAddr;
@@ -251,18 +252,17 @@ impl Datanodes {
         locations.map(|location| Location { is_corrupt, ..location }).collect()
     }
 
-    /// Puts the replicas first that are on the client's machine, and then those in its rack. Stale
-    /// and leaving DataNodes stay last.
+    /// Puts the nearest replicas first. Stale and leaving DataNodes stay last.
     pub fn sort_for(&self, client: IpAddr, locations: &mut [Location]) {
         let has_racks =
             locations.windows(2).any(|two| two[0].datanode.rack != two[1].datanode.rack);
-        let rack = has_racks.then(|| self.state.read().rack_of(client)).flatten();
+        let state = self.state.read();
+        let client = state.position(client, has_racks);
         locations.sort_by_key(|Location { datanode, .. }| {
             (
                 !datanode.is_live || Duration::from_millis(datanode.silent_ms) >= STALE_AFTER,
                 datanode.admin_state != AdminState::InService,
-                datanode.registration.ip != client,
-                rack.as_deref() != Some(&datanode.rack),
+                state.machines.distance(&client, datanode.registration.ip, &datanode.rack),
             )
         });
     }

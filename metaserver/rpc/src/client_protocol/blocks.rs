@@ -4,7 +4,7 @@
 //! pipeline, and assigns id and generation stamp.
 
 use std::net::IpAddr;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use metafs_datanodes::storage_types::{Fallback, Types};
 use metafs_datanodes::{Datanodes, Location, placement};
@@ -18,7 +18,7 @@ use metafs_namespace::reply::FileEnd;
 use metafs_namespace::{ErrorKind, FsError, Reply, path};
 
 use crate::call::{Call, CallResult, decode, encode};
-use crate::datanodes::{REPORT_TIMEOUT, add_locations, block, located_block};
+use crate::datanodes::{REPORT_TIMEOUT, add_locations, block, located_block, now_ms};
 use crate::error::RpcError;
 use crate::file_rights::{self, Subject};
 use crate::proto::hdfs::{
@@ -95,16 +95,28 @@ fn uuids(datanodes: &[DatanodeInfoProto]) -> Vec<String> {
 /// Returns the DataNodes that a client excludes, except for those that have another address by now.
 ///
 /// A writer excludes each DataNode that has ever failed it. If that included restarted pods, it
-/// would have no DataNode left after a rolling restart.
+/// would have no DataNode left after a rolling restart. For an outside client, the result also has
+/// the DataNodes without an external address.
 fn excluded(call: &Call<'_>, datanodes: &[DatanodeInfoProto]) -> Vec<String> {
-    let has_moved = |DatanodeInfoProto { id, .. }: &DatanodeInfoProto| {
-        let known = call.backend().datanodes().datanode(&id.datanode_uuid, Instant::now());
-        known.is_some_and(|known| {
-            id.ip_addr.parse::<IpAddr>().is_ok_and(|ip| ip != known.registration.ip)
-        })
+    let (known, now) = (call.backend().datanodes(), Instant::now());
+    let has_moved = |seen: &DatanodeInfoProto| {
+        let Some((ip, since)) = known.address_of(&seen.id.datanode_uuid, now) else { return false };
+        // An external address outlasts its pod, so the age of the client's knowledge decides.
+        let age = Duration::from_millis(now_ms().saturating_sub(seen.last_update()));
+        let may_be_external =
+            call.server.limits.external_port.is_some() && seen.id.ip_addr == seen.id.host_name;
+        let is_other = |other: IpAddr| other != ip;
+        match may_be_external {
+            true => seen.last_update() > 0 && age > since + Duration::from_secs(1),
+            false => seen.id.ip_addr.trim_matches(['[', ']']).parse().is_ok_and(is_other),
+        }
     };
     let unmoved = datanodes.iter().filter(|datanode| !has_moved(datanode));
-    unmoved.map(|datanode| datanode.id.datanode_uuid.clone()).collect()
+    let mut uuids = Vec::from_iter(unmoved.map(|datanode| datanode.id.datanode_uuid.clone()));
+    if call.is_outside() {
+        uuids.extend(known.unreachable_from_outside());
+    }
+    uuids
 }
 
 /// Waits for the first report of a committed block, if this leader has added it.
@@ -156,6 +168,7 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
     let locations = datanodes.pipeline(&added.pipeline, Instant::now());
     let pool = call.backend().block_pool().await?.pool_id;
     let mut block = located_block(&pool, added.offset, added.block, locations);
+    call.address_pipeline(&mut block.locs);
     add_token(call, &mut block, Mode::Write).await?;
     encode(&AddBlockResponseProto { block })
 }
@@ -274,6 +287,8 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
         tracing::warn!(path, reason, "a pipeline gets no further DataNode");
     }
     add_locations(&mut block, chosen);
+    // The client finds the new DataNode by comparing addresses, so those that it has sent must stay.
+    call.addresses_among(&block.locs).apply(block.locs.iter_mut().skip(placement.existing.len()));
     add_token(call, &mut block, Mode::Copy).await?;
     encode(&GetAdditionalDatanodeResponseProto { block })
 }

@@ -185,7 +185,8 @@ pub(super) async fn datanode_report(call: &mut Call<'_>, request: &[u8]) -> Call
     call.require_superuser()?;
     let request: GetDatanodeReportRequestProto = decode(request)?;
     let datanodes = datanodes_in(call, request.r#type());
-    let di = datanodes.into_iter().map(datanode_info).collect();
+    let mut di = Vec::from_iter(datanodes.into_iter().map(datanode_info));
+    call.addresses().apply(&mut di);
     encode(&GetDatanodeReportResponseProto { di })
 }
 
@@ -193,7 +194,7 @@ pub(super) async fn datanode_report(call: &mut Call<'_>, request: &[u8]) -> Call
 pub(super) async fn datanode_storage_report(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let request: GetDatanodeStorageReportRequestProto = decode(request)?;
-    let datanode_storage_reports = datanodes_in(call, request.r#type())
+    let mut datanode_storage_reports: Vec<_> = datanodes_in(call, request.r#type())
         .into_iter()
         .map(|datanode| {
             let storages = datanode.storages.iter().cloned();
@@ -203,6 +204,9 @@ pub(super) async fn datanode_storage_report(call: &mut Call<'_>, request: &[u8])
             }
         })
         .collect();
+    // The Balancer and the Mover pass these addresses to other DataNodes.
+    call.addresses_among(datanode_storage_reports.iter().map(|report| &report.datanode_info))
+        .apply(datanode_storage_reports.iter_mut().map(|report| &mut report.datanode_info));
     encode(&GetDatanodeStorageReportResponseProto { datanode_storage_reports })
 }
 

@@ -129,7 +129,7 @@ impl<'a> Blocks<'a> {
                 let status = FileStatus::of(inode, "");
                 let inline = locations::locate(&status, 0..u64::MAX, self.locator.server, None);
                 blocks = inline.blocks.len();
-                out.message(LOCATIONS, &inline);
+                out.message(LOCATIONS, &self.locator.addresses.of_file(inline));
             }
             Some(file) => {
                 blocks = file.blocks.len();
@@ -160,7 +160,9 @@ impl<'a> Blocks<'a> {
 
     /// Returns whether the block has locations.
     fn encode_block(&mut self, file: &FileBlocks, (offset, stored): &(u64, FileBlock)) -> bool {
-        let is_plain = stored.is_finished() && !self.locator.is_tiered(stored);
+        let is_plain = stored.is_finished()
+            && !self.locator.is_tiered(stored)
+            && !self.locator.addresses.are_external();
         let Some(storages) = is_plain.then(|| self.finder.healthy(&stored.block)).flatten() else {
             let located = self.locator.block_of(file, *offset, stored);
             self.block = located.encode_to_vec();

@@ -186,7 +186,9 @@ fn last_block(call: &Call<'_>, status: &FileStatus, new_block: bool) -> Option<L
         if new_block {
             return Ok(Some(locator.block_at(offset, last.block, Vec::new())));
         }
-        Ok(last.is_being_written().then(|| locator.block(offset, &last)))
+        let mut block = last.is_being_written().then(|| locator.block(offset, &last));
+        block.iter_mut().for_each(|block| call.address_pipeline(&mut block.locs));
+        Ok(block)
     })?
 }
 

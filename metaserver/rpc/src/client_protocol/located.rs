@@ -11,6 +11,7 @@ use metafs_namespace::{ErrorKind, FsError, RowsError};
 use crate::call::Call;
 use crate::datanodes;
 use crate::error::RpcError;
+use crate::external::Addresses;
 use crate::proto::hdfs::{LocatedBlockProto, LocatedBlocksProto};
 
 /// Finds the replicas of blocks.
@@ -22,6 +23,7 @@ pub(super) struct Locator<'a> {
     pub(super) client: IpAddr,
     /// Where the client has reached this server.
     pub(super) server: SocketAddr,
+    pub(super) addresses: Addresses,
     pub(super) now: Instant,
     is_tiering: bool,
 }
@@ -33,7 +35,16 @@ impl<'a> Locator<'a> {
         let (datanodes, client) = (call.backend().datanodes(), call.client_ip());
         let (backend, server) = (call.backend(), call.context.local);
         let is_tiering = view.settings().is_some_and(|all| all.tiers_blocks());
-        Ok(Self { backend, is_tiering, datanodes, pool, client, server, now: Instant::now() })
+        Ok(Self {
+            backend,
+            is_tiering,
+            datanodes,
+            pool,
+            client,
+            server,
+            addresses: call.addresses(),
+            now: Instant::now(),
+        })
     }
 
     pub(super) fn blocks(&self, file: &FileBlocks) -> LocatedBlocksProto {
@@ -105,9 +116,12 @@ impl<'a> Locator<'a> {
         &self,
         offset: u64,
         block: Block,
-        locations: Vec<Location>,
+        mut locations: Vec<Location>,
     ) -> LocatedBlockProto {
-        datanodes::located_block(&self.pool, offset, block, locations)
+        locations.sort_by_key(|own| !self.addresses.reach(&own.datanode.registration.host_name));
+        let mut located = datanodes::located_block(&self.pool, offset, block, locations);
+        self.addresses.apply_to_block(&mut located);
+        located
     }
 }
 

@@ -119,7 +119,12 @@ impl<'a> FileLocator<'a> {
     ) -> Result<Option<LocatedBlocksProto>, RowsError> {
         let file = view.inode_blocks(status.inode, 0, u64::MAX)?;
         Ok(file.map(|file| match file.has_inline_content() {
-            true => locations::locate(status, 0..u64::MAX, self.server, None),
+            true => self.datanodes.addresses.of_file(locations::locate(
+                status,
+                0..u64::MAX,
+                self.server,
+                None,
+            )),
             false => self.datanodes.blocks(&file),
         }))
     }
@@ -145,7 +150,8 @@ impl<'a> FileLocator<'a> {
         let opened =
             locations::Opened { signer: self.signer, path, content: &content, user: &caller.user };
         let range = offset..offset.saturating_add(length);
-        Ok(Opened::Inline(Box::new(locations::locate(&status, range, self.server, Some(&opened)))))
+        let inline = locations::locate(&status, range, self.server, Some(&opened));
+        Ok(Opened::Inline(Box::new(self.datanodes.addresses.of_file(inline))))
     }
 
     fn message(&self, opened: Opened) -> LocatedBlocksProto {

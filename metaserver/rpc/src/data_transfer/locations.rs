@@ -93,7 +93,7 @@ pub(crate) fn locate(
 }
 
 fn as_datanode(server: SocketAddr) -> DatanodeInfoProto {
-    let ip = server.ip().to_canonical().to_string();
+    let ip = crate::datanodes::ip_addr(server.ip().to_canonical());
     DatanodeInfoProto {
         id: DatanodeIdProto {
             host_name: ip.clone(),

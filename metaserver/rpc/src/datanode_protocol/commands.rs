@@ -3,6 +3,7 @@
 use metafs_datanodes::{Commands, CopyCommand, RecoveryCommand};
 use metafs_namespace::blocks::Block;
 
+use crate::call::Call;
 use crate::datanodes::{add_locations, block_to_proto, located_block};
 use crate::proto::hdfs::datanode::block_command_proto::Action;
 use crate::proto::hdfs::datanode::datanode_command_proto::Type;
@@ -33,15 +34,20 @@ pub(super) fn key_update_command(keys: ExportedBlockKeysProto) -> DatanodeComman
 }
 
 /// Returns the commands in the order in which the DataNode runs them.
-pub(super) fn to_protos(commands: Commands, pool: &str) -> Vec<DatanodeCommandProto> {
+pub(super) fn to_protos(
+    call: &Call<'_>,
+    commands: Commands,
+    pool: &str,
+) -> Vec<DatanodeCommandProto> {
     let Commands { register, delete, copy, recover, balancer_bandwidth } = commands;
     let mut protos = Vec::new();
     if !recover.is_empty() {
-        let blocks = recover.into_iter().map(|recovery| recovering_block(recovery, pool)).collect();
+        let mut blocks = Vec::from_iter(recover.into_iter().map(|one| recovering_block(one, pool)));
+        call.addresses().apply(blocks.iter_mut().flat_map(|one| &mut one.block.locs));
         let recovery_cmd = Some(BlockRecoveryCommandProto { blocks });
         protos.push(DatanodeCommandProto { recovery_cmd, ..command(Type::BlockRecoveryCommand) });
     }
-    for blocks in [transfer(copy), invalidate(delete)] {
+    for blocks in [transfer(call, copy), invalidate(delete)] {
         if !blocks.blocks.is_empty() {
             let blk_cmd = Some(BlockCommandProto { block_pool_id: pool.to_owned(), ..blocks });
             protos.push(DatanodeCommandProto { blk_cmd, ..command(Type::BlockCommand) });
@@ -65,11 +71,12 @@ fn recovering_block(recovery: RecoveryCommand, pool: &str) -> RecoveringBlockPro
     }
 }
 
-fn transfer(copies: Vec<CopyCommand>) -> BlockCommandProto {
+fn transfer(call: &Call<'_>, copies: Vec<CopyCommand>) -> BlockCommandProto {
     let mut proto = BlockCommandProto { action: Action::Transfer.into(), ..Default::default() };
     for CopyCommand { block, targets } in copies {
         let mut located = LocatedBlockProto::default();
         add_locations(&mut located, targets);
+        call.address_pipeline(&mut located.locs);
         proto.blocks.push(block_to_proto(block));
         proto.targets.push(DatanodeInfosProto { datanodes: located.locs });
         proto.target_storage_uuids.push(StorageUuidsProto { storage_uuids: located.storage_ids });

@@ -9,6 +9,7 @@
 //! UnregisteredNodeException would end the DataNode's connection to this server for good, so only a
 //! DataNode of another cluster gets it.
 
+mod address;
 mod commands;
 mod reports;
 
@@ -81,19 +82,22 @@ async fn check_cluster(
     ))
 }
 
-/// Registers a DataNode with the address of its connection.
 async fn register(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let RegisterDatanodeRequestProto { mut registration } = decode_nested(request)?;
     check_cluster(call, &registration).await?;
     registration.keys = BlockAccess::of(call.backend())?.export();
     let version = &registration.software_version;
-    let datanode = datanodes::registration(&registration.datanode_id, call.context.ip, version);
+    let ip = Box::pin(address::find(call, &registration.datanode_id)).await?;
+    let datanode = datanodes::registration(&registration.datanode_id, ip, version);
     call.backend()
         .datanodes()
         .register(datanode, Instant::now())
         .map_err(|error| RpcError::io(error.to_string()))?;
+    call.backend()
+        .datanodes()
+        .set_outside(&registration.datanode_id.datanode_uuid, call.is_outside());
     // The DataNode sends this registration from now on.
-    registration.datanode_id.ip_addr = call.context.ip.to_string();
+    registration.datanode_id.ip_addr = datanodes::ip_addr(ip);
     encode(&RegisterDatanodeResponseProto { registration })
 }
 
@@ -101,6 +105,9 @@ async fn heartbeat(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let request: HeartbeatRequestProto = decode_nested(request)?;
     let pool = check_cluster(call, &request.registration).await?;
     let backend = call.backend();
+    if Box::pin(address::is_outdated(call, &request.registration.datanode_id)).await {
+        backend.datanodes().require_registration(&request.registration.datanode_id.datanode_uuid);
+    }
     let reports = request.request_full_block_report_lease();
     // DataNodes follow the active server with the highest state id. The id must include an entry of
     // this server's term, and none of a later one.
@@ -122,7 +129,10 @@ async fn heartbeat(call: &mut Call<'_>, request: &[u8]) -> CallResult {
             }
             // The keys come first, because a copy needs them.
             let keys = term.and_then(|term| key_update(backend, uuid, term));
-            (keys.into_iter().chain(commands::to_protos(commands, &pool)).collect(), report_lease)
+            (
+                keys.into_iter().chain(commands::to_protos(call, commands, &pool)).collect(),
+                report_lease,
+            )
         }
         Err(NotRegistered) => (vec![register_command()], 0),
     };

@@ -12,6 +12,7 @@ mod format;
 mod give_up;
 mod key_in_clear;
 mod members;
+mod network;
 mod relay;
 mod roles;
 mod settings;
@@ -173,7 +174,12 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/log-level", get(log_level).put(set_log_level))
         .route("/v1/relay", post(relay::post))
         .route("/v1/export", get(export::export))
+        .route("/v1/external", get(network::external))
         .layer(DefaultBodyLimit::max(MAX_BODY))
+        .route(
+            "/v1/machines",
+            put(network::put_machines).layer(DefaultBodyLimit::max(network::MAX_UPDATE)),
+        )
         .route("/v1/import", post(export::import).layer(DefaultBodyLimit::disable()))
         .fallback(|| async {
             AdminError::new(ErrorCode::BadRequest, "the admin API has no such method and path")

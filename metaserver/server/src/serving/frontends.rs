@@ -13,9 +13,9 @@ use crate::lifecycle::shutdown::Frontends;
 use crate::replica::Replica;
 use crate::security::Access;
 use crate::serving::backend::RaftBackend;
-use crate::serving::monitoring;
 use crate::serving::read_wait_queue::{ObserverMetrics, ReadWaitQueue};
 use crate::serving::web_page::PageHost;
+use crate::serving::{external, monitoring};
 use crate::state::ServerState;
 use crate::system::listen::listen_for;
 use crate::system::tasks::Tasks;
@@ -38,6 +38,16 @@ pub(crate) fn open_frontends(
     let https_listener = config.https.map(|at| listen_for("WebHDFS with TLS", at)).transpose()?;
     let rpc_listener = listen_for("Hadoop RPC", config.rpc)?;
     let datanode_listener = config.datanodes.map(|at| listen_for("DataNodes", at)).transpose()?;
+    let outside = config.external.as_ref();
+    let listen_outside = |port| listen_for("outside clients", (config.rpc.ip(), port).into());
+    let outside_rpc = outside.map(|ports| listen_outside(ports.rpc)).transpose()?;
+    let outside_web = outside.map(|ports| listen_outside(ports.web)).transpose()?;
+    if let Some(outside) = outside {
+        tasks.spawn(
+            "the external addresses",
+            external::follow(server.clone(), outside.addresses_file.clone()),
+        );
+    }
     tracing::info!(name = config.own.name, id = format!("{:016x}", node.id()), "serving");
     let backend = RaftBackend::new(server.clone(), node.clone(), key, access, waiting_reads);
     let backend = Arc::new(backend);
@@ -47,6 +57,7 @@ pub(crate) fn open_frontends(
         rest_csrf: config.webhdfs.rest_csrf_enabled,
         relay_contents: config.webhdfs.relay_contents,
         ports: (config.web.port(), config.rpc.port()),
+        external_port: outside.map(|ports| ports.web),
         ..Default::default()
     };
     let activity = Arc::new(metafs_web_page::Activity::default());
@@ -57,14 +68,17 @@ pub(crate) fn open_frontends(
     let pages =
         pages.merge(monitoring::router(server.clone(), backend.clone(), rpc_metrics.clone()));
     let web = WebHdfsServer::with_pages(backend.clone(), web_limits, web_metrics, pages);
-    let rpc = RpcServer::new(backend, Default::default(), rpc_metrics);
+    let rpc_limits =
+        metafs_rpc::Limits { external_port: outside.map(|ports| ports.rpc), ..Default::default() };
+    let rpc = RpcServer::new(backend, rpc_limits, rpc_metrics);
 
     let mut frontends = Frontends::default();
     // Members know only each other's port for WebHDFS, so that one accepts TLS too.
     let https_only = config.security.tls.as_ref().is_some_and(|tls| tls.https_only);
     let https = https_listener.map(|listener| ("WebHDFS with TLS", listener, true));
+    let outside_web = outside_web.map(|listener| ("WebHDFS for outside", listener, https_only));
     for (name, listener, is_required) in
-        https.into_iter().chain([("WebHDFS", web_listener, https_only)])
+        https.into_iter().chain(outside_web).chain([("WebHDFS", web_listener, https_only)])
     {
         let tls = server.peers().tls().map(|tls| Encryption { tls: tls.clone(), is_required });
         let port = serve_with(listener, connections.clone(), web.clone(), tls, frontends.closing());
@@ -78,6 +92,11 @@ pub(crate) fn open_frontends(
             frontends.closing(),
         );
         frontends.tasks.spawn("the port for DataNodes", port);
+    }
+    if let Some(listener) = outside_rpc {
+        let port =
+            metafs_rpc::serve(listener, connections.clone(), rpc.clone(), frontends.closing());
+        frontends.tasks.spawn("Hadoop RPC for outside", port);
     }
     let rpc = metafs_rpc::serve(rpc_listener, connections, rpc, frontends.closing());
     frontends.tasks.spawn("Hadoop RPC", rpc);

@@ -2,6 +2,7 @@
 
 pub mod access_times;
 pub mod backend;
+mod external;
 pub(crate) mod frontends;
 pub mod ha;
 pub(crate) mod handover;

@@ -52,8 +52,11 @@ impl Host for PageHost {
 
     fn leader(&self) -> Option<Leader> {
         let (id, peer) = self.0.node().status().leader?;
-        // A certificate is valid for the advertised name only.
-        let is_local = id == self.0.node().id() && self.0.server().peers().tls().is_none();
+        // A certificate is valid for the advertised name only. The port for outside visitors would
+        // give this server external addresses.
+        let is_local = id == self.0.node().id()
+            && self.0.server().peers().tls().is_none()
+            && self.0.server().config().external.is_none();
         Some(if is_local { Leader::ThisServer } else { Leader::Other(peer.web) })
     }
 

@@ -13,6 +13,7 @@ use super::java_store;
 use super::secrets::{Files, Inputs, Secrets};
 use crate::build::config_map;
 use crate::build::pod_counts::PodCounts;
+use crate::endpoints;
 use crate::names::datanodes::HostNames;
 use crate::names::{self, files};
 use crate::security_state::Problem;
@@ -46,7 +47,8 @@ pub fn update(inputs: Inputs<'_>, spec: &Security, secrets: &mut Secrets) -> Res
     let is_trusted = approach(inputs, wanted, secrets);
     let target = &mut secrets.datanodes;
     if is_trusted || target.pem().certificate.is_empty() {
-        let hosts = [HostNames::new(name, namespace, cluster_domain).host("*")];
+        let mut hosts = vec![HostNames::new(name, namespace, cluster_domain).host("*")];
+        hosts.extend(endpoints::hosts(&inputs.cluster.endpoints, true));
         let pem = issued(inputs, &authority, target, &hosts, Usage::WebOnly)?;
         target.set(files::KEYSTORE, Some(&java_store::keystore(&pem.certificate, &pem.key)));
         target.set_pem(&pem);
@@ -127,7 +129,8 @@ fn authority(inputs: Inputs<'_>, files: &mut Files) -> Result<Issued, Problem> {
     Ok(new)
 }
 
-/// Returns the present certificate if it is fresh and from this authority, and else a new one.
+/// Returns the present certificate if it is fresh, from this authority and for these hosts.
+/// Otherwise it issues a new one.
 fn issued(
     inputs: Inputs<'_>,
     authority: &Issued,
@@ -138,7 +141,11 @@ fn issued(
     let now = inputs.now.into();
     let present = Pem { authorities: authority.certificate.clone(), ..present.pem() };
     let pod = hosts.first().map(|host| host.replace('*', "pod")).unwrap_or_default();
-    if is_fresh(&present.certificate, now) && present.check(&pod, usage, now).is_ok() {
+    let named =
+        describe(&present.certificate).map(|chain| chain[0].hosts.clone()).unwrap_or_default();
+    let is_valid_for = |host: &String| present.check(host, usage, now).is_ok();
+    let has_all = hosts.iter().skip(1).all(|host| named.contains(host) || is_valid_for(host));
+    if is_fresh(&present.certificate, now) && is_valid_for(&pod) && has_all {
         return Ok(present);
     }
     let new = issue(authority, hosts, usage, now, YEAR).and_then(|Issued { certificate, key }| {
@@ -167,6 +174,7 @@ fn server_hosts(cluster: &ValidatedCluster) -> Vec<String> {
         ]);
     }
     hosts.push("localhost".into());
+    hosts.extend(endpoints::hosts(&cluster.endpoints, false));
     hosts
 }
 

@@ -411,3 +411,19 @@ proptest! {
         prop_assert!(keytab::principals(&file).is_none_or(|principals| principals.len() <= 1));
     }
 }
+
+#[test]
+fn the_certificate_gets_each_new_external_host_without_a_restart() {
+    use crate::endpoints::{Endpoint, Kind};
+
+    let mut world = World::running(json!({}));
+    let set = world.objects().stateful_set;
+    for host in ["192.0.2.1", "2001:db8::1", "demo-0.example.com"] {
+        let address = serde_json::from_value(json!({ "host": host })).unwrap();
+        let name = "demo-0".into();
+        world.cluster.endpoints.push(Endpoint { name, kind: Kind::Server, node: None, address });
+        assert_eq!((world.reconcile(), world.reconcile()), (1, 0));
+        world.pem().check(host, Usage::Member, world.now.into()).unwrap();
+    }
+    assert_eq!(world.objects().stateful_set, set);
+}

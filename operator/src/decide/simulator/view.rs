@@ -44,6 +44,7 @@ impl Simulator {
             security: Default::default(),
             credentials_version: None,
             datanodes: None,
+            external: None,
             workers: None,
             upgrade: UpgradeView::default(),
             scheduling: self.scheduling_view(),

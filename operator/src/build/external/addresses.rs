@@ -1,0 +1,84 @@
+//! Finds the address of each external Service.
+
+use std::collections::BTreeSet;
+
+use k8s_openapi::api::core::v1::Service;
+use kube::ResourceExt;
+use metafs_admin_api::ExternalAddress;
+use metafs_crds::{External, ExternalType};
+
+use crate::build::PodCounts;
+use crate::endpoints::{Endpoint, Kind};
+use crate::fetch::FetchedObjects;
+use crate::names::datanodes::HostNames;
+use crate::names::{self, external};
+use crate::validate::ValidatedCluster;
+use crate::validate::external::{POD, is_host};
+
+/// Returns all that the cluster exposes.
+pub fn endpoints(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> Vec<Endpoint> {
+    let Some(spec) = &cluster.external else { return Vec::new() };
+    let hosts = HostNames::new(&cluster.name, &cluster.namespace, &cluster.cluster_domain);
+    let mut all = vec![(names::active_service(&cluster.name), Kind::Active)];
+    let servers = PodCounts::new(cluster, fetched).servers(&cluster.name);
+    all.extend(servers.into_iter().map(|name| (name, Kind::Server)));
+    all.extend(
+        datanodes(fetched)
+            .into_iter()
+            .map(|pod| (pod.into(), Kind::DataNode { host_name: hosts.host(pod) })),
+    );
+
+    let endpoint = |(name, kind): (String, Kind)| {
+        let live = fetched.external.services.get(&external::service(&name));
+        let node = node(fetched, &name, &kind, live);
+        let host = match &spec.host {
+            Some(host) => Some(host.replace(POD, &name)),
+            None => node.and_then(|node| fetched.external.nodes.get(node)).cloned(),
+        };
+        let address = live.and_then(|live| address(spec, live, host));
+        Endpoint { node: node.cloned(), name, kind, address }
+    };
+    all.into_iter().map(endpoint).collect()
+}
+
+/// The claims count too, so that a DataNode keeps its Service while its pod is replaced.
+fn datanodes(fetched: &FetchedObjects) -> BTreeSet<&str> {
+    let claims = fetched.datanodes.claims.iter();
+    let of_claims =
+        claims.filter_map(|claim| Some(claim.metadata.name.as_ref()?.split_once('-')?.1));
+    let pods = fetched.datanodes.pods.iter().filter_map(|pod| pod.metadata.name.as_deref());
+    pods.chain(of_claims).collect()
+}
+
+/// Every node passes connections on. A server keeps its node for as long as that is ready, because
+/// clients have copies of its address. A DataNode has its own node, which saves a hop.
+fn node<'a>(
+    fetched: &'a FetchedObjects,
+    name: &str,
+    kind: &Kind,
+    live: Option<&'a Service>,
+) -> Option<&'a String> {
+    let is_ready = |node: &&String| fetched.external.nodes.contains_key(*node);
+    let pods = fetched.pods.iter().chain(&fetched.datanodes.pods);
+    let pods =
+        pods.filter(|pod| *kind == Kind::Active || pod.metadata.name.as_deref() == Some(name));
+    let own = pods.filter_map(|pod| pod.spec.as_ref()?.node_name.as_ref()).find(is_ready);
+    let former = live.and_then(|live| live.annotations().get(external::NODE)).filter(is_ready);
+    if matches!(kind, Kind::DataNode { .. }) { own.or(former) } else { former.or(own) }
+}
+
+fn address(spec: &External, live: &Service, mut host: Option<String>) -> Option<ExternalAddress> {
+    let is_balanced = spec.type_ == ExternalType::LoadBalancer;
+    if is_balanced {
+        let ingress = live.status.as_ref()?.load_balancer.as_ref()?.ingress.as_ref()?.first()?;
+        host = host.or_else(|| ingress.hostname.clone()).or_else(|| ingress.ip.clone());
+    }
+    let ports = live.spec.as_ref()?.ports.as_ref()?;
+    let port = |name| {
+        let port = ports.iter().find(|port| port.name.as_deref() == Some(name))?;
+        u16::try_from(if is_balanced { port.port } else { port.node_port? }).ok()
+    };
+    let [rpc, web, https, data] =
+        ["rpc", "web", "https", "data"].map(|name| port(name).unwrap_or(0));
+    Some(ExternalAddress { host: host.filter(|host| is_host(host))?, rpc, web, https, data })
+}

@@ -1,0 +1,19 @@
+//! What is known about the access from outside Kubernetes.
+
+#[derive(Clone, Debug, Default)]
+pub struct ExternalView {
+    /// Why an object is refused.
+    pub error: Option<String>,
+    /// The Services admit no client until all pods authenticate.
+    pub is_closed: bool,
+    /// The Services without an address.
+    pub pending: Vec<String>,
+    /// One of them has existed for longer than a load balancer needs.
+    pub is_overdue: bool,
+    /// The hosts that the certificate of the servers lacks.
+    pub uncertified: Vec<String>,
+    /// The servers whose version has no ports for outside peers.
+    pub too_old: Vec<String>,
+    /// The servers that do not give out the present addresses.
+    pub behind: Vec<String>,
+}
