@@ -29,6 +29,11 @@ patchPersistentVolumes: false
 # in other namespaces then read and write in their own zone too.
 locateAllPods: false
 
+# Lets spec.templates of a MetadataCluster have privileged sidecars, host paths, host namespaces,
+# host ports, existing volume claims and externalIPs. Everyone who may edit a MetadataCluster can
+# then take over a node, unless Pod Security forbids it. See SECURITY.md.
+allowPrivilegedTemplates: false
+
 # For OpenShift: the pods of the operator, the servers and the DataNodes name no user and group ids,
 # because the platform assigns them. Do not change it once DataNodes have volumes.
 assignedUserIds: false
@@ -68,6 +73,8 @@ affinity: {}
 # Priority class of the operator's pod.
 priorityClassName: ""
 
+# Additional labels for the operator's pod. They cannot replace those of the chart.
+podLabels: {}
 # Annotations for the operator's pod.
 podAnnotations: {}
 

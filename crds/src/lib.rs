@@ -20,7 +20,8 @@ pub use spec::{
     GcsBucket, ImagePullPolicy, Kerberos, Ldap, Leases, Limits, MetadataCluster,
     MetadataClusterSpec, ObserverReads, OnRecovered, Permissions, PodIdentity, Protection,
     ProxyUser, Raft, S3Bucket, Scheduling, SecretValue, Security, ServiceAccounts, Storage,
-    Tablestore, TablestoreInstance, TablestoreMode, Tls, Tokens, Undelete, User, VolumeRetention,
+    Tablestore, TablestoreInstance, TablestoreMode, Team, TeamUser, Templates, Tls, Tokens,
+    Undelete, User, VolumeRetention,
 };
 pub use spec::{External, ExternalType};
 pub use status::{

@@ -1,10 +1,13 @@
 # Five voters and two read replicas on five nodes, with DataNodes, authentication and a backup. The
 # cluster survives the loss of two servers. Adapt the storage classes, the sizes, the node labels,
-# the users and the bucket. The network plugin must enforce NetworkPolicies.
+# the labels, the users and the bucket. The network plugin must enforce NetworkPolicies.
 #
 # First create the bucket, and the Secret with its key:
 #   kubectl create secret generic backup-keys \
 #     --from-literal=accessKeyId=... --from-literal=accessKeySecret=...
+# Then let the servers check the tokens of ServiceAccounts, here for the namespace default:
+#   kubectl create clusterrolebinding metafs-default-warehouse \
+#     --clusterrole=system:auth-delegator --serviceaccount=default:warehouse
 apiVersion: metafs.dev/v1alpha1
 kind: MetadataCluster
 metadata:
@@ -50,6 +53,14 @@ spec:
             matchLabelKeys: [app.kubernetes.io/component]
     # To keep other pods from displacing the servers, create a PriorityClass and name it here:
     # priorityClassName: storage
+  # Labels that your admission policies demand. See docs/operate/templates.md.
+  templates:
+    pods:
+      labels: {example.com/cost-center: data-platform}
+    services:
+      labels: {example.com/cost-center: data-platform}
+    claims:
+      labels: {example.com/cost-center: data-platform}
   dataNodes:
     # With more DataNodes than replicas of a block, the blocks of a lost one are copied again.
     replicas: 5
@@ -82,6 +93,12 @@ spec:
         pipelines/etl: etl
     protection: [privacy]
     allowSignedAdminCalls: false
+  # The pods of the namespace analytics own /teams/analytics. See docs/operate/teams.md.
+  teams:
+    - name: analytics
+      nameQuota: 10000000
+      spaceQuota: 3Ti
+      serviceAccounts: [analytics/*]
   backup:
     mode: AsyncUpload
     s3:

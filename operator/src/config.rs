@@ -20,6 +20,10 @@ pub struct Options {
     #[arg(long, env = "METAFS_ASSIGNED_USER_IDS")]
     pub assigned_user_ids: bool,
 
+    /// Let spec.templates have privileges, host paths, host namespaces, claims and externalIPs.
+    #[arg(long, env = "METAFS_ALLOW_PRIVILEGED_TEMPLATES")]
+    pub allow_privileged_templates: bool,
+
     /// Let DataNodes serve metrics for Prometheus at /prom, from their next start.
     #[arg(long, env = "METAFS_DATANODE_METRICS")]
     pub datanode_metrics: bool,
@@ -86,6 +90,8 @@ pub struct Settings {
     pub cluster_domain: String,
     /// Whether the platform assigns the user ids of pods.
     pub assigned_user_ids: bool,
+    /// Whether templates may give access to nodes.
+    pub allow_privileged_templates: bool,
     /// Whether DataNodes serve metrics for Prometheus.
     pub datanode_metrics: bool,
     /// Name of this operator in events.
@@ -105,6 +111,7 @@ impl From<&Options> for Settings {
             image: options.image.clone(),
             cluster_domain: options.cluster_domain.clone(),
             assigned_user_ids: options.assigned_user_ids,
+            allow_privileged_templates: options.allow_privileged_templates,
             datanode_metrics: options.datanode_metrics,
             identity: options.identity.clone(),
             namespace: options.lease_namespace.clone(),

@@ -1,9 +1,19 @@
 //! Tells whether a container keeps crashing, and why.
 
-use k8s_openapi::api::core::v1::ContainerStatus;
+use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
+use kube::ResourceExt;
+
+use crate::names;
 
 /// Restarts after which a failing container counts as stuck.
 const MAX_RESTARTS: i32 = 2;
+
+/// The state of the operator's own container, beside which a service mesh may have injected others.
+pub(crate) fn main_container(pod: &Pod) -> Option<&ContainerStatus> {
+    let name = pod.annotations().get(names::MAIN_CONTAINER);
+    let all = pod.status.as_ref()?.container_statuses.as_ref()?;
+    all.iter().find(|container| Some(&container.name) == name).or(all.first())
+}
 
 /// Says how a container keeps crashing. It also runs for a moment between two crashes.
 pub(crate) fn crash_error(container: &ContainerStatus) -> Option<String> {

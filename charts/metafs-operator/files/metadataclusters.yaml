@@ -3742,7 +3742,7 @@ spec:
                         additionalProperties:
                           maxLength: 4096
                           type: string
-                        description: The user for each NAMESPACE/ACCOUNT, or else for NAMESPACE/*. All other accounts are refused.
+                        description: The user for each NAMESPACE/ACCOUNT, or else for NAMESPACE/*. All other accounts are refused, except for those of spec.teams. From format version 5, a change restarts nothing.
                         maxProperties: 1024
                         type: object
                     type: object
@@ -4838,6 +4838,2326 @@ spec:
                 - fieldPath: .blocks
                   message: spec.tablestore.blocks needs one of s3, gcs and azure, because Tablestore cannot hold blocks
                   rule: '!(true && has(self.blocks) && self.blocks.enabled) || has(self.blocks.s3) || has(self.blocks.gcs) || has(self.blocks.azure)'
+              teams:
+                description: Directories with an owner, a mode and quotas, and the ServiceAccounts of their users. A change restarts nothing, and the files of a removed team stay. Needs format version 5.
+                items:
+                  properties:
+                    group:
+                      description: 'The group of the directory, of its owner and of the team''s users. Default: the name of the team.'
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    mode:
+                      description: 'Permissions of the directory, as octal digits in quotes. Default: "0770".'
+                      maxLength: 4
+                      pattern: ^[01]?[0-7]{3}$
+                      type: string
+                    name:
+                      description: Name of the team.
+                      maxLength: 63
+                      minLength: 1
+                      pattern: ^[a-z0-9]([-_a-z0-9]*[a-z0-9])?$
+                      type: string
+                    nameQuota:
+                      description: 'Limit of files and directories, including the team''s directory. Default: no limit.'
+                      format: int64
+                      minimum: 1
+                      type: integer
+                    owner:
+                      description: 'The user who owns the directory. Default: the name of the team.'
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    path:
+                      description: 'The team''s directory, which the leader creates if it is missing. A change moves no files. Default: /teams/NAME.'
+                      maxLength: 1024
+                      minLength: 2
+                      pattern: ^(/[^/]+)+$
+                      type: string
+                    serviceAccounts:
+                      description: ServiceAccounts that act as the owner, as NAMESPACE/ACCOUNT or NAMESPACE/*. They need spec.security.serviceAccounts.
+                      items:
+                        maxLength: 4096
+                        type: string
+                      maxItems: 64
+                      type: array
+                    spaceQuota:
+                      anyOf:
+                      - {}
+                      - {}
+                      description: 'Limit of the bytes of all replicas, such as 10Ti. Default: no limit.'
+                      maxLength: 64
+                      pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                      x-kubernetes-int-or-string: true
+                    users:
+                      description: Further members of the team's group.
+                      items:
+                        properties:
+                          name:
+                            description: Name of the user.
+                            maxLength: 255
+                            minLength: 1
+                            type: string
+                          serviceAccounts:
+                            description: ServiceAccounts that act as this user, as NAMESPACE/ACCOUNT or NAMESPACE/*.
+                            items:
+                              maxLength: 4096
+                              type: string
+                            maxItems: 64
+                            type: array
+                        required:
+                        - name
+                        type: object
+                      maxItems: 256
+                      type: array
+                  required:
+                  - name
+                  type: object
+                maxItems: 512
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
+              templates:
+                description: Labels, annotations, variables, Java options, volumes and sidecars for the pods, Services and volume claims that the operator makes. They cannot override what the operator sets.
+                properties:
+                  balancer:
+                    description: Additions to the pod of the Balancer.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional annotations.
+                        maxProperties: 64
+                        type: object
+                      env:
+                        description: Environment variables of the main container.
+                        items:
+                          properties:
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            value:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            valueFrom:
+                              description: As in Kubernetes.
+                              properties:
+                                configMapKeyRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    key:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    name:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    optional:
+                                      description: As in Kubernetes.
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                                fieldRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    fieldPath:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                  required:
+                                  - fieldPath
+                                  type: object
+                                secretKeyRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    key:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    name:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    optional:
+                                      description: As in Kubernetes.
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      hostIPC:
+                        description: Uses the node's IPC namespace. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      hostNetwork:
+                        description: Uses the node's network. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      hostPID:
+                        description: Uses the node's PID namespace. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      javaOptions:
+                        description: Options of the JVM, such as -Xmx2g. Only for dataNodes and balancer.
+                        items:
+                          maxLength: 4096
+                          type: string
+                        maxItems: 64
+                        type: array
+                      labels:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional labels.
+                        maxProperties: 64
+                        type: object
+                      sidecars:
+                        description: Containers that start before the main container, and stop after it.
+                        items:
+                          properties:
+                            args:
+                              description: As in Kubernetes.
+                              items:
+                                maxLength: 4096
+                                type: string
+                              maxItems: 64
+                              type: array
+                            command:
+                              description: As in Kubernetes.
+                              items:
+                                maxLength: 4096
+                                type: string
+                              maxItems: 64
+                              type: array
+                            env:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  value:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  valueFrom:
+                                    description: As in Kubernetes.
+                                    properties:
+                                      configMapKeyRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          key:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          name:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          optional:
+                                            description: As in Kubernetes.
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                      fieldRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          fieldPath:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                        required:
+                                        - fieldPath
+                                        type: object
+                                      secretKeyRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          key:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          name:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          optional:
+                                            description: As in Kubernetes.
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                    type: object
+                                required:
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                            image:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            imagePullPolicy:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            ports:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  containerPort:
+                                    description: As in Kubernetes.
+                                    format: int32
+                                    type: integer
+                                  hostPort:
+                                    description: As in Kubernetes.
+                                    format: int32
+                                    type: integer
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  protocol:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                required:
+                                - containerPort
+                                type: object
+                              maxItems: 64
+                              type: array
+                            resources:
+                              description: As in Kubernetes.
+                              properties:
+                                limits:
+                                  additionalProperties:
+                                    anyOf:
+                                    - type: integer
+                                    - type: string
+                                    description: A quantity, such as 500m, 2 or 4Gi.
+                                    maxLength: 64
+                                    pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                    x-kubernetes-int-or-string: true
+                                  description: As in Kubernetes.
+                                  maxProperties: 64
+                                  type: object
+                                requests:
+                                  additionalProperties:
+                                    anyOf:
+                                    - type: integer
+                                    - type: string
+                                    description: A quantity, such as 500m, 2 or 4Gi.
+                                    maxLength: 64
+                                    pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                    x-kubernetes-int-or-string: true
+                                  description: As in Kubernetes.
+                                  maxProperties: 64
+                                  type: object
+                              type: object
+                            securityContext:
+                              description: As in Kubernetes.
+                              properties:
+                                allowPrivilegeEscalation:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                capabilities:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    add:
+                                      description: As in Kubernetes.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    drop:
+                                      description: As in Kubernetes.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                  type: object
+                                privileged:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                readOnlyRootFilesystem:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                runAsGroup:
+                                  description: As in Kubernetes.
+                                  format: int64
+                                  type: integer
+                                runAsNonRoot:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                runAsUser:
+                                  description: As in Kubernetes.
+                                  format: int64
+                                  type: integer
+                              type: object
+                            volumeMounts:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  mountPath:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  readOnly:
+                                    description: As in Kubernetes.
+                                    type: boolean
+                                  subPath:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                required:
+                                - mountPath
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                          required:
+                          - image
+                          - name
+                          type: object
+                        maxItems: 8
+                        type: array
+                      volumeMounts:
+                        description: Where the main container mounts the additional volumes.
+                        items:
+                          properties:
+                            mountPath:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            readOnly:
+                              description: As in Kubernetes.
+                              type: boolean
+                            subPath:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                          required:
+                          - mountPath
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      volumes:
+                        description: Additional volumes.
+                        items:
+                          properties:
+                            configMap:
+                              description: As in Kubernetes.
+                              properties:
+                                defaultMode:
+                                  description: As in Kubernetes.
+                                  format: int32
+                                  type: integer
+                                name:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                optional:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                              required:
+                              - name
+                              type: object
+                            emptyDir:
+                              description: As in Kubernetes.
+                              properties:
+                                medium:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                sizeLimit:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  description: As in Kubernetes.
+                                  maxLength: 64
+                                  x-kubernetes-int-or-string: true
+                              type: object
+                            hostPath:
+                              description: As in Kubernetes.
+                              properties:
+                                path:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                type:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - path
+                              type: object
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            persistentVolumeClaim:
+                              description: As in Kubernetes.
+                              properties:
+                                claimName:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - claimName
+                              type: object
+                            secret:
+                              description: As in Kubernetes.
+                              properties:
+                                defaultMode:
+                                  description: As in Kubernetes.
+                                  format: int32
+                                  type: integer
+                                optional:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                secretName:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - secretName
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                    type: object
+                  claims:
+                    description: Labels and annotations of all volume claims, also of existing ones. A change restarts nothing.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional annotations.
+                        maxProperties: 64
+                        type: object
+                      labels:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional labels.
+                        maxProperties: 64
+                        type: object
+                    type: object
+                  dataNodes:
+                    description: Additions to the pods of the DataNodes of all pools. A change restarts them one by one.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional annotations.
+                        maxProperties: 64
+                        type: object
+                      env:
+                        description: Environment variables of the main container.
+                        items:
+                          properties:
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            value:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            valueFrom:
+                              description: As in Kubernetes.
+                              properties:
+                                configMapKeyRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    key:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    name:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    optional:
+                                      description: As in Kubernetes.
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                                fieldRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    fieldPath:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                  required:
+                                  - fieldPath
+                                  type: object
+                                secretKeyRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    key:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    name:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    optional:
+                                      description: As in Kubernetes.
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      hostIPC:
+                        description: Uses the node's IPC namespace. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      hostNetwork:
+                        description: Uses the node's network. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      hostPID:
+                        description: Uses the node's PID namespace. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      javaOptions:
+                        description: Options of the JVM, such as -Xmx2g. Only for dataNodes and balancer.
+                        items:
+                          maxLength: 4096
+                          type: string
+                        maxItems: 64
+                        type: array
+                      labels:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional labels.
+                        maxProperties: 64
+                        type: object
+                      sidecars:
+                        description: Containers that start before the main container, and stop after it.
+                        items:
+                          properties:
+                            args:
+                              description: As in Kubernetes.
+                              items:
+                                maxLength: 4096
+                                type: string
+                              maxItems: 64
+                              type: array
+                            command:
+                              description: As in Kubernetes.
+                              items:
+                                maxLength: 4096
+                                type: string
+                              maxItems: 64
+                              type: array
+                            env:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  value:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  valueFrom:
+                                    description: As in Kubernetes.
+                                    properties:
+                                      configMapKeyRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          key:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          name:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          optional:
+                                            description: As in Kubernetes.
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                      fieldRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          fieldPath:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                        required:
+                                        - fieldPath
+                                        type: object
+                                      secretKeyRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          key:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          name:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          optional:
+                                            description: As in Kubernetes.
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                    type: object
+                                required:
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                            image:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            imagePullPolicy:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            ports:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  containerPort:
+                                    description: As in Kubernetes.
+                                    format: int32
+                                    type: integer
+                                  hostPort:
+                                    description: As in Kubernetes.
+                                    format: int32
+                                    type: integer
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  protocol:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                required:
+                                - containerPort
+                                type: object
+                              maxItems: 64
+                              type: array
+                            resources:
+                              description: As in Kubernetes.
+                              properties:
+                                limits:
+                                  additionalProperties:
+                                    anyOf:
+                                    - type: integer
+                                    - type: string
+                                    description: A quantity, such as 500m, 2 or 4Gi.
+                                    maxLength: 64
+                                    pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                    x-kubernetes-int-or-string: true
+                                  description: As in Kubernetes.
+                                  maxProperties: 64
+                                  type: object
+                                requests:
+                                  additionalProperties:
+                                    anyOf:
+                                    - type: integer
+                                    - type: string
+                                    description: A quantity, such as 500m, 2 or 4Gi.
+                                    maxLength: 64
+                                    pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                    x-kubernetes-int-or-string: true
+                                  description: As in Kubernetes.
+                                  maxProperties: 64
+                                  type: object
+                              type: object
+                            securityContext:
+                              description: As in Kubernetes.
+                              properties:
+                                allowPrivilegeEscalation:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                capabilities:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    add:
+                                      description: As in Kubernetes.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    drop:
+                                      description: As in Kubernetes.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                  type: object
+                                privileged:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                readOnlyRootFilesystem:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                runAsGroup:
+                                  description: As in Kubernetes.
+                                  format: int64
+                                  type: integer
+                                runAsNonRoot:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                runAsUser:
+                                  description: As in Kubernetes.
+                                  format: int64
+                                  type: integer
+                              type: object
+                            volumeMounts:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  mountPath:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  readOnly:
+                                    description: As in Kubernetes.
+                                    type: boolean
+                                  subPath:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                required:
+                                - mountPath
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                          required:
+                          - image
+                          - name
+                          type: object
+                        maxItems: 8
+                        type: array
+                      volumeMounts:
+                        description: Where the main container mounts the additional volumes.
+                        items:
+                          properties:
+                            mountPath:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            readOnly:
+                              description: As in Kubernetes.
+                              type: boolean
+                            subPath:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                          required:
+                          - mountPath
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      volumes:
+                        description: Additional volumes.
+                        items:
+                          properties:
+                            configMap:
+                              description: As in Kubernetes.
+                              properties:
+                                defaultMode:
+                                  description: As in Kubernetes.
+                                  format: int32
+                                  type: integer
+                                name:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                optional:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                              required:
+                              - name
+                              type: object
+                            emptyDir:
+                              description: As in Kubernetes.
+                              properties:
+                                medium:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                sizeLimit:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  description: As in Kubernetes.
+                                  maxLength: 64
+                                  x-kubernetes-int-or-string: true
+                              type: object
+                            hostPath:
+                              description: As in Kubernetes.
+                              properties:
+                                path:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                type:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - path
+                              type: object
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            persistentVolumeClaim:
+                              description: As in Kubernetes.
+                              properties:
+                                claimName:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - claimName
+                              type: object
+                            secret:
+                              description: As in Kubernetes.
+                              properties:
+                                defaultMode:
+                                  description: As in Kubernetes.
+                                  format: int32
+                                  type: integer
+                                optional:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                secretName:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - secretName
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                    type: object
+                  imageCheck:
+                    description: Additions to the pod that checks a new image of the servers.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional annotations.
+                        maxProperties: 64
+                        type: object
+                      env:
+                        description: Environment variables of the main container.
+                        items:
+                          properties:
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            value:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            valueFrom:
+                              description: As in Kubernetes.
+                              properties:
+                                configMapKeyRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    key:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    name:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    optional:
+                                      description: As in Kubernetes.
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                                fieldRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    fieldPath:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                  required:
+                                  - fieldPath
+                                  type: object
+                                secretKeyRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    key:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    name:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    optional:
+                                      description: As in Kubernetes.
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      hostIPC:
+                        description: Uses the node's IPC namespace. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      hostNetwork:
+                        description: Uses the node's network. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      hostPID:
+                        description: Uses the node's PID namespace. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      javaOptions:
+                        description: Options of the JVM, such as -Xmx2g. Only for dataNodes and balancer.
+                        items:
+                          maxLength: 4096
+                          type: string
+                        maxItems: 64
+                        type: array
+                      labels:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional labels.
+                        maxProperties: 64
+                        type: object
+                      sidecars:
+                        description: Containers that start before the main container, and stop after it.
+                        items:
+                          properties:
+                            args:
+                              description: As in Kubernetes.
+                              items:
+                                maxLength: 4096
+                                type: string
+                              maxItems: 64
+                              type: array
+                            command:
+                              description: As in Kubernetes.
+                              items:
+                                maxLength: 4096
+                                type: string
+                              maxItems: 64
+                              type: array
+                            env:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  value:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  valueFrom:
+                                    description: As in Kubernetes.
+                                    properties:
+                                      configMapKeyRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          key:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          name:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          optional:
+                                            description: As in Kubernetes.
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                      fieldRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          fieldPath:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                        required:
+                                        - fieldPath
+                                        type: object
+                                      secretKeyRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          key:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          name:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          optional:
+                                            description: As in Kubernetes.
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                    type: object
+                                required:
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                            image:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            imagePullPolicy:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            ports:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  containerPort:
+                                    description: As in Kubernetes.
+                                    format: int32
+                                    type: integer
+                                  hostPort:
+                                    description: As in Kubernetes.
+                                    format: int32
+                                    type: integer
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  protocol:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                required:
+                                - containerPort
+                                type: object
+                              maxItems: 64
+                              type: array
+                            resources:
+                              description: As in Kubernetes.
+                              properties:
+                                limits:
+                                  additionalProperties:
+                                    anyOf:
+                                    - type: integer
+                                    - type: string
+                                    description: A quantity, such as 500m, 2 or 4Gi.
+                                    maxLength: 64
+                                    pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                    x-kubernetes-int-or-string: true
+                                  description: As in Kubernetes.
+                                  maxProperties: 64
+                                  type: object
+                                requests:
+                                  additionalProperties:
+                                    anyOf:
+                                    - type: integer
+                                    - type: string
+                                    description: A quantity, such as 500m, 2 or 4Gi.
+                                    maxLength: 64
+                                    pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                    x-kubernetes-int-or-string: true
+                                  description: As in Kubernetes.
+                                  maxProperties: 64
+                                  type: object
+                              type: object
+                            securityContext:
+                              description: As in Kubernetes.
+                              properties:
+                                allowPrivilegeEscalation:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                capabilities:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    add:
+                                      description: As in Kubernetes.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    drop:
+                                      description: As in Kubernetes.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                  type: object
+                                privileged:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                readOnlyRootFilesystem:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                runAsGroup:
+                                  description: As in Kubernetes.
+                                  format: int64
+                                  type: integer
+                                runAsNonRoot:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                runAsUser:
+                                  description: As in Kubernetes.
+                                  format: int64
+                                  type: integer
+                              type: object
+                            volumeMounts:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  mountPath:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  readOnly:
+                                    description: As in Kubernetes.
+                                    type: boolean
+                                  subPath:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                required:
+                                - mountPath
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                          required:
+                          - image
+                          - name
+                          type: object
+                        maxItems: 8
+                        type: array
+                      volumeMounts:
+                        description: Where the main container mounts the additional volumes.
+                        items:
+                          properties:
+                            mountPath:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            readOnly:
+                              description: As in Kubernetes.
+                              type: boolean
+                            subPath:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                          required:
+                          - mountPath
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      volumes:
+                        description: Additional volumes.
+                        items:
+                          properties:
+                            configMap:
+                              description: As in Kubernetes.
+                              properties:
+                                defaultMode:
+                                  description: As in Kubernetes.
+                                  format: int32
+                                  type: integer
+                                name:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                optional:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                              required:
+                              - name
+                              type: object
+                            emptyDir:
+                              description: As in Kubernetes.
+                              properties:
+                                medium:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                sizeLimit:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  description: As in Kubernetes.
+                                  maxLength: 64
+                                  x-kubernetes-int-or-string: true
+                              type: object
+                            hostPath:
+                              description: As in Kubernetes.
+                              properties:
+                                path:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                type:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - path
+                              type: object
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            persistentVolumeClaim:
+                              description: As in Kubernetes.
+                              properties:
+                                claimName:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - claimName
+                              type: object
+                            secret:
+                              description: As in Kubernetes.
+                              properties:
+                                defaultMode:
+                                  description: As in Kubernetes.
+                                  format: int32
+                                  type: integer
+                                optional:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                secretName:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - secretName
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                    type: object
+                  pods:
+                    description: Labels and annotations of all pods. A change restarts the pods one by one.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional annotations.
+                        maxProperties: 64
+                        type: object
+                      labels:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional labels.
+                        maxProperties: 64
+                        type: object
+                    type: object
+                  servers:
+                    description: Additions to the pods of servers and read replicas. A change restarts them one by one.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional annotations.
+                        maxProperties: 64
+                        type: object
+                      env:
+                        description: Environment variables of the main container.
+                        items:
+                          properties:
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            value:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            valueFrom:
+                              description: As in Kubernetes.
+                              properties:
+                                configMapKeyRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    key:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    name:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    optional:
+                                      description: As in Kubernetes.
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                                fieldRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    fieldPath:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                  required:
+                                  - fieldPath
+                                  type: object
+                                secretKeyRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    key:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    name:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    optional:
+                                      description: As in Kubernetes.
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      hostIPC:
+                        description: Uses the node's IPC namespace. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      hostNetwork:
+                        description: Uses the node's network. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      hostPID:
+                        description: Uses the node's PID namespace. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      javaOptions:
+                        description: Options of the JVM, such as -Xmx2g. Only for dataNodes and balancer.
+                        items:
+                          maxLength: 4096
+                          type: string
+                        maxItems: 64
+                        type: array
+                      labels:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional labels.
+                        maxProperties: 64
+                        type: object
+                      sidecars:
+                        description: Containers that start before the main container, and stop after it.
+                        items:
+                          properties:
+                            args:
+                              description: As in Kubernetes.
+                              items:
+                                maxLength: 4096
+                                type: string
+                              maxItems: 64
+                              type: array
+                            command:
+                              description: As in Kubernetes.
+                              items:
+                                maxLength: 4096
+                                type: string
+                              maxItems: 64
+                              type: array
+                            env:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  value:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  valueFrom:
+                                    description: As in Kubernetes.
+                                    properties:
+                                      configMapKeyRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          key:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          name:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          optional:
+                                            description: As in Kubernetes.
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                      fieldRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          fieldPath:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                        required:
+                                        - fieldPath
+                                        type: object
+                                      secretKeyRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          key:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          name:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          optional:
+                                            description: As in Kubernetes.
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                    type: object
+                                required:
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                            image:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            imagePullPolicy:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            ports:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  containerPort:
+                                    description: As in Kubernetes.
+                                    format: int32
+                                    type: integer
+                                  hostPort:
+                                    description: As in Kubernetes.
+                                    format: int32
+                                    type: integer
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  protocol:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                required:
+                                - containerPort
+                                type: object
+                              maxItems: 64
+                              type: array
+                            resources:
+                              description: As in Kubernetes.
+                              properties:
+                                limits:
+                                  additionalProperties:
+                                    anyOf:
+                                    - type: integer
+                                    - type: string
+                                    description: A quantity, such as 500m, 2 or 4Gi.
+                                    maxLength: 64
+                                    pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                    x-kubernetes-int-or-string: true
+                                  description: As in Kubernetes.
+                                  maxProperties: 64
+                                  type: object
+                                requests:
+                                  additionalProperties:
+                                    anyOf:
+                                    - type: integer
+                                    - type: string
+                                    description: A quantity, such as 500m, 2 or 4Gi.
+                                    maxLength: 64
+                                    pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                    x-kubernetes-int-or-string: true
+                                  description: As in Kubernetes.
+                                  maxProperties: 64
+                                  type: object
+                              type: object
+                            securityContext:
+                              description: As in Kubernetes.
+                              properties:
+                                allowPrivilegeEscalation:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                capabilities:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    add:
+                                      description: As in Kubernetes.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    drop:
+                                      description: As in Kubernetes.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                  type: object
+                                privileged:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                readOnlyRootFilesystem:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                runAsGroup:
+                                  description: As in Kubernetes.
+                                  format: int64
+                                  type: integer
+                                runAsNonRoot:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                runAsUser:
+                                  description: As in Kubernetes.
+                                  format: int64
+                                  type: integer
+                              type: object
+                            volumeMounts:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  mountPath:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  readOnly:
+                                    description: As in Kubernetes.
+                                    type: boolean
+                                  subPath:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                required:
+                                - mountPath
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                          required:
+                          - image
+                          - name
+                          type: object
+                        maxItems: 8
+                        type: array
+                      volumeMounts:
+                        description: Where the main container mounts the additional volumes.
+                        items:
+                          properties:
+                            mountPath:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            readOnly:
+                              description: As in Kubernetes.
+                              type: boolean
+                            subPath:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                          required:
+                          - mountPath
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      volumes:
+                        description: Additional volumes.
+                        items:
+                          properties:
+                            configMap:
+                              description: As in Kubernetes.
+                              properties:
+                                defaultMode:
+                                  description: As in Kubernetes.
+                                  format: int32
+                                  type: integer
+                                name:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                optional:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                              required:
+                              - name
+                              type: object
+                            emptyDir:
+                              description: As in Kubernetes.
+                              properties:
+                                medium:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                sizeLimit:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  description: As in Kubernetes.
+                                  maxLength: 64
+                                  x-kubernetes-int-or-string: true
+                              type: object
+                            hostPath:
+                              description: As in Kubernetes.
+                              properties:
+                                path:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                type:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - path
+                              type: object
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            persistentVolumeClaim:
+                              description: As in Kubernetes.
+                              properties:
+                                claimName:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - claimName
+                              type: object
+                            secret:
+                              description: As in Kubernetes.
+                              properties:
+                                defaultMode:
+                                  description: As in Kubernetes.
+                                  format: int32
+                                  type: integer
+                                optional:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                secretName:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - secretName
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                    type: object
+                  services:
+                    description: Labels and annotations of all Services. A change restarts nothing.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional annotations.
+                        maxProperties: 64
+                        type: object
+                      externalIPs:
+                        description: External IP addresses of the Service NAME-active. Needs the chart's allowPrivilegedTemplates.
+                        items:
+                          maxLength: 4096
+                          type: string
+                        maxItems: 64
+                        type: array
+                      labels:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional labels.
+                        maxProperties: 64
+                        type: object
+                    type: object
+                  workers:
+                    description: Additions to the pods of the block backup's workers. A change replaces them one by one.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional annotations.
+                        maxProperties: 64
+                        type: object
+                      env:
+                        description: Environment variables of the main container.
+                        items:
+                          properties:
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            value:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            valueFrom:
+                              description: As in Kubernetes.
+                              properties:
+                                configMapKeyRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    key:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    name:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    optional:
+                                      description: As in Kubernetes.
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                                fieldRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    fieldPath:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                  required:
+                                  - fieldPath
+                                  type: object
+                                secretKeyRef:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    key:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    name:
+                                      description: As in Kubernetes.
+                                      maxLength: 4096
+                                      type: string
+                                    optional:
+                                      description: As in Kubernetes.
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      hostIPC:
+                        description: Uses the node's IPC namespace. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      hostNetwork:
+                        description: Uses the node's network. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      hostPID:
+                        description: Uses the node's PID namespace. Needs the chart's allowPrivilegedTemplates.
+                        type: boolean
+                      javaOptions:
+                        description: Options of the JVM, such as -Xmx2g. Only for dataNodes and balancer.
+                        items:
+                          maxLength: 4096
+                          type: string
+                        maxItems: 64
+                        type: array
+                      labels:
+                        additionalProperties:
+                          maxLength: 4096
+                          type: string
+                        description: Additional labels.
+                        maxProperties: 64
+                        type: object
+                      sidecars:
+                        description: Containers that start before the main container, and stop after it.
+                        items:
+                          properties:
+                            args:
+                              description: As in Kubernetes.
+                              items:
+                                maxLength: 4096
+                                type: string
+                              maxItems: 64
+                              type: array
+                            command:
+                              description: As in Kubernetes.
+                              items:
+                                maxLength: 4096
+                                type: string
+                              maxItems: 64
+                              type: array
+                            env:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  value:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  valueFrom:
+                                    description: As in Kubernetes.
+                                    properties:
+                                      configMapKeyRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          key:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          name:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          optional:
+                                            description: As in Kubernetes.
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                      fieldRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          fieldPath:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                        required:
+                                        - fieldPath
+                                        type: object
+                                      secretKeyRef:
+                                        description: As in Kubernetes.
+                                        properties:
+                                          key:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          name:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                          optional:
+                                            description: As in Kubernetes.
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                    type: object
+                                required:
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                            image:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            imagePullPolicy:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            ports:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  containerPort:
+                                    description: As in Kubernetes.
+                                    format: int32
+                                    type: integer
+                                  hostPort:
+                                    description: As in Kubernetes.
+                                    format: int32
+                                    type: integer
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  protocol:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                required:
+                                - containerPort
+                                type: object
+                              maxItems: 64
+                              type: array
+                            resources:
+                              description: As in Kubernetes.
+                              properties:
+                                limits:
+                                  additionalProperties:
+                                    anyOf:
+                                    - type: integer
+                                    - type: string
+                                    description: A quantity, such as 500m, 2 or 4Gi.
+                                    maxLength: 64
+                                    pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                    x-kubernetes-int-or-string: true
+                                  description: As in Kubernetes.
+                                  maxProperties: 64
+                                  type: object
+                                requests:
+                                  additionalProperties:
+                                    anyOf:
+                                    - type: integer
+                                    - type: string
+                                    description: A quantity, such as 500m, 2 or 4Gi.
+                                    maxLength: 64
+                                    pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                    x-kubernetes-int-or-string: true
+                                  description: As in Kubernetes.
+                                  maxProperties: 64
+                                  type: object
+                              type: object
+                            securityContext:
+                              description: As in Kubernetes.
+                              properties:
+                                allowPrivilegeEscalation:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                capabilities:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    add:
+                                      description: As in Kubernetes.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                    drop:
+                                      description: As in Kubernetes.
+                                      items:
+                                        maxLength: 4096
+                                        type: string
+                                      maxItems: 64
+                                      type: array
+                                  type: object
+                                privileged:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                readOnlyRootFilesystem:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                runAsGroup:
+                                  description: As in Kubernetes.
+                                  format: int64
+                                  type: integer
+                                runAsNonRoot:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                runAsUser:
+                                  description: As in Kubernetes.
+                                  format: int64
+                                  type: integer
+                              type: object
+                            volumeMounts:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  mountPath:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  readOnly:
+                                    description: As in Kubernetes.
+                                    type: boolean
+                                  subPath:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                required:
+                                - mountPath
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                          required:
+                          - image
+                          - name
+                          type: object
+                        maxItems: 8
+                        type: array
+                      volumeMounts:
+                        description: Where the main container mounts the additional volumes.
+                        items:
+                          properties:
+                            mountPath:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            readOnly:
+                              description: As in Kubernetes.
+                              type: boolean
+                            subPath:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                          required:
+                          - mountPath
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      volumes:
+                        description: Additional volumes.
+                        items:
+                          properties:
+                            configMap:
+                              description: As in Kubernetes.
+                              properties:
+                                defaultMode:
+                                  description: As in Kubernetes.
+                                  format: int32
+                                  type: integer
+                                name:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                optional:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                              required:
+                              - name
+                              type: object
+                            emptyDir:
+                              description: As in Kubernetes.
+                              properties:
+                                medium:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                sizeLimit:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  description: As in Kubernetes.
+                                  maxLength: 64
+                                  x-kubernetes-int-or-string: true
+                              type: object
+                            hostPath:
+                              description: As in Kubernetes.
+                              properties:
+                                path:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                type:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - path
+                              type: object
+                            name:
+                              description: As in Kubernetes.
+                              maxLength: 4096
+                              type: string
+                            persistentVolumeClaim:
+                              description: As in Kubernetes.
+                              properties:
+                                claimName:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - claimName
+                              type: object
+                            secret:
+                              description: As in Kubernetes.
+                              properties:
+                                defaultMode:
+                                  description: As in Kubernetes.
+                                  format: int32
+                                  type: integer
+                                optional:
+                                  description: As in Kubernetes.
+                                  type: boolean
+                                secretName:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - secretName
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                    type: object
+                type: object
               trashCheckpointIntervalMinutes:
                 description: 'Minutes between two checkpoints of the trash (fs.trash.checkpoint.interval). Default, and upper limit: trashIntervalMinutes. A change restarts nothing.'
                 format: int64
@@ -5171,7 +7491,7 @@ spec:
                 maxLength: 4096
                 type: string
               conditions:
-                description: Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted, FormatCurrent, FeaturesAvailable and OldOperatorsLockedOut. With a backup also Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. With DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks, BlocksFromFuture and BlocksBackedUp. With a trash also TrashEmptied, and with spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a change also Reconciling. Each has a reason, and a message that says what to do.
+                description: Ready, Available, Progressing, Stalled, ObserversReady, StorageReady, Intact, ImageAccepted, FormatCurrent, FeaturesAvailable and OldOperatorsLockedOut. With a backup also Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. With DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup, OrphanedBlocks, BlocksFromFuture and BlocksBackedUp. With teams also TeamsReady, with a trash TrashEmptied, and with spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During a change also Reconciling. Each has a reason, and a message that says what to do.
                 items:
                   properties:
                     lastTransitionTime:

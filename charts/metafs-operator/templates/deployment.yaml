@@ -14,6 +14,12 @@ spec:
     metadata:
       labels:
         {{- include "metafs-operator.labels" . | nindent 8 }}
+        {{- range $key, $value := .Values.podLabels }}
+        {{- if hasKey (include "metafs-operator.labels" $ | fromYaml) $key }}
+        {{- fail (printf "podLabels cannot replace the chart's label %s" $key) }}
+        {{- end }}
+        {{ $key | quote }}: {{ $value | quote }}
+        {{- end }}
       {{- with .Values.podAnnotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
@@ -63,6 +69,10 @@ spec:
             {{- end }}
             {{- if .Values.assignedUserIds }}
             - name: METAFS_ASSIGNED_USER_IDS
+              value: "true"
+            {{- end }}
+            {{- if .Values.allowPrivilegedTemplates }}
+            - name: METAFS_ALLOW_PRIVILEGED_TEMPLATES
               value: "true"
             {{- end }}
             {{- if include "metafs-operator.scrapesDataNodes" . }}

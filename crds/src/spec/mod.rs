@@ -18,6 +18,8 @@ mod security;
 mod stores;
 mod tablestore;
 mod tablestore_times;
+mod teams;
+pub mod templates;
 
 use k8s_openapi::api::core::v1::{LocalObjectReference, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
@@ -39,6 +41,8 @@ pub use security::{
 };
 pub use stores::{AzureContainer, GcsBucket, PodIdentity, S3Bucket, TablestoreInstance};
 pub use tablestore::{CredentialsSecret, Tablestore};
+pub use teams::{Team, TeamUser};
+pub use templates::Templates;
 
 /// The declared state of a cluster of metadata servers.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
@@ -388,6 +392,11 @@ pub struct MetadataClusterSpec {
     #[serde(default)]
     pub scheduling: Scheduling,
 
+    /// Labels, annotations, variables, Java options, volumes and sidecars for the pods, Services
+    /// and volume claims that the operator makes. They cannot override what the operator sets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub templates: Option<Box<Templates>>,
+
     /// Pauses the operator for this cluster. While true, it restarts no pod, changes no membership
     /// and repairs nothing. The servers keep serving, and the status stays up to date.
     #[serde(default)]
@@ -426,6 +435,13 @@ pub struct MetadataClusterSpec {
     /// spec.security has them authenticate. A change restarts nothing.
     #[serde(default)]
     pub permissions: Permissions,
+
+    /// Directories with an owner, a mode and quotas, and the ServiceAccounts of their users. A
+    /// change restarts nothing, and the files of a removed team stay. Needs format version 5.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = metafs_namespace::settings::MAX_TEAMS))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
+    pub teams: Vec<Team>,
 
     /// Limits of what clients can store. A change restarts nothing.
     #[serde(default)]
@@ -607,6 +623,7 @@ impl Default for MetadataClusterSpec {
             volume_retention: VolumeRetention::default(),
             resources: default_resources(),
             scheduling: Scheduling::default(),
+            templates: None,
             paused: false,
             access: Access::default(),
             external: None,
@@ -614,6 +631,7 @@ impl Default for MetadataClusterSpec {
             allow_key_in_clear: None,
             security: None,
             permissions: Permissions::default(),
+            teams: Vec::new(),
             limits: Limits::default(),
             defaults: Defaults::default(),
             leases: Leases::default(),

@@ -55,6 +55,8 @@ pub mod condition {
     pub const CONTINUED: &str = "Continued";
     /// The leader deletes what has expired in the trash.
     pub const TRASH_EMPTIED: &str = "TrashEmptied";
+    /// Each team has its directory, with the declared owner, mode and quotas.
+    pub const TEAMS_READY: &str = "TeamsReady";
     /// All pods have the declared security, and nothing is wrong with it.
     pub const SECURITY_READY: &str = "SecurityReady";
     /// The declared image is in the pod template.
@@ -111,7 +113,8 @@ pub struct MetadataClusterStatus {
     /// FormatCurrent, FeaturesAvailable and OldOperatorsLockedOut. With
     /// a backup also Synced, Uploading, Recovered, ReadOnly, RemoteFenced and BackupVerified. With
     /// DataNodes also DataNodesReady, DisksHealthy, BlocksHealthy, DeletingAheadOfBackup,
-    /// OrphanedBlocks, BlocksFromFuture and BlocksBackedUp. With a trash also TrashEmptied, and
+    /// OrphanedBlocks, BlocksFromFuture and BlocksBackedUp. With teams also TeamsReady,
+    /// with a trash TrashEmptied, and
     /// with spec.continueFrom also Continued. With TLS or spec.security also SecurityReady. During
     /// a change also Reconciling. Each has a reason, and a message that says what to do.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

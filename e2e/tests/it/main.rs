@@ -35,6 +35,7 @@ mod service_accounts;
 mod tablestore;
 mod tablestore_faults;
 mod target_time;
+mod teams;
 mod three_servers;
 mod tls;
 mod tokens;

@@ -96,6 +96,12 @@ pub const SETTINGS_IN_BACKUP: Feature = Feature { format: Format::V5, name: "inh
 /// [`crate::Settings::user_weights`].
 pub const USER_WEIGHTS: Feature = Feature { format: Format::V5, name: "userWeights" };
 
+/// [`crate::Settings::teams`].
+pub const TEAMS: Feature = Feature { format: Format::V5, name: "teams" };
+
+/// [`crate::Settings::account_users`].
+pub const ACCOUNT_USERS: Feature = Feature { format: Format::V5, name: "accountUsers" };
+
 /// A finished restore can begin again, to load what its backup has gained since.
 pub const RESUMED_RESTORE: Feature = Feature { format: Format::V5, name: "A resumed restore" };
 

@@ -12,17 +12,18 @@ use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::differences::Differences;
 use crate::features::{
-    ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_BACKUP, BLOCK_FLOOR,
-    DIFFERENCES, EMPTY_TRASH, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE, PROXY_USERS, RESERVED_SPACE,
-    ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP, STORAGE_POLICY, STORAGE_TYPES, TIERS,
-    TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_WEIGHTS,
+    ACCESS_TIMES, ACCOUNT_USERS, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_BACKUP,
+    BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE, PROXY_USERS,
+    RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP, STORAGE_POLICY,
+    STORAGE_TYPES, TEAMS, TIERS, TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
+    USER_WEIGHTS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
 use crate::reply::{FileStatus, Reply};
 use crate::settings::{
     BackupSettings, BlockBackupSettings, BlockPlace, DatanodeSettings, ProxyUser, S3Location,
-    Settings, UndeleteSettings,
+    Settings, Team, UndeleteSettings,
 };
 use crate::state::{Lease, State};
 use crate::storage_policy::StoragePolicy;
@@ -43,6 +44,8 @@ form!(Settings {
     7 => undelete since UNDELETE,
     8 => inherit since SETTINGS_IN_BACKUP,
     9 => user_weights since USER_WEIGHTS,
+    10 => teams since TEAMS,
+    14 => account_users since ACCOUNT_USERS,
 } from_format_1 heads::settings);
 form!(State {
     1 => format since Feature::FORMAT_VERSION,
@@ -84,6 +87,7 @@ form!(StoredToken);
 form!(StoredTypeCounts);
 form!(StoredTypeQuotas);
 form!(StoragePolicy);
+form!(Team);
 form!(TierTotals);
 form!(TimeJumps);
 form!(UndeleteSettings);

@@ -1,6 +1,6 @@
 //! Finds the user behind the token of a Kubernetes ServiceAccount.
 //!
-//! The [`ApiServer`] verifies a token, the [`Rules`] map its account to a user, and the
+//! The [`ApiServer`] verifies a token, the [`Rules`] find its account, and the
 //! [`Reviewer`] bounds the work that unknown clients can cause.
 
 mod api_server;

@@ -14,7 +14,7 @@ use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::api_server::ApiServer;
-use crate::rules::Rules;
+use crate::rules::{Account, Rules};
 
 /// For so long an accepted token needs no new review.
 const VALIDITY: Duration = Duration::from_secs(10);
@@ -44,8 +44,8 @@ pub enum ReviewError {
 pub struct Reviewer {
     api_server: ApiServer,
     rules: Rules,
-    /// The user and the time of the review, by the token's hash.
-    accepted: Cache<[u8; 32], (String, Instant)>,
+    /// The account and the time of the review, by the token's hash.
+    accepted: Cache<[u8; 32], (Account, Instant)>,
     /// The same with the reason.
     refused: Cache<[u8; 32], (String, Instant)>,
     known: Lane,
@@ -62,8 +62,14 @@ impl Reviewer {
         &self.api_server
     }
 
-    /// Returns the user for a token that `peer` has sent.
-    pub async fn user(&self, token: &str, peer: IpAddr) -> Result<String, ReviewError> {
+    /// Returns the user for a token that `peer` has sent. `listed` gives the present user of a
+    /// `NAMESPACE/ACCOUNT` or a `NAMESPACE/*`, so no cache delays the removal of an account.
+    pub async fn user(
+        &self,
+        token: &str,
+        peer: IpAddr,
+        listed: impl Fn(&str) -> Option<String>,
+    ) -> Result<String, ReviewError> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         self.rules.screen(token, now.as_secs()).map_err(ReviewError::Refused)?;
         let hash: [u8; 32] = Sha256::digest(token).into();
@@ -73,17 +79,20 @@ impl Reviewer {
             return Err(ReviewError::Refused(reason));
         }
         let lane = match self.accepted.get(&hash) {
-            Some((user, reviewed)) if reviewed.elapsed() < VALIDITY => return Ok(user),
+            Some((account, reviewed)) if reviewed.elapsed() < VALIDITY => {
+                return account.user(listed).map_err(ReviewError::Refused);
+            }
             Some(_) => &self.known,
             None => &self.unknown,
         };
         let busy = || ReviewError::Unavailable(anyhow::anyhow!("too many tokens await a review"));
         let _turn = lane.enter(peer).await.ok_or_else(busy)?;
         let status = self.api_server.review(token, &[&self.rules.audience]).await;
-        match self.rules.user(&status.map_err(ReviewError::Unavailable)?) {
-            Ok(user) => {
-                self.accepted.insert(hash, (user.to_owned(), Instant::now()));
-                Ok(user.to_owned())
+        let account = self.rules.account(&status.map_err(ReviewError::Unavailable)?);
+        match account.and_then(|account| Ok((account.user(listed)?, account))) {
+            Ok((user, account)) => {
+                self.accepted.insert(hash, (account, Instant::now()));
+                Ok(user)
             }
             Err(reason) => {
                 self.accepted.remove(&hash);

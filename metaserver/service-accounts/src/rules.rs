@@ -1,7 +1,5 @@
 //! Decides which tokens are accepted, and for which user.
 
-use std::collections::BTreeMap;
-
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::Value;
@@ -9,13 +7,32 @@ use serde_json::Value;
 /// A pod's token has about 1 KiB.
 const MAX_TOKEN_BYTES: usize = 8 << 10;
 
-/// Which ServiceAccounts may use the cluster.
+/// Which tokens the cluster accepts.
 #[derive(Clone, Debug)]
 pub struct Rules {
     /// Without an audience of the cluster's own, each service that gets a pod's token could use it.
     pub audience: String,
-    /// The user for `NAMESPACE/ACCOUNT`, or else for `NAMESPACE/*`.
-    pub users: BTreeMap<String, String>,
+}
+
+/// A ServiceAccount whose token Kubernetes has verified.
+#[derive(Clone, Debug)]
+pub(crate) struct Account {
+    namespace: String,
+    name: String,
+}
+
+impl Account {
+    /// Returns the user that is listed for `NAMESPACE/ACCOUNT`, or else for `NAMESPACE/*`.
+    pub(crate) fn user(&self, listed: impl Fn(&str) -> Option<String>) -> Result<String, String> {
+        let Self { namespace, name } = self;
+        let mapped = |name: &str| listed(&format!("{namespace}/{name}"));
+        mapped(name).or_else(|| mapped("*")).ok_or_else(|| {
+            format!(
+                "The ServiceAccount {namespace}/{name} has no user: add it to \
+                 security.serviceAccounts.users, or to a team"
+            )
+        })
+    }
 }
 
 impl Rules {
@@ -29,8 +46,8 @@ impl Rules {
         }
     }
 
-    /// Returns the user for the `status` of a TokenReview.
-    pub(crate) fn user(&self, status: &Value) -> Result<&str, String> {
+    /// Returns the account in the `status` of a TokenReview.
+    pub(crate) fn account(&self, status: &Value) -> Result<Account, String> {
         if status["authenticated"] != true {
             return Err("Kubernetes does not accept the ServiceAccount's token".to_owned());
         }
@@ -40,13 +57,7 @@ impl Rules {
             .as_str()
             .and_then(|name| name.strip_prefix("system:serviceaccount:")?.split_once(':'))
             .ok_or("The bearer token is not that of a ServiceAccount")?;
-        let mapped = |name| self.users.get(&format!("{namespace}/{name}"));
-        mapped(name).or_else(|| mapped("*")).map(String::as_str).ok_or_else(|| {
-            format!(
-                "The ServiceAccount {namespace}/{name} has no user: add it to \
-                 security.serviceAccounts.users"
-            )
-        })
+        Ok(Account { namespace: namespace.into(), name: name.into() })
     }
 
     fn check_audience(&self, audiences: &Value) -> Result<(), String> {
@@ -71,8 +82,12 @@ mod tests {
     use super::*;
 
     fn rules() -> Rules {
+        Rules { audience: "fs".into() }
+    }
+
+    fn listed(account: &str) -> Option<String> {
         let users = [("jobs/etl", "ann"), ("jobs/*", "guest")];
-        Rules { audience: "fs".into(), users: users.map(|(a, u)| (a.into(), u.into())).into() }
+        users.into_iter().find(|(listed, _)| *listed == account).map(|(_, user)| user.into())
     }
 
     #[test]
@@ -105,7 +120,8 @@ mod tests {
             let status = json!({
                 "authenticated": authenticated, "audiences": audiences, "user": {"username": name}
             });
-            assert_eq!(rules().user(&status).ok(), user, "{status}");
+            let found = rules().account(&status).and_then(|account| account.user(listed));
+            assert_eq!(found.ok().as_deref(), user, "{status}");
         }
     }
 }

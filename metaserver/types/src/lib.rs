@@ -22,6 +22,7 @@ mod redundancy;
 mod restored_blocks;
 mod security;
 mod status;
+mod teams;
 pub mod token;
 mod top;
 mod trash;
@@ -51,6 +52,7 @@ pub use status::{
     Build, Health, Leader, Member, MemberFields, MemberProgress, NamespaceStats, Phase, Role,
     Status,
 };
+pub use teams::TeamsStatus;
 pub use top::{Top, TopEntry};
 pub use trash::TrashStatus;
 pub use undelete::{

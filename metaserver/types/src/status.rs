@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::backup::BackupStatus;
 use crate::integrity::Integrity;
 use crate::node_id::NodeId;
+use crate::teams::TeamsStatus;
 use crate::trash::TrashStatus;
 use crate::undelete::UndeleteStatus;
 use crate::vitals::Vitals;
@@ -224,6 +225,9 @@ pub struct Status {
     /// The trash, if the settings have one (leader only).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trash: Option<TrashStatus>,
+    /// The teams, if the settings have any (leader only).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub teams: Option<TeamsStatus>,
     /// What can be undeleted; `None`: nothing, and undelete is off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undelete: Option<UndeleteStatus>,

@@ -8,6 +8,7 @@ mod image_check;
 pub mod resize;
 pub mod security;
 pub mod server_side;
+mod templates;
 mod workers;
 
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
@@ -133,6 +134,7 @@ pub async fn apply(
         applied.record(applier.ensure(service).await)?;
     }
     Box::pin(external::refresh(applier, cluster, fetched)).await;
+    applied.record(Box::pin(templates::apply(client, cluster, fetched)).await)?;
     applied.resize_error = resize::resize_claims(client, cluster, fetched).await?;
     apply_credentials(applier, cluster, fetched, &mut applied).await?;
     if has_foreign || is_exposed {

@@ -15,6 +15,7 @@ use kube::{Client, Resource, ResourceExt};
 use metafs_crds::quantity;
 use tracing::info;
 
+use crate::build::templates;
 use crate::error::{Error, ErrorContext};
 use crate::fetch::FetchedObjects;
 use crate::names::{self, Group};
@@ -50,13 +51,18 @@ pub fn new_volume_size(cluster: &ValidatedCluster, claims: &[PersistentVolumeCla
     }
 }
 
-/// Whether the two StatefulSets differ in number, size or storage class of new volumes.
+/// Whether the two StatefulSets differ in number, size, storage class or metadata of new volumes.
 pub fn template_differs(live: &StatefulSet, wanted: &StatefulSet) -> bool {
     let template = |set: &StatefulSet| {
         let claims = set.spec.as_ref()?.volume_claim_templates.as_ref()?;
         let claim = claims.first()?;
         let class = claim.spec.as_ref().and_then(|spec| spec.storage_class_name.clone());
-        Some((claims.len(), requested(claim.spec.as_ref()), class))
+        Some((
+            claims.len(),
+            requested(claim.spec.as_ref()),
+            class,
+            templates::record(&claim.metadata).cloned(),
+        ))
     };
     template(live) != template(wanted)
 }

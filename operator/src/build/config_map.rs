@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use super::hash::hash;
 use super::metadata::metadata;
+use super::security::account_users::as_hashed;
 use super::security::server_config;
 use crate::cluster_secret;
 use crate::error::Error;
@@ -85,7 +86,7 @@ pub fn host(cluster: &ValidatedCluster, name: &str) -> String {
 pub fn build(cluster: &ValidatedCluster) -> Result<Config, Error> {
     let text = server_yaml(cluster, &cluster.log_level)?;
     // The log filter is changed through the admin API, without a restart.
-    let restart_hash = hash(&server_yaml(cluster, "")?);
+    let restart_hash = hash(&server_yaml(&as_hashed(cluster), "")?);
     let addresses = cluster
         .external
         .as_ref()

@@ -19,6 +19,7 @@ pub mod services;
 mod site;
 pub mod stateful_set;
 pub mod tablestore_secret;
+pub mod templates;
 pub mod upgrade;
 pub mod workers;
 
@@ -88,10 +89,10 @@ pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Result<Objects, E
         discovery: discovery::build(cluster, pods),
         upgrade_record: upgrade::record(cluster, &cluster.image),
         image_check: upgrade::image_check(cluster),
-        members: services::members(cluster),
-        client: services::client(cluster),
-        active: services::active(cluster),
-        observers: services::observers(cluster),
+        members: templates::service(cluster, services::members(cluster)),
+        client: templates::service(cluster, services::client(cluster)),
+        active: templates::service(cluster, services::active(cluster)),
+        observers: templates::service(cluster, services::observers(cluster)),
         network_policy: network_policy::build(cluster),
         stateful_set: build_set(Group::Voters, pods.voters),
         read_replicas: (pods.read_replicas > 0).then(|| ReadReplicaObjects {

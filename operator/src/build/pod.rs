@@ -69,7 +69,7 @@ pub(super) fn pod_metadata(
         labels: Some(labels),
         annotations: Some(BTreeMap::from([
             (names::CONFIG_HASH.into(), config_hash.to_owned()),
-            ("kubectl.kubernetes.io/default-container".into(), container.into()),
+            (names::MAIN_CONTAINER.into(), container.into()),
         ])),
         ..ObjectMeta::default()
     }

@@ -15,6 +15,7 @@ use kube::core::ObjectMeta;
 
 use super::metadata::group_metadata;
 use super::pod;
+use super::templates::{self, PodKind};
 use crate::names::{self, Group};
 use crate::validate::ValidatedCluster;
 
@@ -62,7 +63,8 @@ pub fn build(
         pod::template(cluster, group, config_hash),
         vec![claim],
     );
-    StatefulSet { metadata, spec: Some(spec), ..StatefulSet::default() }
+    let set = StatefulSet { metadata, spec: Some(spec), ..StatefulSet::default() };
+    templates::stateful_set(cluster, PodKind::Server, set)
 }
 
 pub(super) fn set_spec(

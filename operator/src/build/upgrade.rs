@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{
-    Affinity, ConfigMap, Container, Pod, PodSpec, ResourceRequirements,
+    Affinity, ConfigMap, Container, Pod, PodSpec, PodTemplateSpec, ResourceRequirements,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::core::ObjectMeta;
@@ -12,6 +12,7 @@ use serde_json::json;
 use super::hash::hash;
 use super::metadata::metadata;
 use super::pod::{restricted_container, restricted_pod};
+use super::templates::{self, PodKind};
 use crate::fetch::FetchedObjects;
 use crate::names;
 use crate::upgrade_record::UpgradeRecord;
@@ -86,10 +87,15 @@ pub fn image_check(cluster: &ValidatedCluster) -> Option<Pod> {
     let labels = [(names::IMAGE_CHECK.into(), cluster.name.clone())];
     let metadata = ObjectMeta {
         labels: Some(names::with_managed_labels(labels.into())),
-        annotations: Some([(names::CONFIG_HASH.into(), hash(&json!(spec).to_string()))].into()),
         ..metadata(cluster, names::image_check(&cluster.name))
     };
-    Some(Pod { metadata, spec: Some(spec), status: None })
+    let pod = PodTemplateSpec { metadata: Some(metadata), spec: Some(spec) };
+    let PodTemplateSpec { metadata, spec } = templates::pod(cluster, PodKind::ImageCheck, pod);
+    let mut metadata = metadata?;
+    let hash =
+        hash(&(json!(spec).to_string() + templates::record(&metadata).map_or("", |own| own)));
+    metadata.annotations.get_or_insert_default().insert(names::CONFIG_HASH.into(), hash);
+    Some(Pod { metadata, spec, status: None })
 }
 
 #[cfg(test)]

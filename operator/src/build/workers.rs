@@ -13,6 +13,7 @@ use super::config_map::{CONFIG_DIR, FILE, host};
 use super::metadata::worker_metadata;
 use super::network_policy::{allow, ingress_policy, numbers, pods_with};
 use super::security::pods::secure_worker;
+use super::templates::{self, PodKind};
 use super::{pdb, pod, pod_identity};
 use crate::names::{self, workers};
 use crate::validate::ValidatedCluster;
@@ -48,7 +49,7 @@ fn deployment(cluster: &ValidatedCluster, spec: &BlockWorkers, config_hash: &str
         strategy: Some(DeploymentStrategy { type_: Some("RollingUpdate".into()), rolling_update }),
         min_ready_seconds: Some(5),
         revision_history_limit: Some(3),
-        template: template(cluster, spec, config_hash),
+        template: templates::pod(cluster, PodKind::Worker, template(cluster, spec, config_hash)),
         ..DeploymentSpec::default()
     };
     Deployment { metadata: worker_metadata(cluster), spec: Some(spec), status: None }

@@ -229,6 +229,9 @@ async fn reconcile_cluster(
         }
         AppliedObjects::unchanged(&cluster, &fetched)
     } else {
+        if build::external::is_closed(&cluster, &fetched) {
+            cluster.templates.services.external_ips.clear();
+        }
         let objects = build::objects(&cluster, PodCounts::new(&cluster, &fetched))?;
         match Box::pin(apply::apply(&context.applier, &cluster, &fetched, &objects)).await {
             // The labels, the status and repairs do not need the object that fails.
@@ -362,6 +365,7 @@ fn requeue_delay(
         _ if view.external.as_ref().is_some_and(|own| !own.behind.is_empty()) => {
             WHILE_UNREADY.min(poll)
         }
+        _ if status::teams::is_pending(cluster, view) => WHILE_UNREADY.min(poll),
         // Deployments are not watched, so that clusters without workers need no right to them.
         _ if are_workers_changing => WHILE_UNREADY.min(poll),
         Decision { reason: Reason::Ready, .. } => poll,

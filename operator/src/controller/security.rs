@@ -5,7 +5,7 @@ use kube::Resource;
 
 use super::acceptance::only_repair;
 use super::context::Context;
-use crate::build::security::plan;
+use crate::build::security::{account_users, plan};
 use crate::error::Error;
 use crate::fetch::{self, FetchedObjects};
 use crate::security_state::Problem;
@@ -56,5 +56,6 @@ async fn update(
         cluster.upgrade_record.security = Some(plan.state.spec.clone());
     }
     cluster.security = plan.state;
+    account_users::record(cluster, fetched.lock);
     Ok(None)
 }

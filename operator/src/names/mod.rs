@@ -40,6 +40,10 @@ pub const TLS_STAGE: &str = "metafs.dev/tls";
 pub const LAST_STEP: &str = "metafs.dev/last-step";
 /// Annotation of a server's volume claim: the volume has files that only a person may delete.
 pub const KEEPS_FILES: &str = "metafs.dev/keeps-files";
+/// Annotation of a pod or a claim that lists its labels and annotations from `spec.templates`.
+pub const TEMPLATE: &str = "metafs.dev/template";
+/// Pod annotation with the name of the operator's container.
+pub const MAIN_CONTAINER: &str = "kubectl.kubernetes.io/default-container";
 /// Pod label with the server's role for Hadoop clients, one of [`mod@role`].
 pub const ROLE: &str = "metafs.dev/role";
 /// Name of the container in each pod.

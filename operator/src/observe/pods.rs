@@ -8,7 +8,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 
 use crate::convert::time_since;
-use crate::crashes::crash_error;
+use crate::crashes::{crash_error, main_container};
 use crate::names;
 use crate::view::PodView;
 
@@ -60,24 +60,27 @@ pub(crate) fn pod_view(pod: &Pod, revision: Option<&str>, now: Timestamp) -> Pod
     let changed = ready.and_then(|ready| ready.last_transition_time.as_ref());
     let created = pod.metadata.creation_timestamp.as_ref();
     let unchanged_for = time_since(changed.or(created).map(|time| time.0), now);
-    let is_ready = ready.is_some_and(|ready| ready.status == "True");
     let is_running = |container: &ContainerStatus| {
         container.state.as_ref().is_some_and(|state| state.running.is_some())
     };
     let pod_revision = pod.labels().get("controller-revision-hash").map(String::as_str);
+    let outdated = revision.is_some_and(|revision| pod_revision != Some(revision));
+    // A failing sidecar stops the rollout that brings it, but not the one that may correct it.
+    let is_excused = outdated
+        && main_container(pod).is_some_and(|main| main.ready)
+        && status.is_some_and(|status| unready_containers(status).next().is_some());
+    let is_ready = is_excused || ready.is_some_and(|ready| ready.status == "True");
     PodView {
         uid: pod.uid().unwrap_or_default(),
         ready: is_ready,
-        running: status
-            .and_then(|status| status.container_statuses.as_ref())
-            .is_some_and(|containers| containers.iter().any(is_running)),
+        running: main_container(pod).is_some_and(is_running),
         terminating: pod.metadata.deletion_timestamp.is_some(),
-        outdated: revision.is_some_and(|revision| pod_revision != Some(revision)),
+        outdated,
         unready_for: if is_ready { Duration::ZERO } else { unchanged_for },
         ready_for: if is_ready { unchanged_for } else { Duration::ZERO },
         role: pod.labels().get(names::ROLE).cloned(),
         credentials_version: pod.annotations().get(names::CREDENTIALS_VERSION).cloned(),
-        start_error: start_error(pod, unchanged_for),
+        start_error: start_error(pod, unchanged_for).filter(|_| !is_excused),
     }
 }
 
@@ -90,9 +93,17 @@ fn start_error(pod: &Pod, unready_for: Duration) -> Option<String> {
         return Some(format!("the pod failed: {}", reason.unwrap_or("no reason given")));
     }
     scheduling_error(status, unready_for).or_else(|| {
-        let containers = status.container_statuses.iter().flatten();
-        containers.filter(|container| !container.ready).find_map(container_error)
+        unready_containers(status).find_map(|container| {
+            let error = container_error(container)?;
+            let is_main = main_container(pod).is_some_and(|main| main.name == container.name);
+            Some(if is_main { error } else { format!("container {}: {error}", container.name) })
+        })
     })
+}
+
+fn unready_containers(status: &PodStatus) -> impl Iterator<Item = &ContainerStatus> {
+    let all = status.container_statuses.iter().chain(&status.init_container_statuses).flatten();
+    all.filter(|container| !container.ready)
 }
 
 fn scheduling_error(status: &PodStatus, unready_for: Duration) -> Option<String> {
@@ -196,5 +207,41 @@ mod tests {
         assert!(!pod_view(&pod(json!({})), None, now).outdated);
         assert!(!pod_view(&pod(json!({})), Some("a"), now).outdated);
         assert!(pod_view(&pod(json!({})), Some("b"), now).outdated);
+    }
+
+    #[test]
+    fn a_failing_sidecar_is_named_and_holds_only_the_rollout_of_its_own_template() {
+        let container = |name, ready, state| {
+            serde_json::json!({
+                "name": name, "image": "i", "imageID": "", "restartCount": 0, "ready": ready, "state": state,
+            })
+        };
+        let runs = |name| container(name, true, serde_json::json!({ "running": {} }));
+        let fails = |name| {
+            container(
+                name,
+                false,
+                serde_json::json!({ "waiting": { "reason": "CrashLoopBackOff" } }),
+            )
+        };
+        let view = |main, sidecar, revision| {
+            let pod = serde_json::json!({
+                "metadata": {
+                    "labels": { "controller-revision-hash": "1" },
+                    "annotations": { names::MAIN_CONTAINER: "main" },
+                },
+                "status": {
+                    "containerStatuses": [runs("injected"), main],
+                    "initContainerStatuses": [sidecar],
+                },
+            });
+            pod_view(&serde_json::from_value(pod).unwrap(), Some(revision), Timestamp::UNIX_EPOCH)
+        };
+        let present = view(runs("main"), fails("logs"), "1");
+        assert!(!present.ready && present.start_error.unwrap().starts_with("container logs: "));
+        let outdated = view(runs("main"), fails("logs"), "2");
+        assert!(outdated.ready && outdated.start_error.is_none());
+        let down = view(fails("main"), runs("logs"), "2");
+        assert!(!down.ready && !down.running && down.start_error.is_some());
     }
 }

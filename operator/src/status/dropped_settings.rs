@@ -19,6 +19,7 @@ const FIELDS: &[(&str, &str)] = &[
     ("supergroup", "permissions.supergroup"),
     ("groups", "permissions.users"),
     ("proxyUsers", "permissions.proxyUsers"),
+    ("teams", "teams"),
     ("userWeights", "limits.userWeights"),
     ("trashIntervalMinutes", "trashIntervalMinutes"),
     ("auditLog", "auditLog"),

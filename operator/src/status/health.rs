@@ -18,6 +18,7 @@ const DECLARED: &[&str] = &[
     condition::STORAGE_READY,
     condition::SECURITY_READY,
     condition::FEATURES_AVAILABLE,
+    condition::TEAMS_READY,
     condition::WORKERS_READY,
 ];
 

@@ -13,6 +13,7 @@ pub mod observers;
 mod security;
 mod storage;
 mod summary;
+pub mod teams;
 #[cfg(test)]
 pub(crate) mod tests;
 mod trash;
@@ -84,6 +85,8 @@ pub fn status(
     values.extend(
         trash::condition(cluster, view).map(|value| (condition_type::TRASH_EMPTIED, value)),
     );
+    values
+        .extend(teams::condition(cluster, view).map(|value| (condition_type::TEAMS_READY, value)));
     let security = security::condition(&cluster.security, view);
     values.extend(security.map(|value| (condition_type::SECURITY_READY, value)));
     values.extend(warnings::conditions(cluster, view));
@@ -258,6 +261,7 @@ pub fn stalled(
         (condition_type::SPREAD, None, false),
         (condition_type::CONTINUED, None, false),
         (condition_type::TRASH_EMPTIED, None, true),
+        (condition_type::TEAMS_READY, None, true),
         (condition_type::SECURITY_READY, None, true),
         (condition_type::IMAGE_ACCEPTED, None, true),
         (condition_type::FORMAT_CURRENT, None, true),

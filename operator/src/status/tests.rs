@@ -322,3 +322,22 @@ fn a_trash_that_is_not_emptied_shows_its_size() {
     assert!(!must_write(Some(&kept), &with_trash(false, 8), false));
     assert_eq!(condition_of(&with_trash(true, 7), "TrashEmptied").status, "True");
 }
+
+#[test]
+fn a_team_that_is_not_in_force_is_named_with_its_cause() {
+    let reported = |accounts: &[&str], age: u64, problems| {
+        let teams = serde_json::json!({ "teams": [{ "name": "a", "serviceAccounts": accounts }] });
+        let (cluster, mut view) =
+            (valid(serde_json::from_value(teams).unwrap()), ready_cluster().view());
+        let report =
+            metafs_admin_api::TeamsStatus { generation: view.settings_generation - age, problems };
+        let leader = view.members[0].server.as_mut().unwrap();
+        (leader.teams, leader.format_version) = (Some(report), metafs_admin_api::Format::V5);
+        teams::condition(&cluster, &view).unwrap()
+    };
+    assert_eq!(reported(&[], 0, [].into()).reason, "InForce");
+    assert_eq!(reported(&[], 1, [].into()).reason, "NotReported");
+    let blocked = reported(&[], 0, [("a".into(), "it is a file".into())].into());
+    assert_eq!(blocked.message, "1 of 1 teams are not in force. a: it is a file.");
+    assert!(reported(&["x/y"], 0, [].into()).message.contains("a: its ServiceAccounts need"));
+}

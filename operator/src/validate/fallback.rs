@@ -3,6 +3,7 @@
 use metafs_crds::{MetadataCluster, MetadataClusterSpec};
 use serde_json::{Value, json};
 
+use super::templates::privileges;
 use super::{ValidatedCluster, validate};
 use crate::config::Settings;
 use crate::upgrade_record::UpgradeRecord;
@@ -25,6 +26,12 @@ pub fn last_accepted(
         volume_retention: declared.spec.volume_retention,
         ..accepted.spec.clone()
     };
+    // The spec may have been accepted before the chart withdrew its consent.
+    if !config.allow_privileged_templates
+        && let Some(templates) = &mut resource.spec.templates
+    {
+        privileges::remove(templates);
+    }
     let cluster = validate(&resource, config, record.clone()).ok()?;
     Some(ValidatedCluster { generation: declared.metadata.generation?, ..cluster })
 }

@@ -15,6 +15,8 @@ mod resources;
 pub mod security;
 mod settings;
 mod stores;
+mod teams;
+pub mod templates;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -83,6 +85,7 @@ pub struct ValidatedCluster {
     pub volume_retention: VolumeRetention,
     pub resources: ResourceRequirements,
     pub scheduling: Scheduling,
+    pub templates: templates::ValidatedTemplates,
     pub paused: bool,
     /// The operator has paused itself for lack of a spec to apply, but still replaces what is lost.
     pub repairs_while_paused: bool,
@@ -186,6 +189,7 @@ pub fn validate(
         volume_retention,
         resources,
         scheduling,
+        templates,
         paused,
         access,
         external,
@@ -193,6 +197,7 @@ pub fn validate(
         allow_key_in_clear,
         security,
         permissions,
+        teams,
         limits,
         defaults,
         leases,
@@ -245,7 +250,7 @@ pub fn validate(
     let backup = backup::declared(backup, tablestore, tablestore_times)?
         .map(|declared| ValidatedBackup::new(declared, &namespace, &name, &uid))
         .transpose()?;
-    let settings = settings::SettingsSpec {
+    let mut settings = settings::SettingsSpec {
         generation: settings::generation(created.0.as_second(), generation),
         nameservice: &nameservice,
         observers: settings::observer_names(&name, replicas, observers, read_replicas),
@@ -264,6 +269,16 @@ pub fn validate(
         undelete,
     }
     .into_settings()?;
+    teams::add_to(&mut settings, &teams, &declared_security, upgrade_record.security.as_ref())?;
+    let may_expose = declared_security.authenticates()
+        || external.as_ref().is_some_and(|spec| spec.allow_unauthenticated == Some(true));
+    let templates = templates::validate(
+        templates,
+        &name,
+        &access,
+        may_expose,
+        config.allow_privileged_templates,
+    )?;
     Ok(ValidatedCluster {
         name,
         namespace,
@@ -290,6 +305,7 @@ pub fn validate(
         volume_retention,
         resources,
         scheduling,
+        templates,
         paused,
         repairs_while_paused: false,
         rejection: None,

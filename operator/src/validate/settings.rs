@@ -89,6 +89,8 @@ impl SettingsSpec<'_> {
             supergroup,
             groups: groups(users)?,
             proxy_users: proxy_rules(proxy_users)?,
+            teams: BTreeMap::new(),
+            account_users: None,
             user_weights,
             permissions_enabled: enabled,
             inline_limit: inline_limit_bytes,

@@ -26,6 +26,7 @@ mod scaling;
 mod security;
 mod servers;
 mod tablestore;
+mod templates;
 mod upgrades;
 mod volumes;
 mod watched;

@@ -11,6 +11,7 @@ use metafs_e2e::security::{self, Authentication};
 use metafs_e2e::server::{Server, ports};
 use metafs_e2e::wait::eventually;
 use metafs_e2e::webhdfs::{CallError, Client};
+use metafs_namespace::Settings;
 use metafs_types::token::Token;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
@@ -131,6 +132,37 @@ async fn the_first_token_outlasts_a_restart_of_the_helper_and_a_failover() -> an
         for token in &tokens {
             let error = use_as_ann(cluster, token).await.expect_err("it is cancelled");
             ensure!(error.to_string().contains("InvalidToken"), "{error}");
+        }
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+#[ignore = "needs an API server"]
+async fn the_settings_add_and_remove_accounts_at_once() -> anyhow::Result<()> {
+    with_accounts(1, async |cluster, kubernetes| {
+        kubernetes.allow_reviews("server").await?;
+        wait_for_no_problem(cluster.server(0)).await?;
+        let mut team = crate::teams::team("/lab", None);
+        team["serviceAccounts"] = json!({ format!("{}/unmapped", kubernetes.namespace): "ann" });
+        let teams = serde_json::from_value(json!({ "lab": team }))?;
+        let (admin, first) = (cluster.server(0).admin(), cluster.settings().clone());
+        admin.put_settings(&Settings { generation: 2, teams, ..first.clone() }).await?;
+        let tokens =
+            [kubernetes.token("unmapped", &["fs"]).await?, kubernetes.token("etl", &["fs"]).await?];
+        for token in &tokens {
+            daemon::run(&mut helper(cluster, token, "--once")?).await?;
+            std::fs::remove_file(credentials(cluster)?.join("tokens"))?;
+        }
+
+        admin
+            .put_settings(&Settings { generation: 3, account_users: Some([].into()), ..first })
+            .await?;
+        for token in &tokens {
+            let error =
+                String::from_utf8(helper(cluster, token, "--once")?.output().await?.stderr)?;
+            ensure!(error.contains("has no user") && written_token(cluster).is_err(), "{error}");
         }
         Ok(())
     })

@@ -39,9 +39,13 @@ settings! {
         proxy_users "proxyUsers",
         undelete "undelete",
         user_weights "userWeights",
+        teams "teams",
     }
     // These name members, the store, a mode or a request of one cluster.
-    own { generation, observers, roles_managed_by, forced_roles, tablestore, backup, inherit }
+    own {
+        generation, observers, roles_managed_by, forced_roles, tablestore, backup, inherit,
+        account_users,
+    }
 }
 
 impl Settings {

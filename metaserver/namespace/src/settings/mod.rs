@@ -11,6 +11,7 @@ mod inheritance;
 mod location;
 mod proxy_user;
 mod tablestore;
+mod teams;
 #[cfg(test)]
 mod tests;
 
@@ -23,7 +24,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::caller::Caller;
 use crate::error::{ErrorKind, FsError};
-use crate::features::{BACKUP_SETTINGS, BLOCK_BACKUP, SETTINGS_IN_BACKUP};
+use crate::features::{ACCOUNT_USERS, BACKUP_SETTINGS, BLOCK_BACKUP, SETTINGS_IN_BACKUP};
 use crate::principal::check_name;
 
 pub use backup::{BackupMode, BackupSettings};
@@ -36,6 +37,7 @@ pub use location::{
 };
 pub use proxy_user::ProxyUser;
 pub use tablestore::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
+pub use teams::{MAX_TEAMS, Team, check_account};
 
 /// Largest valid [`Settings::inline_limit`], bytes.
 pub const MAX_INLINE_LIMIT: u32 = 1 << 20;
@@ -146,6 +148,12 @@ pub struct Settings {
     /// How much of a busy server these users get, compared with others, whose weight is 1.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "in_text_only")]
     pub user_weights: BTreeMap<String, u32>,
+    /// The teams by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "in_text_only")]
+    pub teams: BTreeMap<String, Team>,
+    /// Replaces `security.serviceAccounts.users` of the servers' configuration files.
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
+    pub account_users: Option<BTreeMap<String, String>>,
 }
 
 impl Default for Settings {
@@ -181,6 +189,8 @@ impl Default for Settings {
             undelete: None,
             inherit: Vec::new(),
             user_weights: BTreeMap::new(),
+            teams: BTreeMap::new(),
+            account_users: None,
         }
     }
 }
@@ -222,6 +232,7 @@ impl Settings {
         }
         Self::check_weights(&self.user_weights)
             .or_else(|error| invalid(format!("userWeights is invalid: {error}")))?;
+        self.check_teams().or_else(|(field, why)| invalid(format!("{field} is invalid: {why}")))?;
         let is_unknown = |name: &&String| Self::backed_up_names().all(|known| known != *name);
         if let Some(name) = self.inherit.iter().find(is_unknown) {
             return invalid(format!("inherit has {name:?}, which is no setting of a backup"));
@@ -285,6 +296,10 @@ impl Settings {
     /// A backup in Tablestore continues in the older form. A restore to a time does not, as it
     /// would become one that fences the owner.
     pub fn limit_to(&mut self, format: Format) -> Vec<Feature> {
+        if !format.has(ACCOUNT_USERS) {
+            // Nothing is held back, as the configuration files have the same users.
+            self.account_users = None;
+        }
         if !format.has(SETTINGS_IN_BACKUP) {
             // Nothing is held back, as no backup of this format has settings.
             self.inherit.clear();

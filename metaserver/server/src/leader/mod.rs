@@ -11,6 +11,7 @@ mod housekeeping;
 mod runner;
 mod standing;
 mod survey;
+mod teams;
 mod token_housekeeping;
 mod trash;
 
@@ -30,6 +31,7 @@ pub(crate) fn start(server: &Arc<ServerState>, node: &Arc<Replica>, tasks: &mut 
     spawn(tasks, &member, || survey::Survey);
     spawn(tasks, &member, || assessment::Assessment);
     spawn(tasks, &member, trash::Trash::default);
+    spawn(tasks, &member, teams::Teams::default);
     spawn(tasks, &member, block_manager::Blocks::default);
     spawn(tasks, &member, block_backup::Dispatch::default);
     spawn(tasks, &member, block_backup::ObjectVerification::default);

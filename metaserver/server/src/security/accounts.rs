@@ -1,5 +1,6 @@
 //! Lets the frontends authenticate Kubernetes' ServiceAccounts.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -12,23 +13,30 @@ use metafs_service_accounts::{ApiServer, ReviewError, Reviewer, Rules};
 use tokio::sync::Notify;
 
 use super::probe;
+use crate::state::ServerState;
 use crate::state::security_problems::{Check, Finding, Problems};
 
 pub(super) struct Accounts {
     reviewer: Reviewer,
+    server: Arc<ServerState>,
+    /// The users of the configuration file.
+    users: BTreeMap<String, String>,
     failed: Notify,
 }
 
 impl Accounts {
-    pub(super) fn new(config: ServiceAccountsConfig) -> Result<Arc<Self>, Finding> {
+    pub(super) fn new(
+        config: ServiceAccountsConfig,
+        server: Arc<ServerState>,
+    ) -> Result<Arc<Self>, Finding> {
         let ServiceAccountsConfig { audience, users, api_server, ca_file, token_file } = config;
         let url = api_server.or_else(ApiServer::url_in_pod).ok_or_else(|| {
             let cause = "this server runs in no pod: set security.serviceAccounts.apiServer";
             (SecurityReason::TokenReviewFailed, cause.to_owned())
         })?;
         let api_server = ApiServer::new(&url, ca_file, token_file);
-        let reviewer = Reviewer::new(api_server, Rules { audience, users });
-        Ok(Arc::new(Self { reviewer, failed: Notify::new() }))
+        let reviewer = Reviewer::new(api_server, Rules { audience });
+        Ok(Arc::new(Self { reviewer, server, users, failed: Notify::new() }))
     }
 
     pub(super) async fn watch(self: Arc<Self>, problems: Problems) {
@@ -37,6 +45,13 @@ impl Accounts {
             Some((SecurityReason::TokenReviewFailed, format!("{error:#}")))
         };
         probe::repeat(&problems, Check::TokenReview, &self.failed, check).await;
+    }
+
+    fn listed_user(&self, account: &str) -> Option<String> {
+        match self.server.node().and_then(|node| node.settings()) {
+            Some(settings) => settings.account_user(account, &self.users).cloned(),
+            None => self.users.get(account).cloned(),
+        }
     }
 
     fn client_error(&self, error: ReviewError) -> FsError {
@@ -58,8 +73,9 @@ impl ServiceAccounts for Accounts {
         bearer: &'a str,
         peer: IpAddr,
     ) -> BoxFuture<'a, Result<String, FsError>> {
-        Box::pin(
-            async move { self.reviewer.user(bearer, peer).await.map_err(|e| self.client_error(e)) },
-        )
+        Box::pin(async move {
+            let user = self.reviewer.user(bearer, peer, |account| self.listed_user(account));
+            user.await.map_err(|error| self.client_error(error))
+        })
     }
 }

@@ -46,7 +46,11 @@ pub(crate) async fn start(
     tasks: &mut Tasks,
 ) -> Access {
     let (config, problems) = (&server.config().security, server.security_problems());
-    let accounts = config.service_accounts.clone().map(Accounts::new).transpose();
+    let accounts = config
+        .service_accounts
+        .clone()
+        .map(|config| Accounts::new(config, server.clone()))
+        .transpose();
     // Nothing ends this problem, so the wait below does not end either.
     problems.set(Check::TokenReview, accounts.as_ref().err().cloned(), true);
     let mut checks = Checks::new(server.clone());

@@ -16,7 +16,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use metafs_admin_api::verdict::Verdict;
-use metafs_admin_api::{Integrity, NodeId, TrashStatus};
+use metafs_admin_api::{Integrity, NodeId, TeamsStatus, TrashStatus};
 use metafs_config::Config;
 use metafs_consensus::{KeyFile, ProposeError, set_aside};
 use metafs_datanodes::Datanodes;
@@ -50,6 +50,7 @@ pub struct ServerState {
     block_backup: block_backup::BlockBackup,
     datanodes: Arc<Datanodes>,
     trash: parking_lot::Mutex<Option<TrashStatus>>,
+    teams: parking_lot::Mutex<Option<TeamsStatus>>,
     verdict: parking_lot::Mutex<Option<Verdict>>,
     clock: Clock,
     verifier: Arc<Verifier>,
@@ -84,6 +85,7 @@ impl ServerState {
             backup: Arc::default(),
             datanodes: Arc::default(),
             trash: parking_lot::Mutex::default(),
+            teams: parking_lot::Mutex::default(),
             verdict: parking_lot::Mutex::default(),
             clock: Clock::default(),
             verifier: Arc::default(),
@@ -131,6 +133,11 @@ impl ServerState {
 
     pub fn verifier(&self) -> &Arc<Verifier> {
         &self.verifier
+    }
+
+    /// The last check of the teams, while this server leads.
+    pub fn teams(&self) -> &parking_lot::Mutex<Option<TeamsStatus>> {
+        &self.teams
     }
 
     /// The last measurement of the trash, while this server leads.

@@ -17,6 +17,7 @@ use super::network_policy::{allow, allow_workers, ingress_policy, numbers, pods_
 use super::pod_counts::PodCounts;
 use super::services;
 use super::stateful_set::{claim_template, set_spec};
+use super::templates::{self, PodKind};
 use crate::names::datanodes as names;
 use crate::validate::ValidatedCluster;
 
@@ -37,10 +38,13 @@ pub fn objects(cluster: &ValidatedCluster, pods: PodCounts) -> Option<DataNodeOb
     let has_policy = cluster.access.network_policy || cluster.security.needs_policies;
     Some(DataNodeObjects {
         config: config_map::build(cluster, spec, pods),
-        service: services::headless(
-            datanode_metadata(cluster),
-            selector(),
-            &cluster.security.datanode_ports(),
+        service: templates::service(
+            cluster,
+            services::headless(
+                datanode_metadata(cluster),
+                selector(),
+                &cluster.security.datanode_ports(),
+            ),
         ),
         network_policy: has_policy.then(|| network_policy(cluster)),
         stateful_set: stateful_set(cluster, spec, pods.datanodes),
@@ -54,7 +58,7 @@ pub fn stateful_set(cluster: &ValidatedCluster, spec: &DataNodes, pods: u32) -> 
         let labels = names::labels(&cluster.name);
         claim_template(&names::disk(disk), labels, storage_class_name.clone(), size.clone())
     });
-    StatefulSet {
+    let set = StatefulSet {
         metadata: datanode_metadata(cluster),
         spec: Some(set_spec(
             pods,
@@ -64,7 +68,8 @@ pub fn stateful_set(cluster: &ValidatedCluster, spec: &DataNodes, pods: u32) -> 
             claims.collect(),
         )),
         ..StatefulSet::default()
-    }
+    };
+    templates::stateful_set(cluster, PodKind::DataNode, set)
 }
 
 /// Admits DataNodes, servers, workers and clients. `spec.access.monitoring` opens nothing, because

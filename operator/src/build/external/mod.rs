@@ -99,7 +99,7 @@ fn service(
         spec.annotations.iter().map(|(key, value)| (key.clone(), value.replace(POD, name)));
     let node = node.clone().map(|node| (external::NODE.into(), node));
     service.annotations_mut().extend(declared.chain(node));
-    service
+    super::templates::service(cluster, service)
 }
 
 fn ports(cluster: &ValidatedCluster, endpoint: &Endpoint) -> Vec<ServicePort> {

@@ -7,6 +7,7 @@
 //!
 //! Apart from drawing keys, all of this is pure.
 
+pub mod account_users;
 mod certificates;
 mod cluster_key;
 mod copies;

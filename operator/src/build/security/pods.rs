@@ -8,6 +8,7 @@ use k8s_openapi::api::core::v1::{
 use metafs_crds::Security;
 use serde_json::json;
 
+use super::account_users::as_hashed;
 use super::{hadoop, server_config};
 use crate::build::hash::hash;
 use crate::build::site::site;
@@ -25,7 +26,7 @@ pub fn authentication(spec: &Security) -> Option<String> {
 /// The value of [`names::SECURITY_HASH`] for a server.
 pub fn server_hash(cluster: &ValidatedCluster) -> Option<String> {
     let krb5_conf = cluster.security.spec.kerberos.as_ref().map(|kerberos| &kerberos.krb5_conf);
-    Some(hash(&json!([server_config::section(cluster)?, krb5_conf]).to_string()))
+    Some(hash(&json!([server_config::section(&as_hashed(cluster))?, krb5_conf]).to_string()))
 }
 
 pub fn secure_server(cluster: &ValidatedCluster, mut template: PodTemplateSpec) -> PodTemplateSpec {

@@ -10,7 +10,7 @@ use k8s_openapi::jiff::Timestamp;
 use metafs_crds::DataNodes;
 use serde::{Deserialize, Serialize};
 
-use crate::crashes::crash_error;
+use crate::crashes::{crash_error, main_container};
 use crate::names::CONFIG_HASH;
 
 /// A registry may be down for so many seconds.
@@ -97,7 +97,7 @@ fn is_ready(pod: &Pod) -> bool {
 fn failure(pod: &Pod, now: Timestamp) -> Option<String> {
     let (name, status) = (pod.metadata.name.as_ref()?, pod.status.as_ref()?);
     let age = status.start_time.as_ref().map_or(0, |start| now.as_second() - start.0.as_second());
-    status.container_statuses.iter().flatten().find_map(|container| {
+    main_container(pod).and_then(|container| {
         if let Some(crash) = crash_error(container) {
             return Some(format!("{name} did not start: {crash}"));
         }

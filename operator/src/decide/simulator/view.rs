@@ -187,6 +187,7 @@ impl Simulator {
             forced_roles: self.forced.clone(),
             backup: self.backup.clone(),
             trash: None,
+            teams: None,
             undelete: None,
             namespace: NamespaceStats {
                 directories: 1,

@@ -437,6 +437,7 @@ impl Shared {
                 backup
             }),
             trash: None,
+            teams: None,
             undelete: None,
             namespace: NamespaceStats {
                 directories: 1,

@@ -1,0 +1,94 @@
+//! The leader keeps the directories of teams as declared.
+
+use anyhow::ensure;
+use metafs_admin_api::SafeMode;
+use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_cluster};
+use metafs_e2e::wait::eventually;
+use metafs_e2e::webhdfs::Client;
+use metafs_namespace::Settings;
+use serde_json::{Value, json};
+
+pub(crate) fn team(path: &str, name_quota: Option<u64>) -> Value {
+    json!({ "path": path, "owner": "ann", "group": "lab", "mode": "1770", "nameQuota": name_quota })
+}
+
+/// Declares the teams, and returns the problems that the leader then reports.
+async fn declare(cluster: &Cluster, generation: u64, teams: Value) -> anyhow::Result<Value> {
+    let teams = serde_json::from_value(teams)?;
+    let server = cluster.server(0);
+    server
+        .admin()
+        .put_settings(&Settings { generation, teams, ..cluster.settings().clone() })
+        .await?;
+    eventually("a report", TIMEOUT, async || {
+        let report = server.status().await?.teams.filter(|report| report.generation == generation);
+        Ok(report.map(|report| json!(report.problems)))
+    })
+    .await
+}
+
+async fn attributes(client: &mut Client, path: &str) -> anyhow::Result<Value> {
+    let response = client.call("GET", path, "op=GETFILESTATUS", b"").await?;
+    let status = &serde_json::from_slice::<Value>(&response.body)?["FileStatus"];
+    Ok(json!([status["owner"], status["group"], status["permission"]]))
+}
+
+async fn until_declared(client: &mut Client, path: &str) -> anyhow::Result<()> {
+    eventually(path, TIMEOUT, async || {
+        let found = attributes(client, path).await.ok();
+        Ok((found == Some(json!(["ann", "lab", "1770"]))).then_some(()))
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_directory_follows_its_team_and_stays_without_it() {
+    with_cluster(Options { servers: 1, ..Options::default() }, TIMEOUT * 3, async |cluster| {
+        let (mut root, mut ann) =
+            (cluster.client(), Client::new(cluster.webhdfs_addresses(), "ann"));
+        root.create("/old/f", b"old", false).await?;
+        let of_file = attributes(&mut root, "/old/f").await?;
+        let teams = json!({ "new": team("/teams/new", Some(2)), "old": team("/old", None) });
+        ensure!(declare(cluster, 2, teams).await? == json!({}));
+        until_declared(&mut root, "/old").await?;
+        ensure!(attributes(&mut root, "/old/f").await? == of_file);
+        ensure!(attributes(&mut root, "/teams").await? == json!(["hdfs", "supergroup", "755"]));
+        ann.create("/teams/new/f", b"new", false).await?;
+        let error = ann.mkdirs("/teams/new/d").await.expect_err("the quota is full");
+        ensure!(error.exception() == Some("NSQuotaExceededException"), "{error}");
+
+        ann.call("PUT", "/teams/new", "op=SETPERMISSION&permission=777", b"").await?;
+        until_declared(&mut root, "/teams/new").await?;
+
+        declare(cluster, 3, json!({ "new": team("/teams/new", None) })).await?;
+        ann.mkdirs("/teams/new/d").await?;
+        ensure!(root.open("/old/f").await? == b"old");
+        Ok(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn an_obstacle_is_reported_for_its_team_until_it_is_gone() {
+    with_cluster(Options { servers: 1, ..Options::default() }, TIMEOUT * 3, async |cluster| {
+        let (mut root, admin) = (cluster.client(), cluster.server(0).admin());
+        root.create("/file", b"x", false).await?;
+        root.create("/above", b"x", false).await?;
+        root.mkdirs("/full").await?;
+        root.call("PUT", "/full", "op=SETQUOTA&namespacequota=1", b"").await?;
+        let [a, b, c, d] = ["/file", "/above/b", "/full/c", "/d"].map(|path| team(path, None));
+        let problems = declare(cluster, 2, json!({ "a": a, "b": b, "c": c, "d": d })).await?;
+        for (name, cause) in [("a", "is a file"), ("b", "/above"), ("c", "quota"), ("d", "null")] {
+            ensure!(problems[name].to_string().contains(cause), "{problems}");
+        }
+        root.rename("/file", "/moved").await?;
+        until_declared(&mut root, "/file").await?;
+
+        admin.set_safe_mode(SafeMode::Enter).await?;
+        let problems = declare(cluster, 3, json!({ "d": d, "e": team("/e", None) })).await?;
+        ensure!(problems["d"].is_null() && problems["e"].to_string().contains("safe mode"));
+        admin.set_safe_mode(SafeMode::Leave).await?;
+        until_declared(&mut root, "/e").await
+    })
+    .await;
+}

@@ -1,0 +1,134 @@
+//! Keeps the directories of the teams as the settings declare them, while this server leads.
+//!
+//! The changes are ordinary mutations of the superuser, so the next leader continues from what it
+//! finds. None of them deletes or moves anything, or changes what is below a team's directory.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use metafs_admin_api::TeamsStatus;
+use metafs_namespace::command::QuotaChange;
+use metafs_namespace::inode::Inode;
+use metafs_namespace::settings::Team;
+use metafs_namespace::{Failure, Mutation, Op, Settings, path};
+
+use super::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
+
+/// The pause after a refused mutation, because each attempt is an entry of the log.
+const RETRY_PAUSE: Duration = Duration::from_secs(10);
+
+#[derive(Default)]
+pub(super) struct Teams {
+    /// When and why a mutation was refused, by the path of the team.
+    refused: BTreeMap<String, (Instant, String)>,
+}
+
+impl Duty for Teams {
+    const NAME: &'static str = "the teams";
+
+    async fn lead(&mut self, member: &Member, _: Term) -> Step {
+        let Some(settings) = member.node.settings().filter(|all| !all.teams.is_empty()) else {
+            return self.follow(member).await;
+        };
+        self.refused.retain(|_, (time, _)| time.elapsed() < RETRY_PAUSE);
+        let mut problems = BTreeMap::new();
+        for (name, team) in &settings.teams {
+            if !member
+                .node
+                .settings()
+                .is_some_and(|now| Arc::ptr_eq(&now, &settings) || now == settings)
+            {
+                return Ok(Duration::ZERO);
+            }
+            let problem = self.correct(member, &settings, team).await?;
+            problems.extend(problem.map(|why| (name.clone(), why)));
+            tokio::task::consume_budget().await;
+        }
+        let status = TeamsStatus { generation: settings.generation, problems };
+        *member.server.teams().lock() = Some(status);
+        Ok(IDLE_PAUSE)
+    }
+
+    async fn follow(&mut self, member: &Member) -> Step {
+        *member.server.teams().lock() = None;
+        Ok(IDLE_PAUSE)
+    }
+}
+
+impl Teams {
+    /// Corrects the directory of a team. Returns why that is not possible now.
+    async fn correct(
+        &mut self,
+        member: &Member,
+        settings: &Settings,
+        team: &Team,
+    ) -> anyhow::Result<Option<String>> {
+        let (path, standing) = (&team.path, member.standing()?);
+        if standing.is_loading {
+            return Ok(Some(
+                "the namespace awaits an import, a restore or a check for a backup".into(),
+            ));
+        }
+        let superuser = settings.caller(&settings.superuser);
+        let mutations = match member.node.view(|view| view.find(&superuser, path))? {
+            Ok(Some(inode)) if !inode.is_directory() => {
+                return Ok(Some(format!("{path} is a file: move it, or choose another path")));
+            }
+            Ok(found) => corrections(team, found.as_deref()),
+            Err(Failure::Fs(error)) => return Ok(Some(error.message)),
+            Err(error) => return Err(error.into()),
+        };
+        if mutations.is_empty() {
+            return Ok(None);
+        }
+        if standing.is_read_only {
+            return Ok(Some(format!(
+                "{path} cannot change in safe mode, or in a read-only cluster"
+            )));
+        }
+        if let Some((_, why)) = self.refused.get(path) {
+            return Ok(Some(why.clone()));
+        }
+        for mutation in mutations {
+            let applied = member.server.propose(Op::Client(superuser.clone(), mutation)).await?;
+            if let Err(error) = applied.reply {
+                tracing::warn!(path, %error, "cannot set up the directory of a team");
+                self.refused.insert(path.clone(), (Instant::now(), error.message.clone()));
+                return Ok(Some(error.message));
+            }
+        }
+        tracing::info!(path, "gave the directory of a team its owner, mode and quotas");
+        Ok(None)
+    }
+}
+
+/// The mutations that turn `found` into the declared directory. A new directory has its quotas
+/// before its team can write to it.
+fn corrections(team: &Team, found: Option<&Inode>) -> Vec<Mutation> {
+    let path = || team.path.clone();
+    let mut mutations = Vec::new();
+    if found.is_none() {
+        let parent = path::parent(&team.path).unwrap_or("/").to_owned();
+        mutations.extend([(parent, 0o755), (path(), 0o700)].map(|(path, permission)| {
+            Mutation::Mkdirs { path, permission, unmasked: None, create_parent: true }
+        }));
+    }
+    let declared = [team.name_quota, team.space_quota];
+    let quotas = found.and_then(Inode::directory).map(|own| [own.quota, own.space_quota]);
+    if quotas.unwrap_or_default() != declared {
+        let [namespace, space] =
+            declared.map(|quota| quota.map_or(QuotaChange::Clear, QuotaChange::Set));
+        mutations.push(Mutation::SetQuota { path: path(), namespace, space });
+    }
+    if found.is_none_or(|inode| *inode.owner != *team.owner || *inode.group != *team.group) {
+        let (owner, group) = (Some(team.owner.clone()), Some(team.group.clone()));
+        mutations.push(Mutation::SetOwner { path: path(), owner, group });
+    }
+    if let Some(permission) = team.permission()
+        && found.is_none_or(|inode| inode.permission != permission)
+    {
+        mutations.push(Mutation::SetPermission { path: path(), permission });
+    }
+    mutations
+}

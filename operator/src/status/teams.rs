@@ -1,0 +1,55 @@
+//! The condition TeamsReady.
+
+use metafs_admin_api::TeamsStatus;
+use metafs_namespace::features::TEAMS;
+
+use super::condition::ConditionValue;
+use crate::convert::truncate;
+use crate::validate::ValidatedCluster;
+use crate::view::View;
+
+/// So many problems fit into the message.
+const MAX_LISTED: usize = 8;
+
+/// The leader's report, if it is about the present settings.
+fn report(view: &View) -> Option<&TeamsStatus> {
+    let report = view.leader()?.status.teams.as_ref()?;
+    (report.generation >= view.settings_generation).then_some(report)
+}
+
+/// Whether the leader is about to report.
+pub fn is_pending(cluster: &ValidatedCluster, view: &View) -> bool {
+    !cluster.settings.teams.is_empty() && view.format().has(TEAMS) && report(view).is_none()
+}
+
+/// Returns the condition. `None`: the cluster has no teams.
+pub fn condition(cluster: &ValidatedCluster, view: &View) -> Option<ConditionValue> {
+    let teams = Some(&cluster.settings.teams).filter(|teams| !teams.is_empty())?;
+    if let Some(rejection) = &cluster.rejection {
+        let message = format!("The teams of the last valid spec apply. {}", rejection.message);
+        return Some(ConditionValue::unknown("SpecRefused", message));
+    }
+    if view.leader().is_some() && !view.format().has(TEAMS) {
+        let message = format!("Teams need format version {}.", TEAMS.format);
+        return Some(ConditionValue::new(false, "FormatTooLow", message));
+    }
+    let Some(report) = report(view) else {
+        return Some(ConditionValue::unknown(
+            "NotReported",
+            "No leader has checked these teams yet.",
+        ));
+    };
+    let takes_accounts = cluster.security.spec.service_accounts.is_some();
+    let problems = Vec::from_iter(teams.iter().filter_map(|(name, team)| {
+        let of_accounts = (!takes_accounts && !team.service_accounts.is_empty())
+            .then_some("its ServiceAccounts need spec.security.serviceAccounts");
+        let why = report.problems.get(name).map(String::as_str).or(of_accounts)?;
+        Some(format!("{name}: {}", truncate(why, 300)))
+    }));
+    if problems.is_empty() {
+        return Some(ConditionValue::new(true, "InForce", "All teams are as declared."));
+    }
+    let listed = problems[..problems.len().min(MAX_LISTED)].join("; ");
+    let message = format!("{} of {} teams are not in force. {listed}", problems.len(), teams.len());
+    Some(ConditionValue::new(false, "NotInForce", message))
+}
