@@ -37,7 +37,14 @@ public class StoragePolicyTest extends ClusterTest {
     assertRefused("hdfs mover", () -> client.fs.satisfyStoragePolicy(new Path("/cold")));
 
     servers.awaitBlocks("paused", false);
-    runTool(Mover.class, "-p", "/");
+    try {
+      runTool(Mover.class, "-p", "/");
+    } catch (AssertionError error) {
+      // Each round moves one replica of a block, and a second round fails (HDFS-16867).
+      if (!error.getMessage().contains("MoverMetrics.create")) throw error;
+      awaitTypes("/cold/file", "ARCHIVE DISK");
+      runTool(Mover.class, "-p", "/");
+    }
     awaitTypes("/cold/file", "ARCHIVE ARCHIVE");
     awaitTypes("/fast", "DISK SSD");
     client.assertContent("/cold/file", cold);
