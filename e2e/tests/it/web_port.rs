@@ -19,6 +19,8 @@ const ROUTES: [(&str, &str, u16); 29] = [
     ("GET", "/ui/api/session", 200),
     ("GET", "/ui/api/overview", 200),
     ("GET", "/ui/api/activity", 200),
+    ("GET", "/ui/api/connection", 200),
+    ("GET", "/ui/api/client-file", 200),
     ("GET", "/ui/api/local/credentials", 200),
     ("GET", "/ui/api/local/storage", 200),
     ("GET", "/ui/api/local/datanodes", 200),
@@ -129,7 +131,7 @@ async fn every_route_refuses_and_audits_strangers_and_no_secret_gets_into_the_lo
 
         let (altered, mut refused) = (cookie.replace("bob", "hdfs"), 0);
         for (method, path, status) in ROUTES {
-            let url = format!("{path}?op=GETACLSTATUS&path=/closed/f");
+            let url = format!("{path}?op=GETACLSTATUS&path=/closed/f&file=ca.crt");
             curl.run("bob", &url, &["-X", method, "-b", cookie], status).await?;
             // The page gets 401 for all that ends its session.
             let denied = if path.starts_with("/ui/") { 401 } else { 403 };

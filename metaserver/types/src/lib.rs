@@ -59,4 +59,4 @@ pub use undelete::{
     DeletedTree, DeletionSearch, Deletions, ReleaseRequest, Released, UndeleteRequest,
     UndeleteStatus,
 };
-pub use vitals::{StorageTotals, Vitals};
+pub use vitals::{ClientAccess, StorageTotals, Vitals};

@@ -31,6 +31,21 @@ pub struct Vitals {
     pub security_problems: Vec<SecurityProblem>,
     /// The DataNodes and blocks. The leader knows the most.
     pub storage: StorageTotals,
+    /// What clients need besides the server's advertised host. Servers before 0.3.0 do not tell.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client_access: Option<ClientAccess>,
+}
+
+/// How clients connect to one server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ClientAccess {
+    /// The port of Hadoop RPC.
+    pub rpc_port: u16,
+    /// The port of HTTPS, with TLS.
+    pub https_port: Option<u16>,
+    /// Its principal, with Kerberos.
+    pub principal: Option<String>,
 }
 
 /// Sums over all DataNodes.

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use metafs_auth::Visitor;
+use metafs_client_config::ClientConfig;
 use metafs_datanodes::Datanodes;
 use metafs_frontend::groups::GroupSource;
 use metafs_frontend::{CommittedView, Role, Security};
@@ -46,6 +48,15 @@ pub trait Host: Send + Sync + 'static {
 
     /// Returns the status of the member with this admin address; `None` if it does not answer.
     fn status_of<'a>(&'a self, admin: &'a str) -> BoxFuture<'a, Option<Status>>;
+
+    /// Returns what the visitor's Hadoop clients need.
+    fn client_config<'a>(
+        &'a self,
+        visitor: &'a Visitor,
+    ) -> BoxFuture<'a, Result<ClientConfig, FsError>>;
+
+    /// Returns the id of the cluster, and the one that DataNodes know.
+    fn cluster_ids(&self) -> [Option<String>; 2];
 
     /// Returns each member's name, and its load in the last `minutes` if it answers.
     fn loads(&self, minutes: u32) -> BoxFuture<'_, Vec<(String, Option<Top>)>>;

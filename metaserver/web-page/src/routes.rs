@@ -15,7 +15,7 @@ use serde::de::DeserializeOwned;
 use crate::cluster::activity::Activity;
 use crate::cluster::load::Load;
 use crate::cluster::overview::{self, Overview};
-use crate::cluster::storage;
+use crate::cluster::{connection, storage};
 use crate::error::{self, invalid};
 use crate::files::reader::{Read, Reader};
 use crate::files::{blocks, entry, findings, listing};
@@ -116,6 +116,8 @@ async fn api(page: &Page, name: &str, request: Request) -> Result<Response, FsEr
         ("GET", "overview") => overview.get(&**host, relay, activity, visitor).await,
         ("GET", "activity") => Ok(Json(activity.samples()).into_response()),
         ("GET", "load") => load.get(&**host, visitor, parse(&head.uri)?).await,
+        ("GET", "connection") => connection::describe(&**host, visitor).await,
+        ("GET", "client-file") => connection::file(&**host, visitor, parse(&head.uri)?).await,
         ("GET", "local/credentials") => overview::own_credentials(&**host).await,
         ("GET", "local/storage") => overview::own_storage(&**host).await,
         ("GET", "local/datanodes") => storage::datanodes(host.datanodes(), &visitor.client),

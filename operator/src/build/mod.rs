@@ -16,7 +16,6 @@ pub mod secret;
 pub mod security;
 pub mod service_account;
 pub mod services;
-mod site;
 pub mod stateful_set;
 pub mod tablestore_secret;
 pub mod templates;
@@ -27,6 +26,7 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, Service, ServiceAccount};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+use metafs_client_config::site;
 
 use crate::error::Error;
 use crate::names::Group;

@@ -7,7 +7,7 @@ use crate::validate::ValidatedCluster;
 
 /// How many pods the StatefulSets have now. This can be more than the spec declares
 /// ([`stateful_set::voter_pods`]).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PodCounts {
     pub voters: u32,
     pub read_replicas: u32,

@@ -16,7 +16,6 @@ pub const KRB5_CONF: &str = "krb5.conf";
 pub const LDAP_AUTHORITIES: &str = "ldap-ca.crt";
 pub const LDAP_PASSWORD: &str = "ldap-password";
 pub const KEYSTORE: &str = "keystore.jks";
-pub const TRUSTSTORE: &str = "truststore.jks";
 
 /// Finds the files for TLS in the data of a Secret. Missing ones are empty.
 pub fn pem(data: &BTreeMap<String, ByteString>) -> Pem {

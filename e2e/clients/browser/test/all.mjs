@@ -3,7 +3,8 @@
 import { finish } from "./browser.mjs";
 
 try {
-  for (const name of ["files", "safety", "space", "deleted", "failures"]) {
+  const names = ["files", "safety", "space", "selection", "connection", "datanodes"];
+  for (const name of [...names, "deleted", "failures"]) {
     await import(`./${name}.mjs`);
   }
 } finally {

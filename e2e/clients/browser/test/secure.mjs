@@ -4,6 +4,7 @@ import { finish } from "./browser.mjs";
 
 try {
   await import("./sign-in.mjs");
+  await import("./connection.mjs");
   if (process.env.DATANODES > 0) await import("./relay.mjs");
 } finally {
   await finish();

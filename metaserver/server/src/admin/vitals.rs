@@ -5,6 +5,7 @@ use std::time::Instant;
 use metafs_admin_api::{StorageTotals, Vitals};
 
 use crate::backup::has_suspect_files;
+use crate::serving::client_config::client_access;
 use crate::state::certificates::Certificates;
 use crate::state::{ServerState, now_ms};
 use crate::system::disk::Space;
@@ -23,6 +24,7 @@ pub(super) fn vitals(server: &ServerState) -> Vitals {
         certificate_seconds_left: server.certificates().and_then(Certificates::seconds_left),
         security_problems: server.security_problems().all(),
         storage: storage(server),
+        client_access: Some(client_access(server.config())),
     }
 }
 

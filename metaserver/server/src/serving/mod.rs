@@ -2,6 +2,7 @@
 
 pub mod access_times;
 pub mod backend;
+pub(crate) mod client_config;
 mod external;
 pub(crate) mod frontends;
 pub mod ha;

@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use futures::future::{BoxFuture, join_all};
 use metafs_admin_api::{Role, Status, Top};
+use metafs_auth::Visitor;
+use metafs_client_config::ClientConfig;
 use metafs_config::TlsMode;
 use metafs_datanodes::Datanodes;
 use metafs_frontend::groups::GroupSource;
@@ -14,6 +16,7 @@ use metafs_web_page::{Host, Leader, Scan};
 
 use crate::admin::server_status;
 use crate::serving::backend::RaftBackend;
+use crate::serving::client_config;
 
 pub(crate) struct PageHost(pub Arc<RaftBackend>);
 
@@ -72,6 +75,15 @@ impl Host for PageHost {
 
     fn status_of<'a>(&'a self, admin: &'a str) -> BoxFuture<'a, Option<Status>> {
         Box::pin(self.0.server().peers().status(admin))
+    }
+
+    fn client_config<'a>(&'a self, _: &'a Visitor) -> BoxFuture<'a, Result<ClientConfig, FsError>> {
+        Box::pin(client_config::gather(&self.0))
+    }
+
+    fn cluster_ids(&self) -> [Option<String>; 2] {
+        let pool = self.backend().peek(|view| Ok(view.block_pool()?)).flatten();
+        [self.0.node().cluster_id(), pool.map(|pool| pool.cluster_id)]
     }
 
     fn loads(&self, minutes: u32) -> BoxFuture<'_, Vec<(String, Option<Top>)>> {

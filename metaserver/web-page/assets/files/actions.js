@@ -91,10 +91,11 @@ async function moveToTrash(path, trash) {
   await change("RENAME", path, { destination, renameoptions: "TO_TRASH" });
 }
 
-/** @param {string} path @param {Entry} entry @param {Details} details */
-export async function remove(path, { directory, usage }, { trash, trashMinutes, undeleteSeconds }) {
-  const [name, verb, effect] = [visible(nameOf(path)), span(""), h("p")];
-  const isInTrash = `${path}/`.startsWith(`${trash}/`);
+/** The choice between the trash and a deletion, for entries at or below `top`.
+ * @param {string} top @param {Details} details @returns {import("./selection.js").Action} */
+export function removal(top, { trash, trashMinutes, undeleteSeconds }) {
+  const [verb, effect] = [span(""), h("p")];
+  const isInTrash = `${top}/`.startsWith(`${trash}/`);
   const skip = h("input", { type: "checkbox", checked: isInTrash, disabled: isInTrash });
   const kept =
     trashMinutes > 0 ? `for ${duration(trashMinutes * 60)}` : "until you delete it there";
@@ -108,24 +109,27 @@ export async function remove(path, { directory, usage }, { trash, trashMinutes, 
   }
   skip.onchange = explain;
   explain();
-  const content = [
-    directory &&
-      usage &&
-      h("p", {}, `It has ${bytes(usage.bytes)} in ${counted(usage.files, "file")}.`),
-    effect,
-    h("label", { class: "check" }, skip, "Skip the trash"),
-  ];
-  await ask(
-    `Delete ${name}`,
-    content,
+  return {
+    content: [effect, h("label", { class: "check" }, skip, "Skip the trash")],
     verb,
-    async () => {
+    async apply(path, { directory }) {
       if (skip.checked) await change("DELETE", path, { recursive: directory });
-      else if (trash.startsWith(`${path}/`)) throw new Error("This directory contains your trash.");
-      else await moveToTrash(path, trash);
-      toast(skip.checked ? `Deleted ${name}.` : `Moved ${name} to the trash.`);
-      leave(path, parentOf(path));
+      else if (!`${trash}/`.startsWith(`${path}/`)) await moveToTrash(path, trash);
+      else throw new Error("This directory contains your trash.");
     },
-    "danger",
-  );
+    success: (what) => (skip.checked ? `Deleted ${what}.` : `Moved ${what} to the trash.`),
+  };
+}
+
+/** @param {string} path @param {Entry} entry @param {Details} details */
+export async function remove(path, entry, details) {
+  const [name, usage] = [visible(nameOf(path)), entry.directory && entry.usage];
+  const { content, verb, apply, success } = removal(path, details);
+  const total = usage && `It has ${bytes(usage.bytes)} in ${counted(usage.files, "file")}.`;
+  async function submit() {
+    await apply(path, entry);
+    toast(success(name));
+    leave(path, parentOf(path));
+  }
+  await ask(`Delete ${name}`, [total && h("p", {}, total), ...content], verb, submit, "danger");
 }

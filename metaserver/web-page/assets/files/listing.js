@@ -8,6 +8,7 @@ import { icon } from "../lib/icons.js";
 import { badge, bar, card, failure, iconButton, table } from "../lib/widgets.js";
 import { remove, rename } from "./actions.js";
 import { PAGE, scan } from "./scan.js";
+import { selection } from "./selection.js";
 
 /** @import { Details, Entry, Row } from "../lib/types.js" */
 /** @typedef {{sort?: string, descending: boolean, filter: string}} Order */
@@ -19,20 +20,21 @@ const HIDDEN = SIGN_IN ? "not shown" : "no access";
 /** The address of the page before each one that was seen. @type {Map<string, string>} */
 const pagesBefore = new Map();
 
-/** @param {string} parent @param {Entry} entry @param {Details} details */
-function row(parent, entry, details) {
+/** @param {string} parent @param {[Entry, Node]} choice @param {Details} details */
+function row(parent, [entry, checkbox], details) {
   const [path, name, { usage }] = [join(parent, entry.name), visible(entry.name), entry];
   const title = `Download ${name}`;
   const download = { href: url("content", { path }), download: true, title, "aria-label": title };
   const share = (usage?.bytes ?? 0) / (details.entry.usage?.bytes ?? Infinity);
+  const link = h(
+    "a",
+    { class: "entry", href: address("files", path) },
+    icon(entry.directory ? "directory" : "file"),
+    h("bdi", { class: "name" }, name),
+    entry.open && badge("notice", "open"),
+  );
   return [
-    h(
-      "a",
-      { class: "entry", href: address("files", path) },
-      icon(entry.directory ? "directory" : "file"),
-      h("bdi", { class: "name" }, name),
-      entry.open && badge("notice", "open"),
-    ),
+    div("check", checkbox, link),
     usage ? div("share", bytes(usage.bytes), bar(share)) : span("muted", HIDDEN),
     entry.directory && usage && count(usage.files),
     h("span", { class: "owner", title: `${entry.owner}:${entry.group}` }, visible(entry.owner)),
@@ -47,15 +49,17 @@ function row(parent, entry, details) {
   ];
 }
 
-/** @param {string} path @param {Order} order @returns {import("../lib/widgets.js").Column[]} */
-function columns(path, order) {
+/** @param {string} path @param {Order} order @param {Node} selectAll
+ * @returns {import("../lib/widgets.js").Column[]} */
+function columns(path, order, selectAll) {
   /** @param {string} label @param {string} classes @param {string} [sort]
    * @returns {import("../lib/widgets.js").Column} */
   function sortable(label, classes, sort) {
     const isChosen = sort === order.sort;
     const descending = isChosen ? !order.descending : Boolean(sort);
     const link = h("a", { href: address("files", path, { ...order, sort, descending }) }, label);
-    return [link, classes, isChosen ? (order.descending ? "descending" : "ascending") : undefined];
+    const head = sort ? link : div("check", selectAll, link);
+    return [head, classes, isChosen ? (order.descending ? "descending" : "ascending") : undefined];
   }
   return [
     sortable("Name", "grow"),
@@ -96,6 +100,7 @@ export function listing({ path, query, signal }, details) {
   const filter = h("input", { type: "search", value, placeholder: label, "aria-label": label });
   const box = div("listing", div("loading", "Loading…"));
   const chosen = () => ({ sort, descending: descending === "true", filter: filter.value });
+  const selected = selection(path, details);
   let typing = new AbortController();
 
   /** @param {{after?: string, afterKey?: string}} start @param {AbortSignal} outdated */
@@ -104,12 +109,14 @@ export function listing({ path, query, signal }, details) {
     const none = order.filter || start.after ? "No entry matches." : "This directory is empty.";
     try {
       for await (const step of scan({ path, ...order, ...start }, details.children, ended)) {
-        const rows = step.rows.slice(0, PAGE).map(({ entry }) => row(path, entry, details));
+        const choices = selected.show(step.rows.slice(0, PAGE).map(({ entry }) => entry));
+        const rows = choices.map((choice) => row(path, choice, details));
         const total = `${rows.length} of ${counted(details.children, "entry", "entries")}`;
         fill(
           box,
           step.status,
-          rows.length > 0 && table(columns(path, order), rows),
+          rows.length > 0 && table(columns(path, order, selected.all), rows),
+          selected.tools,
           !step.status && [
             rows.length === 0 && div("empty", icon("directory"), none),
             div("card-foot", span("muted", total), pager(path, order, step.rows, !start.after)),

@@ -106,10 +106,11 @@ function sendChange(target) {
   });
 }
 
-/** Runs an operation of WebHDFS.
+/** Runs an operation of WebHDFS. Returns false if that is its answer.
  * @param {string} op @param {string} path @param {Parameters} parameters */
 export async function change(op, path, parameters = {}) {
-  await sendChange(url("operation", { op, path, ...parameters }));
+  const body = await sendChange(url("operation", { op, path, ...parameters }));
+  return JSON.parse(new TextDecoder().decode(body) || "{}").boolean !== false;
 }
 
 /** @template {"undelete" | "release"} N

@@ -81,7 +81,11 @@
 
 /** @typedef {{name: string, address: string, rack: string, live: boolean, state: string,
  *   silentMs: number, replicas: number, needed: number | null, failedDisks: number,
- *   disks: Disk[]}} Datanode */
+ *   disks: Disk[], version?: string, awaitedTypes?: string[]}} Datanode */
+
+/** @typedef {{uri: string, clusterId: string | null, hadoopClusterId: string | null,
+ *   kerberos: boolean, serviceAccounts: boolean, https: boolean, httpsOnly: boolean,
+ *   rpcProtection: string | null, dataProtection: string | null, files: string[]}} Connection */
 
 /** @typedef {{count: number | null, files: {path: string, detail: string}[]}} Paths */
 
@@ -94,6 +98,7 @@
  * @property {{top: Top, silent: string[]}} load
  * @property {Overview} overview
  * @property {Datanode[]} datanodes
+ * @property {Connection} connection
  * @property {Paths} missing
  * @property {Paths} open
  * @property {Details} entry

@@ -19,6 +19,7 @@ import {
 import { blocksFigure, capacityFigure } from "./figures.js";
 
 /** @import { Datanode, Disk } from "../lib/types.js" */
+/** @typedef {{sort?: string, descending: boolean, filter: string}} Order */
 
 const MAX_ROWS = 200;
 const STALE_MS = 30000;
@@ -48,6 +49,62 @@ function use(disks) {
   return [bytes(used), rest, ...diskGauge(used, free, size)];
 }
 
+/** @param {Disk[]} disks */
+const typesOf = (disks) => [...new Set(disks.map((disk) => disk.kind.toUpperCase()))].sort();
+
+/** @param {Datanode} datanode */
+const fullness = ({ disks }) =>
+  1 - sum(disks.map((disk) => disk.remaining)) / sum(disks.map((disk) => disk.capacity)) || 0;
+
+/** The heading, the classes, and the value to sort by.
+ * @type {[string, string, (datanode: Datanode) => string | number][]} */
+const COLUMNS = [
+  ["Name", "", (d) => d.name],
+  ["State", "", (d) => stateOf(d)[1]],
+  ["Rack", "", (d) => d.rack],
+  ["Disks", "", (d) => `${typesOf(d.disks)} ${d.disks.length}`],
+  ["Use", "", fullness],
+  ["Stores", "number", (d) => d.replicas],
+  ["Heartbeat", "number", (d) => d.silentMs],
+  ["Version", "name", (d) => d.version ?? ""],
+];
+
+const NATURAL = new Intl.Collator("en", { numeric: true });
+
+/** @param {string | number} a @param {string | number} b */
+const compare = (a, b) => (typeof a === "number" ? a - Number(b) : NATURAL.compare(a, String(b)));
+
+/** @param {Order} order @returns {import("../lib/widgets.js").Column[]} */
+const columns = (order) =>
+  COLUMNS.map(([label, classes]) => {
+    const sort = label.toLowerCase();
+    const descending = sort === order.sort && !order.descending;
+    const href = address("datanodes", "", { ...order, sort, descending });
+    const direction = order.descending ? "descending" : "ascending";
+    return [h("a", { href }, label), classes, sort === order.sort ? direction : undefined];
+  });
+
+/** The space of each storage type in service, if there is one besides DISK.
+ * @param {Datanode[]} live */
+function typesCard(live) {
+  const disks = live.flatMap((d) => (d.state === "InService" ? d.disks : []));
+  const rows = typesOf(disks).map((type) => {
+    const own = disks.filter((disk) => disk.kind.toUpperCase() === type && !disk.failed);
+    return [type, count(own.length), use(own)];
+  });
+  const content = table([["Type"], ["Disks", "number"], ["Use", "grow"]], rows);
+  return rows.some(([type]) => type !== "DISK") && card("Storage types", null, content);
+}
+
+/** @param {Datanode[]} all */
+function versions(all) {
+  const names = all.map((datanode) => datanode.version || "unknown").sort(compare);
+  const counts = [...new Set(names)].map(
+    (name) => `${visible(name)} (${count(names.lastIndexOf(name) - names.indexOf(name) + 1)})`,
+  );
+  return counts.length > 1 && note(`Versions: ${counts.join(", ")}`);
+}
+
 /** @param {Datanode} datanode */
 function row(datanode) {
   const { replicas, needed, disks, failedDisks } = datanode;
@@ -58,6 +115,7 @@ function row(datanode) {
       "muted",
       progress("Blocks that are safe elsewhere", replicas - needed, replicas),
       `${counted(needed, "block")} left`,
+      datanode.awaitedTypes?.map((type) => div("", badge("warning", `Needs room on ${type}`))),
     );
   const list = disks.map((disk) =>
     h(
@@ -78,7 +136,7 @@ function row(datanode) {
         "summary",
         {},
         counted(disks.length, "disk"),
-        " ",
+        span("muted", ` · ${typesOf(disks).join(", ")} `),
         failedDisks > 0 && badge("critical", `${failedDisks} failed`),
       ),
       list,
@@ -86,34 +144,27 @@ function row(datanode) {
     use(disks),
     counted(replicas, "replica"),
     `${duration(datanode.silentMs / 1000)} ago`,
+    visible(datanode.version || "–"),
   ];
 }
 
-/** Those that need attention come first. @param {Datanode[]} all @param {string} filter */
-function list(all, filter) {
+/** Without an order, those that need attention come first.
+ * @param {Datanode[]} all @param {Order} order */
+function list(all, order) {
   if (all.length === 0) return [note("No DataNode has registered. Small files need none.")];
   /** @param {Datanode} datanode */
   const isFine = (datanode) => Number(stateOf(datanode)[0] === "good" && !datanode.failedDisks);
+  const key = COLUMNS.find(([label]) => label.toLowerCase() === order.sort)?.[2] ?? isFine;
+  /** @param {Datanode} d */
+  const text = (d) => [d.name, d.address, d.rack, stateOf(d)[1], d.version, typesOf(d.disks)];
   const found = all
-    .filter((d) => [d.name, d.address, d.rack, stateOf(d)[1]].join().toLowerCase().includes(filter))
-    .sort((a, b) => isFine(a) - isFine(b) || a.name.localeCompare(b.name, "en", { numeric: true }));
+    .filter((d) => text(d).join().toLowerCase().includes(order.filter.toLowerCase()))
+    .sort((a, b) => compare(key(a), key(b)) || compare(a.name, b.name));
+  if (order.descending) found.reverse();
   if (found.length === 0) return [note("No DataNode matches the filter.")];
   return [
-    div(
-      "tiles",
-      table(
-        [
-          ["Name"],
-          ["State"],
-          ["Rack"],
-          ["Disks"],
-          ["Use"],
-          ["Stores", "number"],
-          ["Heartbeat", "number"],
-        ],
-        found.slice(0, MAX_ROWS).map(row),
-      ),
-    ),
+    div("tiles", table(columns(order), found.slice(0, MAX_ROWS).map(row))),
+    versions(all),
     found.length > MAX_ROWS && note(`${count(found.length - MAX_ROWS)} more. Use the filter.`),
   ];
 }
@@ -144,12 +195,13 @@ function paths(name, column, none, signal) {
 export async function datanodes({ root, query, signal }) {
   /** @type {Datanode[]} */
   let all = [];
-  const [figures, box, label] = [div("figures"), div(""), "Filter by name, rack or state"];
-  const value = query.get("filter") ?? "";
+  const [figures, box, label] = [div("stack"), div(""), "Filter by name, rack or state"];
+  const { sort, descending, filter: value } = Object.fromEntries(query);
   const filter = h("input", { type: "search", value, placeholder: label, "aria-label": label });
-  const draw = () => update(box, list(all, filter.value.toLowerCase()));
+  const order = () => ({ sort, descending: descending === "true", filter: filter.value });
+  const draw = () => update(box, list(all, order()));
   filter.oninput = () => {
-    history.replaceState(null, "", address("datanodes", "", { filter: filter.value }));
+    history.replaceState(null, "", address("datanodes", "", order()));
     draw();
   };
   await poll(signal, async () => {
@@ -162,8 +214,8 @@ export async function datanodes({ root, query, signal }) {
     const live = all.filter((datanode) => datanode.live);
     const replicas = sum(live.map((datanode) => datanode.replicas));
     const stored = sum(live.flatMap((datanode) => datanode.disks.map((disk) => disk.used)));
-    update(
-      figures,
+    const totals = div(
+      "figures",
       figure(
         "Live",
         count(storage.live),
@@ -173,6 +225,7 @@ export async function datanodes({ root, query, signal }) {
       blocksFigure(storage),
       capacityFigure(storage),
     );
+    update(figures, totals, typesCard(live));
     draw();
     if (box.isConnected) return;
     const lists = div(

@@ -8,6 +8,7 @@ import { bytes, count, counted, duration, latency, rounded } from "../lib/format
 import { icon } from "../lib/icons.js";
 import { badge, card, figure, table } from "../lib/widgets.js";
 import { backupCard, restoreCard, undeleteCard } from "./backup.js";
+import { connectionCard } from "./connection.js";
 import { blocksFigure, capacityFigure } from "./figures.js";
 
 /** @import { Member, Overview } from "../lib/types.js" */
@@ -61,6 +62,7 @@ function memberRow(member) {
 /** @param {import("../lib/address.js").Place} place */
 export async function overview({ root, signal }) {
   const [health, figures, bottom] = [div(""), div("figures"), div("stack")];
+  const connection = div("");
   const charts = [
     chart(
       "Calls per second",
@@ -85,6 +87,7 @@ export async function overview({ root, signal }) {
     const cluster = await read("overview", {}, signal);
     const { files, storage, backup } = cluster;
     if (cluster.name) update(byId("cluster"), cluster.name);
+    if (cluster.name && !connection.firstChild) fill(connection, connectionCard(signal));
     update(health, healthCard(cluster));
     update(
       figures,
@@ -129,6 +132,7 @@ export async function overview({ root, signal }) {
         charts.map((each) => each.element),
       ),
       bottom,
+      connection,
     );
   });
 }

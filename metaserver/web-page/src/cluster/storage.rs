@@ -22,6 +22,9 @@ struct Datanode {
     replicas: u64,
     /// Blocks that still need it, if it leaves.
     needed: Option<u64>,
+    /// The storage types on which those blocks find no room.
+    awaited_types: Vec<&'static str>,
+    version: String,
     failed_disks: u32,
     disks: Vec<Disk>,
 }
@@ -29,7 +32,7 @@ struct Datanode {
 #[derive(Serialize)]
 struct Disk {
     id: String,
-    kind: String,
+    kind: &'static str,
     failed: bool,
     capacity: u64,
     used: u64,
@@ -44,12 +47,13 @@ pub(crate) fn datanodes(known: &Datanodes, client: &Client) -> Result<Response, 
 fn describe(known: &Datanodes, info: DatanodeInfo) -> Datanode {
     let disks = info.storages.into_iter().map(|report| Disk {
         id: report.storage,
-        kind: format!("{:?}", report.kind),
+        kind: report.kind.name(),
         failed: report.failed,
         capacity: report.capacity,
         used: report.used,
         remaining: report.remaining,
     });
+    let awaited = known.types_awaited_by(&info.registration.uuid);
     Datanode {
         name: format!("{}:{}", info.registration.host_name, info.registration.data_port),
         address: info.registration.address(),
@@ -59,6 +63,8 @@ fn describe(known: &Datanodes, info: DatanodeInfo) -> Datanode {
         silent_ms: info.silent_ms,
         replicas: info.replicas,
         needed: known.blocks_that_need(&info.registration.uuid),
+        awaited_types: awaited.iter().map(|own| own.name()).collect(),
+        version: info.registration.version.to_string(),
         failed_disks: info.failed_volumes,
         disks: disks.collect(),
     }

@@ -10,7 +10,7 @@ const PREFIX: &str = "/webhdfs/v1";
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_');
 
 /// The parameters that a browser may set. None of them names a user to act as, or an address.
-pub(super) const PARAMETERS: [&str; 14] = [
+pub(super) const PARAMETERS: [&str; 15] = [
     "aclspec",
     "destination",
     "encoding",
@@ -22,6 +22,7 @@ pub(super) const PARAMETERS: [&str; 14] = [
     "permission",
     "recursive",
     "renameoptions",
+    "replication",
     "storagespacequota",
     "xattr.name",
     "xattr.value",
@@ -33,7 +34,7 @@ pub(super) fn method_of(op: &str, browser: &Method) -> Option<Method> {
         "GETACLSTATUS" | "GETFILESTATUS" | "GETXATTRS" => Some(Method::GET),
         _ if browser != Method::POST => None,
         "MKDIRS" | "RENAME" | "SETOWNER" | "SETPERMISSION" | "SETACL" | "REMOVEDEFAULTACL"
-        | "SETQUOTA" | "SETXATTR" | "REMOVEXATTR" => Some(Method::PUT),
+        | "SETQUOTA" | "SETREPLICATION" | "SETXATTR" | "REMOVEXATTR" => Some(Method::PUT),
         "DELETE" => Some(Method::DELETE),
         _ => None,
     }

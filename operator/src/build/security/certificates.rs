@@ -6,10 +6,10 @@
 use std::time::{Duration, SystemTime};
 
 use metafs_admin_api::SecurityReason;
+use metafs_client_config::java_store;
 use metafs_crds::Security;
 use metafs_tls::{Issued, Pem, Usage, describe, issue, issue_authority};
 
-use super::java_store;
 use super::secrets::{Files, Inputs, Secrets};
 use crate::build::config_map;
 use crate::build::pod_counts::PodCounts;

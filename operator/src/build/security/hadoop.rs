@@ -1,64 +1,37 @@
 //! Hadoop's properties for a secure cluster, for clients and for DataNodes.
 
+use metafs_client_config::java_store::PASSWORD;
+use metafs_client_config::{Authentication, Kerberos};
 use metafs_crds::{Protection, Security};
 
-use super::java_store::PASSWORD;
 use crate::build::site::{Line, property};
 use crate::names::datanodes::{HTTPS_PORT, HostNames, WEB_PORT};
 use crate::names::{self, files};
 use crate::validate::ValidatedCluster;
 
-/// The lines for core-site.xml.
-pub fn core(spec: &Security) -> Vec<Line> {
-    let mut lines = Vec::new();
-    if spec.authenticates() {
-        lines.push(property("hadoop.rpc.protection", list(&spec.protection)));
-        // A restarted server has a new address, and clients must still find their token for it.
-        lines.push(property("hadoop.security.token.service.use_ip", "false"));
-    }
-    if let Some(kerberos) = &spec.kerberos {
-        lines.push(property("hadoop.security.authentication", "kerberos"));
-        if !kerberos.auth_to_local.is_empty() {
-            let rules = kerberos.auth_to_local.join("\n");
-            lines.push(property("hadoop.security.auth_to_local", rules));
-        }
-    }
-    lines
-}
-
-/// The lines for hdfs-site.xml.
-pub fn hdfs(cluster: &ValidatedCluster) -> Vec<Line> {
+/// `None`: clients need not authenticate.
+pub fn authentication(cluster: &ValidatedCluster) -> Option<Authentication> {
     let ValidatedCluster { name, namespace, cluster_domain, .. } = cluster;
     let spec = &cluster.security.spec;
-    let mut lines = Vec::new();
-    if spec.authenticates() {
-        let encrypts = spec.encrypt_data_transfer.unwrap_or_default();
-        lines.extend([
-            property("dfs.block.access.token.enable", "true"),
-            property("dfs.encrypt.data.transfer", encrypts.to_string()),
-            property("dfs.encrypt.data.transfer.cipher.suites", "AES/CTR/NoPadding"),
-        ]);
-    }
-    let Some(kerberos) = &spec.kerberos else { return lines };
-    lines.push(property("dfs.data.transfer.protection", list(&spec.data_transfer_protection)));
-    // The reverse lookup of a pod's address gives any of its names, so clients need patterns.
-    let servers = names::member_host(name, namespace, cluster_domain, "*");
-    let pattern = kerberos.principal.replace("_HOST", &servers);
-    lines.push(property("dfs.namenode.kerberos.principal", &kerberos.principal));
-    lines.push(property("dfs.namenode.kerberos.principal.pattern", &pattern));
-    // haadmin and some other tools read this one instead.
-    lines.push(property("hadoop.security.service.user.name.key.pattern", pattern));
-    let mut patterns = kerberos.data_node_principals.clone();
-    if let Some(principal) = &kerberos.data_node_principal {
+    let kerberos = spec.kerberos.as_ref().map(|kerberos| {
+        let servers = names::member_host(name, namespace, cluster_domain, "*");
         let hosts = HostNames::new(name, namespace, cluster_domain).host("*");
-        patterns.push(principal.replace("_HOST", &hosts));
-        lines.push(property("dfs.datanode.kerberos.principal", principal));
-    }
-    if !patterns.is_empty() {
-        let pattern = format!("{{{}}}", patterns.join(","));
-        lines.push(property("dfs.datanode.kerberos.principal.pattern", pattern));
-    }
-    lines
+        let own = kerberos.data_node_principal.iter().map(|name| name.replace("_HOST", &hosts));
+        Kerberos {
+            principal: kerberos.principal.clone(),
+            pattern: kerberos.principal.replace("_HOST", &servers),
+            datanode_principal: kerberos.data_node_principal.clone(),
+            datanode_patterns: kerberos.data_node_principals.iter().cloned().chain(own).collect(),
+            auth_to_local: kerberos.auth_to_local.clone(),
+            krb5_conf: Some(kerberos.krb5_conf.clone()),
+        }
+    });
+    spec.authenticates().then(|| Authentication {
+        rpc_protection: list(&spec.protection),
+        data_transfer_protection: kerberos.is_some().then(|| list(&spec.data_transfer_protection)),
+        encrypts_data_transfer: spec.encrypt_data_transfer.unwrap_or_default(),
+        kerberos,
+    })
 }
 
 /// What a DataNode needs in addition. Its readiness probe finds plain HTTP on the loopback address.
@@ -77,15 +50,6 @@ pub fn datanode(spec: &Security) -> Vec<Line> {
     } else {
         Vec::new()
     }
-}
-
-/// The lines of ssl-client.xml.
-pub fn ssl_client() -> Vec<Line> {
-    let location = format!("${{env.HADOOP_CONF_DIR:-/etc/hadoop/conf}}/{}", files::TRUSTSTORE);
-    vec![
-        property("ssl.client.truststore.location", location),
-        property("ssl.client.truststore.password", PASSWORD),
-    ]
 }
 
 /// The lines of a DataNode's ssl-server.xml.

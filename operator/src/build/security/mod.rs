@@ -12,7 +12,6 @@ mod certificates;
 mod cluster_key;
 mod copies;
 pub(super) mod hadoop;
-pub(super) mod java_store;
 pub mod pods;
 mod secrets;
 pub(super) mod server_config;

@@ -67,7 +67,9 @@ pub fn secure_datanode(
         return template;
     }
     let krb5_conf = spec.kerberos.as_ref().map(|kerberos| &kerberos.krb5_conf);
-    let settings = json!([site(&hadoop::core(spec)), site(&hadoop::hdfs(cluster)), krb5_conf]);
+    let (core, hdfs) =
+        hadoop::authentication(cluster).map(|own| (own.core(), own.hdfs())).unwrap_or_default();
+    let settings = json!([site(&core), site(&hdfs), krb5_conf]);
     annotate(&mut template, spec, hash(&settings.to_string()));
     let Some(kerberos) = &spec.kerberos else { return template };
     let pod = template.spec.get_or_insert_default();

@@ -30,6 +30,14 @@ pub fn site(lines: &[Line]) -> String {
     xml
 }
 
-pub(super) fn escape(text: &str) -> String {
+fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn xml_values_are_escaped() {
+        assert_eq!(super::escape("a<b>&c"), "a&lt;b&gt;&amp;c");
+    }
 }

@@ -1,0 +1,113 @@
+//! The lines of core-site.xml and hdfs-site.xml.
+
+use crate::site::{Line, property};
+use crate::{Authentication, ClientConfig};
+
+/// Reads from observers, and writes to the active server.
+const OBSERVER_READS: &str = "org.apache.hadoop.hdfs.server.namenode.ha.ObserverReadProxyProvider";
+/// Tries one server after the other until it finds the active one.
+const ACTIVE_ONLY: &str =
+    "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider";
+
+/// Neither a lost node nor the former address of a restarted pod rejects connections. A client may
+/// try several of them in one call.
+const CONNECT_TIMEOUT_MS: u32 = 400;
+
+impl ClientConfig {
+    /// The lines of core-site.xml. DataNodes need them too.
+    pub fn core(&self) -> Vec<Line> {
+        let mut lines = vec![
+            Line::Comment("hdfs:// works for everything, but needs DataNodes to write contents"),
+            property("fs.defaultFS", self.uri()),
+            property("fs.trash.interval", self.settings.trash_interval_minutes.to_string()),
+            property("ipc.client.connect.timeout", CONNECT_TIMEOUT_MS.to_string()),
+            // A server that hangs does not answer. The timeout must be longer than an observer
+            // delays a read and than the leader waits for a quorum, or clients leave healthy servers.
+            property(
+                "ipc.client.rpc-timeout.ms",
+                (self.settings.observer_wait_ms.max(10_000) + 10_000).to_string(),
+            ),
+        ];
+        lines.extend(self.authentication.iter().flat_map(Authentication::core));
+        lines
+    }
+
+    /// The lines of hdfs-site.xml. DataNodes need them too.
+    pub fn hdfs(&self) -> Vec<Line> {
+        let nameservice = &self.settings.nameservice;
+        let names = Vec::from_iter(self.servers.iter().map(|server| server.name.as_str()));
+        let mut lines = vec![
+            property("dfs.nameservices", nameservice),
+            property(format!("dfs.ha.namenodes.{nameservice}"), names.join(",")),
+        ];
+        let address = |kind: &str, server: &str, address: &str| {
+            property(format!("dfs.namenode.{kind}-address.{nameservice}.{server}"), address)
+        };
+        lines.extend(self.servers.iter().map(|own| address("rpc", &own.name, &own.rpc)));
+        // Only the leader answers WebHDFS, so clients do not try the read replicas.
+        let voters = || self.servers.iter().filter(|server| server.may_lead);
+        lines.extend(voters().map(|own| address("http", &own.name, &own.http)));
+        lines.extend(
+            voters().filter_map(|own| Some(address("https", &own.name, own.https.as_ref()?))),
+        );
+        lines.extend(self.authentication.iter().flat_map(Authentication::hdfs));
+        let msync = match self.auto_msync_period_ms {
+            -1 => "-1".to_owned(),
+            period => format!("{period}ms"),
+        };
+        lines.extend([
+            property(
+                format!("dfs.client.failover.proxy.provider.{nameservice}"),
+                if self.has_observers { OBSERVER_READS } else { ACTIVE_ONLY },
+            ),
+            property(
+                format!("dfs.client.failover.observer.auto-msync-period.{nameservice}"),
+                msync,
+            ),
+            // Clients that found no observer search again after this time. The default is 10 min.
+            property("dfs.client.failover.observer.probe.retry.period", "10s"),
+            property("dfs.client.failover.namenode.ha-state.probe.timeout", "5s"),
+        ]);
+        if let Some(active) = &self.active {
+            lines.extend([
+                Line::Comment(
+                    "for ObserverReadProxyProviderWithIPFailover: the Service of the active server",
+                ),
+                property(
+                    format!("dfs.client.failover.ipfailover.virtual-address.{nameservice}"),
+                    format!("hdfs://{active}"),
+                ),
+            ]);
+        }
+        lines.extend([property("dfs.client.failover.random.order", "false"),
+        // A client looks a name up again only after a timeout. The retry uses the new address.
+        property("dfs.client.failover.connection.retries.on.timeouts", "1"),
+        // WebHDFS does not retry every connection, so TCP needs time to repeat a lost packet.
+        property("dfs.webhdfs.socket.connect-timeout", "1200ms"),
+        property("dfs.webhdfs.socket.read-timeout", "60s"),
+        Line::Comment(
+            "for haadmin -failover: Raft prevents writes by an old leader, so no fencing is needed",
+        ),
+        property("dfs.ha.fencing.methods", "shell(/bin/true)"),
+        property("dfs.replication", self.settings.default_replication.to_string()),
+        property("dfs.blocksize", self.settings.default_block_size.to_string()),
+    ]);
+        // The pause doubles with each server that a client tries. So it starts small enough for a
+        // transfer of the leadership, and all attempts over hdfs:// take about a minute.
+        for client in ["dfs.client", "dfs.http.client"] {
+            lines.extend([
+                property(format!("{client}.failover.max.attempts"), "40"),
+                property(format!("{client}.retry.max.attempts"), "40"),
+                property(format!("{client}.failover.sleep.base.millis"), "4"),
+                property(format!("{client}.failover.sleep.max.millis"), "2000"),
+            ]);
+        }
+        // If no spare DataNode can replace one that restarts, a write continues with the others.
+        let replication = u32::from(self.settings.default_replication);
+        if self.datanodes.is_some_and(|count| count <= replication) {
+            let name = "dfs.client.block.write.replace-datanode-on-failure.best-effort";
+            lines.push(property(name, "true"));
+        }
+        lines
+    }
+}
