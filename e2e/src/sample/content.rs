@@ -147,6 +147,9 @@ async fn write_inline_files(server: &Server, root: &str, format: u32) -> anyhow:
         let disk_quota = "SETQUOTABYSTORAGETYPE&storagetype=DISK&storagespacequota=2000000000";
         call("PUT", "quota", disk_quota, b"").await?;
     }
+    if format >= 5 {
+        call("PUT", "edited", "SETSTORAGEPOLICY&storagepolicy=ONE_SSD", b"").await?;
+    }
     Ok(())
 }
 
