@@ -47,7 +47,9 @@ class EmbeddedNode extends Node {
   /** Sets the size of each volume until the DataNode stops. */
   void setCapacity(long bytes) throws IOException {
     try (var volumes = datanode.getFSDataset().getFsVolumeReferences()) {
-      for (var volume : volumes) ((FsVolumeImpl) volume).setCapacityForTesting(bytes);
+      for (var volume : volumes) {
+        ((FsVolumeImpl) volume).setCapacityForTesting(bytes);
+      }
     }
   }
 }

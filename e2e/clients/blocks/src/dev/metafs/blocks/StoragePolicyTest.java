@@ -41,7 +41,9 @@ public class StoragePolicyTest extends ClusterTest {
       runTool(Mover.class, "-p", "/");
     } catch (AssertionError error) {
       // Each round moves one replica of a block, and a second round fails (HDFS-16867).
-      if (!error.getMessage().contains("MoverMetrics.create")) throw error;
+      if (!error.getMessage().contains("MoverMetrics.create")) {
+        throw error;
+      }
       awaitTypes("/cold/file", "ARCHIVE DISK");
       runTool(Mover.class, "-p", "/");
     }
@@ -104,8 +106,8 @@ public class StoragePolicyTest extends ClusterTest {
     client.assertContent("/hot", hot);
 
     var second = addTyped("ARCHIVE SSD").get(0);
-    for (var node : List.of(first, second)) node.setCapacity(CAPACITY / 4);
     for (var node : List.of(first, second)) {
+      node.setCapacity(CAPACITY / 4);
       servers.awaitDatanode(node, "capacityBytes", CAPACITY / 2);
     }
     runTool(Balancer.class, "-Ddfs.balancer.getBlocks.min-block-size=1", "-threshold", "5");
