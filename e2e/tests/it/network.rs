@@ -182,3 +182,22 @@ async fn a_client_reads_and_writes_on_its_machine_and_else_in_its_zone() {
     )
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_web_ui_gives_outside_visitors_a_configuration_with_external_addresses() {
+    let options = Options { servers: 1, ..Options::default() };
+    with_stopped_cluster(options, TIMEOUT * 4, async |cluster| {
+        let ([inside, _], server) = (start(cluster).await?, cluster.server(0));
+        publish(cluster, json!({})).await?;
+        let addresses = [inside.to_string(), "server.test:30020".into()];
+        for (port, expected) in [(9870, [true, false]), (9873, [false, true])] {
+            let url = format!("{}/ui/api/client-file?file=hdfs-site.xml", server.address(port));
+            let mut curl = tokio::process::Command::new("curl");
+            let output = curl.args(["-sS", "--noproxy", "*", &url]).output().await?;
+            let file = String::from_utf8(output.stdout)?;
+            assert_eq!(addresses.each_ref().map(|own| file.contains(own)), expected, "{file}");
+        }
+        Ok(())
+    })
+    .await;
+}

@@ -9,6 +9,7 @@ mod properties;
 pub mod site;
 
 use metafs_namespace::Settings;
+use metafs_types::ExternalAddress;
 
 pub use authentication::{Authentication, Kerberos};
 use site::{Line, property, site};
@@ -37,7 +38,7 @@ log4j.appender.RFA.layout.ConversionPattern=%d{ISO8601} %p %c{2}: %m%n
 pub struct Server {
     pub name: String,
     pub rpc: String,
-    pub http: String,
+    pub http: Option<String>,
     pub https: Option<String>,
     /// False for a read replica.
     pub may_lead: bool,
@@ -59,6 +60,8 @@ pub struct ClientConfig {
     /// With TLS, the certificates of the CAs in PEM.
     pub authorities: Option<String>,
     pub is_https_only: bool,
+    /// The client is outside the network of the cluster.
+    pub is_outside: bool,
 }
 
 impl ClientConfig {
@@ -72,17 +75,35 @@ impl ClientConfig {
         format!("{scheme}://{}", self.settings.nameservice)
     }
 
-    /// Returns names and contents. `change` replaces or removes lines of core-site.xml and
-    /// hdfs-site.xml.
-    pub fn files(&self, change: &dyn Fn(Line) -> Option<Line>) -> Vec<(&'static str, Vec<u8>)> {
-        let changed =
-            |lines: Vec<Line>| site(&Vec::from_iter(lines.into_iter().filter_map(change)));
+    /// Returns the configuration for outside clients. It lacks the servers without an `address`.
+    pub fn outside<'a>(
+        self,
+        address: impl Fn(&str) -> Option<&'a ExternalAddress>,
+        active: Option<&ExternalAddress>,
+    ) -> Self {
+        let at =
+            |own: &ExternalAddress, port| (port != 0).then(|| format!("{}:{port}", own.url_host()));
+        let translate = |server: Server| {
+            let own = address(&server.name)?;
+            let https = server.https.and(at(own, own.https));
+            Some(Server { rpc: at(own, own.rpc)?, http: at(own, own.web), https, ..server })
+        };
+        Self {
+            servers: self.servers.into_iter().filter_map(translate).collect(),
+            active: active.and_then(|own| at(own, own.rpc)),
+            is_outside: true,
+            ..self
+        }
+    }
+
+    /// Returns names and contents.
+    pub fn files(&self) -> Vec<(&'static str, Vec<u8>)> {
         let mut hdfs = self.hdfs();
         // Tools such as fsck choose their port by it.
         hdfs.extend(self.is_https_only.then(|| property("dfs.http.policy", "HTTPS_ONLY")));
         let mut files = vec![
-            ("core-site.xml", changed(self.core()).into()),
-            ("hdfs-site.xml", changed(hdfs).into()),
+            ("core-site.xml", site(&self.core()).into()),
+            ("hdfs-site.xml", site(&hdfs).into()),
             ("log4j.properties", LOG4J.into()),
         ];
         if let Some(authorities) = self.authorities.as_deref() {

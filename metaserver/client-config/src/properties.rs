@@ -12,17 +12,25 @@ const ACTIVE_ONLY: &str =
 /// Neither a lost node nor the former address of a restarted pod rejects connections. A client may
 /// try several of them in one call.
 const CONNECT_TIMEOUT_MS: u32 = 400;
+/// WebHDFS does not retry every connection, so TCP must have time to repeat a lost packet.
+const WEB_CONNECT_TIMEOUT_MS: u32 = 1200;
+/// Outside clients can be far away.
+const OUTSIDE_CONNECT_TIMEOUT_MS: u32 = 2000;
 
 impl ClientConfig {
+    fn timeout(&self, inside_ms: u32) -> u32 {
+        if self.is_outside { OUTSIDE_CONNECT_TIMEOUT_MS } else { inside_ms }
+    }
+
     /// The lines of core-site.xml. DataNodes need them too.
     pub fn core(&self) -> Vec<Line> {
         let mut lines = vec![
             Line::Comment("hdfs:// works for everything, but needs DataNodes to write contents"),
             property("fs.defaultFS", self.uri()),
             property("fs.trash.interval", self.settings.trash_interval_minutes.to_string()),
-            property("ipc.client.connect.timeout", CONNECT_TIMEOUT_MS.to_string()),
+            property("ipc.client.connect.timeout", self.timeout(CONNECT_TIMEOUT_MS).to_string()),
             // A server that hangs does not answer. The timeout must be longer than an observer
-            // delays a read and than the leader waits for a quorum, or clients leave healthy servers.
+            // delays a read and than the leader waits for a quorum, or clients leave healthy ones.
             property(
                 "ipc.client.rpc-timeout.ms",
                 (self.settings.observer_wait_ms.max(10_000) + 10_000).to_string(),
@@ -46,11 +54,14 @@ impl ClientConfig {
         lines.extend(self.servers.iter().map(|own| address("rpc", &own.name, &own.rpc)));
         // Only the leader answers WebHDFS, so clients do not try the read replicas.
         let voters = || self.servers.iter().filter(|server| server.may_lead);
-        lines.extend(voters().map(|own| address("http", &own.name, &own.http)));
+        lines.extend(
+            voters().filter_map(|own| Some(address("http", &own.name, own.http.as_ref()?))),
+        );
         lines.extend(
             voters().filter_map(|own| Some(address("https", &own.name, own.https.as_ref()?))),
         );
         lines.extend(self.authentication.iter().flat_map(Authentication::hdfs));
+        let web_timeout = self.timeout(WEB_CONNECT_TIMEOUT_MS);
         let msync = match self.auto_msync_period_ms {
             -1 => "-1".to_owned(),
             period => format!("{period}ms"),
@@ -82,8 +93,7 @@ impl ClientConfig {
         lines.extend([property("dfs.client.failover.random.order", "false"),
         // A client looks a name up again only after a timeout. The retry uses the new address.
         property("dfs.client.failover.connection.retries.on.timeouts", "1"),
-        // WebHDFS does not retry every connection, so TCP needs time to repeat a lost packet.
-        property("dfs.webhdfs.socket.connect-timeout", "1200ms"),
+        property("dfs.webhdfs.socket.connect-timeout", format!("{web_timeout}ms")),
         property("dfs.webhdfs.socket.read-timeout", "60s"),
         Line::Comment(
             "for haadmin -failover: Raft prevents writes by an old leader, so no fencing is needed",

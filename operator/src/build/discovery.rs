@@ -28,17 +28,15 @@ pub fn rpc_uri(nameservice: &str) -> String {
 /// Builds the ConfigMap. It lists the present pods, so that it is correct while the cluster grows
 /// or shrinks.
 pub fn build(cluster: &ValidatedCluster, pods: PodCounts) -> ConfigMap {
-    build_with(cluster, pods, names::discovery(&cluster.name), &Some)
+    config_map(cluster, names::discovery(&cluster.name), &config(cluster, pods))
 }
 
-/// Like [`build`]. `change` replaces or removes lines of core-site.xml and hdfs-site.xml.
-pub(super) fn build_with(
+pub(super) fn config_map(
     cluster: &ValidatedCluster,
-    pods: PodCounts,
     name: String,
-    change: &dyn Fn(Line) -> Option<Line>,
+    config: &ClientConfig,
 ) -> ConfigMap {
-    let mut files = BTreeMap::from_iter(config(cluster, pods).files(change));
+    let mut files = BTreeMap::from_iter(config.files());
     let truststore = files.remove(TRUSTSTORE).map(|store| (TRUSTSTORE.into(), ByteString(store)));
     let text =
         |(name, bytes): (&str, Vec<u8>)| (name.into(), String::from_utf8_lossy(&bytes).into());
@@ -58,14 +56,14 @@ pub(super) fn hdfs(cluster: &ValidatedCluster, pods: PodCounts) -> Vec<Line> {
     config(cluster, pods).hdfs()
 }
 
-fn config(cluster: &ValidatedCluster, pods: PodCounts) -> ClientConfig {
+pub(super) fn config(cluster: &ValidatedCluster, pods: PodCounts) -> ClientConfig {
     let ValidatedCluster { namespace, cluster_domain, security, .. } = cluster;
     let voters = PodCounts { read_replicas: 0, ..pods }.servers(&cluster.name);
     let server = |name: String| {
         let address = |port: u16| format!("{}:{port}", host(cluster, &name));
         Server {
             rpc: address(names::RPC_PORT),
-            http: address(names::WEB_PORT),
+            http: Some(address(names::WEB_PORT)),
             https: security.has_tls().then(|| address(names::HTTPS_PORT)),
             may_lead: voters.contains(&name),
             name,
@@ -82,6 +80,7 @@ fn config(cluster: &ValidatedCluster, pods: PodCounts) -> ClientConfig {
         authentication: hadoop::authentication(cluster),
         authorities: security.has_tls().then(|| security.authorities.clone()),
         is_https_only: security.spec.is_https_only(),
+        is_outside: false,
     }
 }
 

@@ -22,6 +22,7 @@ await test("a new replication names each entry that fails, and changes the other
   await select("all on this page");
   await page.getByLabel("Select keep").uncheck();
   await sees("5 selected");
+  assert.equal(await page.getByRole("button", { name: "Delete", exact: true }).count(), 0);
   await inspect("selection");
   await call("DELETE", "DELETE", `${TOP}/gone`);
   const failures = /3 of 5 entries failed.*foreign: Permission.*gone: .*not exist.*tree: A dir/s;

@@ -25,8 +25,22 @@ pub(crate) fn client_access(config: &Config) -> ClientAccess {
     }
 }
 
+/// Returns the configuration for a visitor who has reached this port.
+pub(crate) async fn for_port(raft: &RaftBackend, port: u16) -> Result<ClientConfig, FsError> {
+    let inside = gather(raft).await?;
+    if raft.server().config().external.as_ref().is_none_or(|ports| ports.web != port) {
+        return Ok(inside);
+    }
+    let external = raft.datanodes().external();
+    let outside = inside.outside(|name| external.addresses.servers.get(name), None);
+    if outside.servers.is_empty() {
+        return Err(FsError::new(ErrorKind::Io, "No server has an external address yet."));
+    }
+    Ok(outside)
+}
+
 /// Returns the configuration with the addresses that the members advertise.
-pub(crate) async fn gather(raft: &RaftBackend) -> Result<ClientConfig, FsError> {
+async fn gather(raft: &RaftBackend) -> Result<ClientConfig, FsError> {
     let (backend, config): (&dyn Backend, _) = (raft, raft.server().config());
     let (settings, security, tls) = (backend.settings()?, backend.security(), &config.security.tls);
     let (servers, principals): (Vec<_>, BTreeSet<_>) = members(raft).await.into_iter().unzip();
@@ -44,6 +58,7 @@ pub(crate) async fn gather(raft: &RaftBackend) -> Result<ClientConfig, FsError> 
         settings: Settings::clone(&settings),
         servers,
         active: None,
+        is_outside: false,
         auto_msync_period_ms: -1,
         datanodes: has_pool.then(|| datanodes.try_into().unwrap_or(u32::MAX)),
         authentication: security.is_on().then(|| Authentication {
@@ -73,7 +88,10 @@ async fn members(raft: &RaftBackend) -> Vec<(Server, Option<String>)> {
         });
         let at = |port: u16| format!("{}:{port}", peer.web.rsplit_once(':').unwrap_or_default().0);
         let (rpc, https) = (at(rpc_port), https_port.map(at));
-        (Server { name: peer.name, rpc, http: peer.web, https, may_lead: member.voter }, principal)
+        (
+            Server { name: peer.name, rpc, http: Some(peer.web), https, may_lead: member.voter },
+            principal,
+        )
     }))
     .await;
     all.sort_by_key(|(server, _)| (!server.may_lead, server.name.clone()));

@@ -77,8 +77,11 @@ impl Host for PageHost {
         Box::pin(self.0.server().peers().status(admin))
     }
 
-    fn client_config<'a>(&'a self, _: &'a Visitor) -> BoxFuture<'a, Result<ClientConfig, FsError>> {
-        Box::pin(client_config::gather(&self.0))
+    fn client_config<'a>(
+        &'a self,
+        visitor: &'a Visitor,
+    ) -> BoxFuture<'a, Result<ClientConfig, FsError>> {
+        Box::pin(client_config::for_port(&self.0, visitor.client.local().port()))
     }
 
     fn cluster_ids(&self) -> [Option<String>; 2] {

@@ -31,7 +31,8 @@ async function askForAll(title, parent, chosen, { content, verb, apply, success 
   const [left, state] = [new Set(chosen), h("p", { class: "name" })];
   function showLeft() {
     const names = [...left].slice(0, MAX_NAMED).map((entry) => visible(entry.name));
-    fill(state, names.join(", "), left.size > MAX_NAMED && ` and ${left.size - MAX_NAMED} more`);
+    const more = left.size > MAX_NAMED && ` and ${left.size - MAX_NAMED} more`;
+    fill(state, left.size < chosen.length ? "Left: " : "Selected: ", names.join(", "), more);
   }
   async function submit() {
     const [due, failures] = [[...left], /** @type {string[]} */ ([])];

@@ -27,7 +27,7 @@ pub(crate) async fn describe(host: &dyn Host, visitor: &Visitor) -> Result<Respo
         "httpsOnly": config.is_https_only,
         "rpcProtection": authentication.map(|own| &own.rpc_protection),
         "dataProtection": data_protection,
-        "files": Vec::from_iter(config.files(&Some).into_iter().map(|(name, _)| name)),
+        "files": Vec::from_iter(config.files().into_iter().map(|(name, _)| name)),
     });
     Ok(Json(answer).into_response())
 }
@@ -42,7 +42,7 @@ pub(crate) async fn file(
     visitor: &Visitor,
     query: FileQuery,
 ) -> Result<Response, FsError> {
-    let mut files = host.client_config(visitor).await?.files(&Some).into_iter();
+    let mut files = host.client_config(visitor).await?.files().into_iter();
     let unknown = || FsError::new(ErrorKind::FileNotFound, "Clients need no such file.");
     let (name, content) = files.find(|(name, _)| *name == query.file).ok_or_else(unknown)?;
     Ok(([(CONTENT_DISPOSITION, format!("attachment; filename=\"{name}\""))], content)
