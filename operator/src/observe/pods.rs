@@ -15,6 +15,9 @@ use crate::view::PodView;
 /// Time for the scheduler before an unscheduled pod counts as stuck. A new node may be starting.
 const SCHEDULING_TIMEOUT: Duration = Duration::from_secs(120);
 
+/// Time for which a restarted sidecar must run before its pod counts as ready.
+const STEADY_AFTER: Duration = Duration::from_secs(30);
+
 /// Reasons of a waiting container whose image cannot be pulled.
 const PULL_REASONS: [&str; 2] = ["ImagePullBackOff", "ErrImagePull"];
 /// Other reasons of a waiting container that do not pass by themselves.
@@ -69,7 +72,9 @@ pub(crate) fn pod_view(pod: &Pod, revision: Option<&str>, now: Timestamp) -> Pod
     let is_excused = outdated
         && main_container(pod).is_some_and(|main| main.ready)
         && status.is_some_and(|status| unready_containers(status).next().is_some());
-    let is_ready = is_excused || ready.is_some_and(|ready| ready.status == "True");
+    let is_ready = is_excused
+        || (ready.is_some_and(|ready| ready.status == "True")
+            && (outdated || !has_unsteady_sidecar(pod, now)));
     PodView {
         uid: pod.uid().unwrap_or_default(),
         ready: is_ready,
@@ -82,6 +87,15 @@ pub(crate) fn pod_view(pod: &Pod, revision: Option<&str>, now: Timestamp) -> Pod
         credentials_version: pod.annotations().get(names::CREDENTIALS_VERSION).cloned(),
         start_error: start_error(pod, unchanged_for).filter(|_| !is_excused),
     }
+}
+
+/// A sidecar without a probe is ready between two crashes. A rollout must not go on in that moment.
+fn has_unsteady_sidecar(pod: &Pod, now: Timestamp) -> bool {
+    let sidecars = pod.status.iter().flat_map(|own| own.init_container_statuses.iter().flatten());
+    sidecars
+        .filter(|sidecar| sidecar.restart_count > 0)
+        .filter_map(|sidecar| sidecar.state.as_ref()?.running.as_ref()?.started_at.as_ref())
+        .any(|start| time_since(Some(start.0), now) < STEADY_AFTER)
 }
 
 /// Returns why a pod cannot start, for users.
@@ -243,5 +257,20 @@ mod tests {
         assert!(outdated.ready && outdated.start_error.is_none());
         let down = view(fails("main"), runs("logs"), "2");
         assert!(!down.ready && !down.running && down.start_error.is_some());
+    }
+
+    #[test]
+    fn a_pod_is_not_ready_between_two_crashes_of_its_sidecar() {
+        for (restarts, seconds, is_ready) in [(0, 1, true), (1, 1, false), (1, 30, true)] {
+            let pod = serde_json::json!({ "status": {
+                "conditions": [{ "type": "Ready", "status": "True" }],
+                "initContainerStatuses": [{
+                    "name": "s", "image": "i", "ready": true, "restartCount": restarts,
+                    "state": { "running": { "startedAt": "1970-01-01T00:00:00Z" } },
+                }],
+            } });
+            let now = Timestamp::from_second(seconds).unwrap();
+            assert_eq!(pod_view(&serde_json::from_value(pod).unwrap(), None, now).ready, is_ready);
+        }
     }
 }

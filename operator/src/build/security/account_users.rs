@@ -48,6 +48,7 @@ mod tests {
     #[test]
     fn other_users_restart_the_servers_only_before_format_5_and_the_raise_does_not() {
         let mut cluster = valid(Default::default());
+        cluster.security.stage = crate::security_state::TlsStage::Require;
         let mut set_with = |user: &str, format| {
             let security = json!({ "serviceAccounts": { "users": { "jobs/etl": user } } });
             cluster.security.spec = serde_json::from_value(security).unwrap();
