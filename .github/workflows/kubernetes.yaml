@@ -30,7 +30,7 @@ jobs:
         with:
           cluster_name: metafs
       - run: kind load docker-image --name metafs metafs:test
-      - name: Pull the Hadoop client's image
+      - name: Pull Hadoop's image, for clients and DataNodes
         run: |
           source e2e/versions.env
           docker exec metafs-control-plane crictl pull "$APACHE_HADOOP_IMAGE"
@@ -41,8 +41,8 @@ jobs:
           HADOOP_UID: "1000"
         run: |
           export KUBECONFIG=$HOME/.kube/config
-          e2e/test --k8s 10-install 20-shell 30-leader-loss 40-roll 50-scale 60-volume-loss \
-            80-life 85-operators 90-chart
+          e2e/test --k8s 10-install 20-shell 30-leader-loss 40-roll 50-scale 54-large-file \
+            56-pools 60-volume-loss 80-life 85-operators 90-chart
       - name: Show the state
         if: failure()
         run: |

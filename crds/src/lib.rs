@@ -23,6 +23,7 @@ pub use spec::{
     Tablestore, TablestoreInstance, TablestoreMode, Team, TeamUser, Templates, Tls, Tokens,
     Undelete, User, VolumeRetention,
 };
+pub use spec::{Balancer, DataNodePool, PoolStorage, StorageType};
 pub use spec::{External, ExternalType};
 pub use status::{
     BackfillStatus, BackupOwner, BackupStatus, BackupSummary, BlockBackupStatus, DataNodeStatus,
@@ -30,6 +31,7 @@ pub use status::{
     MetadataClusterStatus, ProblemStatus, RecoveryState, RecoveryStatus, RestoredStatus,
     SurvivorStatus, SurvivorsStatus, TablestoreStatus, TieredTree, UndeleteStatus, condition,
 };
+pub use status::{BalancerState, BalancerStatus, PoolStatus};
 
 /// API group of all resources, and prefix of the project's own labels and annotations.
 pub const GROUP: &str = "metafs.dev";
@@ -56,6 +58,10 @@ pub const RESTORE_ROLES_ANNOTATION: &str = "metafs.dev/restore-roles";
 /// Annotation of a DataNode's volume claim that has the operator replace it, even if blocks are
 /// lost with it. Its value does not matter.
 pub const REPLACE_ANNOTATION: &str = "metafs.dev/replace";
+
+/// Annotation of a DataNode's volume claim that has the operator decommission the DataNode, and then
+/// delete its pod and all its volumes. Any value except `false` counts.
+pub const RETIRE_ANNOTATION: &str = "metafs.dev/retire";
 
 /// Annotation of a DataNode's pod that lets a drain evict it and a rollout restart it, even if
 /// blocks need its replicas. Its value must be `true`. The next pod of that name does not have it.

@@ -97,6 +97,16 @@ policies_keep_clients_from_the_open_ports() {
   mentions 100000 in_sample team 'hadoop fs -tail swebhdfs://team/numbers'
   ignore_policies
 }
+balancer_runs() {
+  local NAME=$1 superuser='principal: hdfs@EXAMPLE.COM, keytabSecret: {name: lake-keytab-hdfs}'
+  if [[ $NAME == team ]]; then superuser=''; fi
+  patch_cluster "spec: {dataNodes: {balancer: {$superuser}}}"
+  # The rules need the pod's address.
+  wait_for 60 "its address" mentions . pod_field "$NAME-balancer" .status.podIP
+  if [[ -n ${METAFS_FULL:-} ]]; then enforce_policies && trap ignore_policies EXIT; fi
+  wait_for 180 "the Balancer" prints Succeeded mdc_field .status.dataNodes.balancer.state ||
+    { in_namespace logs "$NAME-balancer" && return 1; }
+}
 worker_serves_a_cold_file() {
   local NAME=$1 blocks="enabled: true, tiering: true, evictionDelaySeconds: 0"
   blocks+=", workers: {replicas: 1, $SMALL}"
@@ -116,6 +126,7 @@ must "a KDC starts" start_kdc
 METAFS_E2E_RESULTS=$RESULTS "$E2E/docs/run" kubernetes docs/operate/security.md
 for sample in lake team; do
   NAME=$sample check "$sample authenticates" wait_reason SecurityReady Authenticating 60
+  check "the operator runs the Balancer" balancer_runs "$sample"
   NAME=$sample check "its pods pass the restricted Pod Security level" pods_are_restricted
   check "its client reads the file from the DataNode" has_numbers "$sample"
   check "it rejects a client that only names a user" rejects_a_name "$sample"

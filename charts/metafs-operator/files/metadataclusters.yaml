@@ -1495,6 +1495,87 @@ spec:
               dataNodes:
                 description: 'Hadoop DataNodes that the operator runs, for files of any size. Default: none. To remove the field, set its replicas to 0 first.'
                 properties:
+                  balancer:
+                    description: 'Runs Hadoop''s Balancer in the pod NAME-balancer whenever DataNodes were added, replaced or removed. status.dataNodes.balancer shows its progress. Default: off.'
+                    properties:
+                      enabled:
+                        default: true
+                        description: Whether the operator runs the Balancer. False also stops a running one.
+                        type: boolean
+                      keytabSecret:
+                        description: 'Secret with the keytab of the principal. Default key: keytab. Required with Kerberos.'
+                        properties:
+                          key:
+                            description: Key of the value. The description of the parent field names the default.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      principal:
+                        description: Kerberos principal of a superuser, such as hdfs@EXAMPLE.COM. Required with Kerberos.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                      resources:
+                        description: 'CPU and memory of the Balancer. Default: spec.dataNodes.resources.'
+                        properties:
+                          claims:
+                            description: As in Kubernetes.
+                            items:
+                              properties:
+                                name:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                                request:
+                                  description: As in Kubernetes.
+                                  maxLength: 4096
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                            maxItems: 64
+                            type: array
+                          limits:
+                            additionalProperties:
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              description: A quantity, such as 500m, 2 or 4Gi.
+                              maxLength: 64
+                              pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                              x-kubernetes-int-or-string: true
+                            description: As in Kubernetes.
+                            maxProperties: 64
+                            type: object
+                          requests:
+                            additionalProperties:
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              description: A quantity, such as 500m, 2 or 4Gi.
+                              maxLength: 64
+                              pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                              x-kubernetes-int-or-string: true
+                            description: As in Kubernetes.
+                            maxProperties: 64
+                            type: object
+                        type: object
+                      thresholdPercent:
+                        default: 10
+                        description: Percentage points by which the used share of a DataNode may differ from the cluster's.
+                        format: int32
+                        maximum: 100
+                        minimum: 1
+                        type: integer
+                    type: object
                   deadAfterSeconds:
                     default: 630
                     description: Seconds without a heartbeat after which a DataNode is dead, and its replicas are replaced. It should be longer than a restart takes. A change restarts nothing.
@@ -1519,6 +1600,840 @@ spec:
                     minLength: 1
                     pattern: ^\S+$
                     type: string
+                  pools:
+                    description: 'More DataNodes, with their own disks, resources and placement. A pool that leaves the list is decommissioned before it is deleted. To remove the last pool, set an empty list: an absent field keeps its last value. For a cluster with only pools, set spec.dataNodes.replicas to 0.'
+                    items:
+                      properties:
+                        name:
+                          description: The pods are NAME-datanode-POOL-0 and so on. NAME and POOL can have 42 characters together. Another name is another pool, to which all blocks move.
+                          maxLength: 41
+                          minLength: 1
+                          pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        replicas:
+                          default: 3
+                          description: Number of DataNodes in the pool. Lowering it decommissions those with the highest numbers.
+                          format: int32
+                          maximum: 256
+                          minimum: 0
+                          type: integer
+                        resources:
+                          description: 'CPU and memory of each DataNode in the pool. Default: spec.dataNodes.resources.'
+                          properties:
+                            claims:
+                              description: As in Kubernetes.
+                              items:
+                                properties:
+                                  name:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  request:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                required:
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                            limits:
+                              additionalProperties:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                description: A quantity, such as 500m, 2 or 4Gi.
+                                maxLength: 64
+                                pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                x-kubernetes-int-or-string: true
+                              description: As in Kubernetes.
+                              maxProperties: 64
+                              type: object
+                            requests:
+                              additionalProperties:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                description: A quantity, such as 500m, 2 or 4Gi.
+                                maxLength: 64
+                                pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
+                                x-kubernetes-int-or-string: true
+                              description: As in Kubernetes.
+                              maxProperties: 64
+                              type: object
+                          type: object
+                        scheduling:
+                          description: 'Which nodes the pool runs on. Default: spec.dataNodes.scheduling.'
+                          properties:
+                            affinity:
+                              description: Replaces the default affinity, which prefers nodes without another pod of this kind.
+                              properties:
+                                nodeAffinity:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    preferredDuringSchedulingIgnoredDuringExecution:
+                                      description: As in Kubernetes.
+                                      items:
+                                        properties:
+                                          preference:
+                                            description: As in Kubernetes.
+                                            properties:
+                                              matchExpressions:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    operator:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    values:
+                                                      description: As in Kubernetes.
+                                                      items:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      maxItems: 64
+                                                      type: array
+                                                  required:
+                                                  - key
+                                                  - operator
+                                                  type: object
+                                                maxItems: 64
+                                                type: array
+                                              matchFields:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    operator:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    values:
+                                                      description: As in Kubernetes.
+                                                      items:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      maxItems: 64
+                                                      type: array
+                                                  required:
+                                                  - key
+                                                  - operator
+                                                  type: object
+                                                maxItems: 64
+                                                type: array
+                                            type: object
+                                          weight:
+                                            description: As in Kubernetes.
+                                            format: int32
+                                            type: integer
+                                        required:
+                                        - preference
+                                        - weight
+                                        type: object
+                                      maxItems: 64
+                                      type: array
+                                    requiredDuringSchedulingIgnoredDuringExecution:
+                                      description: As in Kubernetes.
+                                      properties:
+                                        nodeSelectorTerms:
+                                          description: As in Kubernetes.
+                                          items:
+                                            properties:
+                                              matchExpressions:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    operator:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    values:
+                                                      description: As in Kubernetes.
+                                                      items:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      maxItems: 64
+                                                      type: array
+                                                  required:
+                                                  - key
+                                                  - operator
+                                                  type: object
+                                                maxItems: 64
+                                                type: array
+                                              matchFields:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    operator:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    values:
+                                                      description: As in Kubernetes.
+                                                      items:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      maxItems: 64
+                                                      type: array
+                                                  required:
+                                                  - key
+                                                  - operator
+                                                  type: object
+                                                maxItems: 64
+                                                type: array
+                                            type: object
+                                          maxItems: 64
+                                          type: array
+                                      required:
+                                      - nodeSelectorTerms
+                                      type: object
+                                  type: object
+                                podAffinity:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    preferredDuringSchedulingIgnoredDuringExecution:
+                                      description: As in Kubernetes.
+                                      items:
+                                        properties:
+                                          podAffinityTerm:
+                                            description: As in Kubernetes.
+                                            properties:
+                                              labelSelector:
+                                                description: As in Kubernetes.
+                                                properties:
+                                                  matchExpressions:
+                                                    description: As in Kubernetes.
+                                                    items:
+                                                      properties:
+                                                        key:
+                                                          description: As in Kubernetes.
+                                                          maxLength: 4096
+                                                          type: string
+                                                        operator:
+                                                          description: As in Kubernetes.
+                                                          maxLength: 4096
+                                                          type: string
+                                                        values:
+                                                          description: As in Kubernetes.
+                                                          items:
+                                                            maxLength: 4096
+                                                            type: string
+                                                          maxItems: 64
+                                                          type: array
+                                                      required:
+                                                      - key
+                                                      - operator
+                                                      type: object
+                                                    maxItems: 64
+                                                    type: array
+                                                  matchLabels:
+                                                    additionalProperties:
+                                                      maxLength: 4096
+                                                      type: string
+                                                    description: As in Kubernetes.
+                                                    maxProperties: 64
+                                                    type: object
+                                                type: object
+                                              matchLabelKeys:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                              mismatchLabelKeys:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                              namespaceSelector:
+                                                description: As in Kubernetes.
+                                                properties:
+                                                  matchExpressions:
+                                                    description: As in Kubernetes.
+                                                    items:
+                                                      properties:
+                                                        key:
+                                                          description: As in Kubernetes.
+                                                          maxLength: 4096
+                                                          type: string
+                                                        operator:
+                                                          description: As in Kubernetes.
+                                                          maxLength: 4096
+                                                          type: string
+                                                        values:
+                                                          description: As in Kubernetes.
+                                                          items:
+                                                            maxLength: 4096
+                                                            type: string
+                                                          maxItems: 64
+                                                          type: array
+                                                      required:
+                                                      - key
+                                                      - operator
+                                                      type: object
+                                                    maxItems: 64
+                                                    type: array
+                                                  matchLabels:
+                                                    additionalProperties:
+                                                      maxLength: 4096
+                                                      type: string
+                                                    description: As in Kubernetes.
+                                                    maxProperties: 64
+                                                    type: object
+                                                type: object
+                                              namespaces:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                              topologyKey:
+                                                description: As in Kubernetes.
+                                                maxLength: 4096
+                                                type: string
+                                            required:
+                                            - topologyKey
+                                            type: object
+                                          weight:
+                                            description: As in Kubernetes.
+                                            format: int32
+                                            type: integer
+                                        required:
+                                        - podAffinityTerm
+                                        - weight
+                                        type: object
+                                      maxItems: 64
+                                      type: array
+                                    requiredDuringSchedulingIgnoredDuringExecution:
+                                      description: As in Kubernetes.
+                                      items:
+                                        properties:
+                                          labelSelector:
+                                            description: As in Kubernetes.
+                                            properties:
+                                              matchExpressions:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    operator:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    values:
+                                                      description: As in Kubernetes.
+                                                      items:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      maxItems: 64
+                                                      type: array
+                                                  required:
+                                                  - key
+                                                  - operator
+                                                  type: object
+                                                maxItems: 64
+                                                type: array
+                                              matchLabels:
+                                                additionalProperties:
+                                                  maxLength: 4096
+                                                  type: string
+                                                description: As in Kubernetes.
+                                                maxProperties: 64
+                                                type: object
+                                            type: object
+                                          matchLabelKeys:
+                                            description: As in Kubernetes.
+                                            items:
+                                              maxLength: 4096
+                                              type: string
+                                            maxItems: 64
+                                            type: array
+                                          mismatchLabelKeys:
+                                            description: As in Kubernetes.
+                                            items:
+                                              maxLength: 4096
+                                              type: string
+                                            maxItems: 64
+                                            type: array
+                                          namespaceSelector:
+                                            description: As in Kubernetes.
+                                            properties:
+                                              matchExpressions:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    operator:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    values:
+                                                      description: As in Kubernetes.
+                                                      items:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      maxItems: 64
+                                                      type: array
+                                                  required:
+                                                  - key
+                                                  - operator
+                                                  type: object
+                                                maxItems: 64
+                                                type: array
+                                              matchLabels:
+                                                additionalProperties:
+                                                  maxLength: 4096
+                                                  type: string
+                                                description: As in Kubernetes.
+                                                maxProperties: 64
+                                                type: object
+                                            type: object
+                                          namespaces:
+                                            description: As in Kubernetes.
+                                            items:
+                                              maxLength: 4096
+                                              type: string
+                                            maxItems: 64
+                                            type: array
+                                          topologyKey:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                        required:
+                                        - topologyKey
+                                        type: object
+                                      maxItems: 64
+                                      type: array
+                                  type: object
+                                podAntiAffinity:
+                                  description: As in Kubernetes.
+                                  properties:
+                                    preferredDuringSchedulingIgnoredDuringExecution:
+                                      description: As in Kubernetes.
+                                      items:
+                                        properties:
+                                          podAffinityTerm:
+                                            description: As in Kubernetes.
+                                            properties:
+                                              labelSelector:
+                                                description: As in Kubernetes.
+                                                properties:
+                                                  matchExpressions:
+                                                    description: As in Kubernetes.
+                                                    items:
+                                                      properties:
+                                                        key:
+                                                          description: As in Kubernetes.
+                                                          maxLength: 4096
+                                                          type: string
+                                                        operator:
+                                                          description: As in Kubernetes.
+                                                          maxLength: 4096
+                                                          type: string
+                                                        values:
+                                                          description: As in Kubernetes.
+                                                          items:
+                                                            maxLength: 4096
+                                                            type: string
+                                                          maxItems: 64
+                                                          type: array
+                                                      required:
+                                                      - key
+                                                      - operator
+                                                      type: object
+                                                    maxItems: 64
+                                                    type: array
+                                                  matchLabels:
+                                                    additionalProperties:
+                                                      maxLength: 4096
+                                                      type: string
+                                                    description: As in Kubernetes.
+                                                    maxProperties: 64
+                                                    type: object
+                                                type: object
+                                              matchLabelKeys:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                              mismatchLabelKeys:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                              namespaceSelector:
+                                                description: As in Kubernetes.
+                                                properties:
+                                                  matchExpressions:
+                                                    description: As in Kubernetes.
+                                                    items:
+                                                      properties:
+                                                        key:
+                                                          description: As in Kubernetes.
+                                                          maxLength: 4096
+                                                          type: string
+                                                        operator:
+                                                          description: As in Kubernetes.
+                                                          maxLength: 4096
+                                                          type: string
+                                                        values:
+                                                          description: As in Kubernetes.
+                                                          items:
+                                                            maxLength: 4096
+                                                            type: string
+                                                          maxItems: 64
+                                                          type: array
+                                                      required:
+                                                      - key
+                                                      - operator
+                                                      type: object
+                                                    maxItems: 64
+                                                    type: array
+                                                  matchLabels:
+                                                    additionalProperties:
+                                                      maxLength: 4096
+                                                      type: string
+                                                    description: As in Kubernetes.
+                                                    maxProperties: 64
+                                                    type: object
+                                                type: object
+                                              namespaces:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  maxLength: 4096
+                                                  type: string
+                                                maxItems: 64
+                                                type: array
+                                              topologyKey:
+                                                description: As in Kubernetes.
+                                                maxLength: 4096
+                                                type: string
+                                            required:
+                                            - topologyKey
+                                            type: object
+                                          weight:
+                                            description: As in Kubernetes.
+                                            format: int32
+                                            type: integer
+                                        required:
+                                        - podAffinityTerm
+                                        - weight
+                                        type: object
+                                      maxItems: 64
+                                      type: array
+                                    requiredDuringSchedulingIgnoredDuringExecution:
+                                      description: As in Kubernetes.
+                                      items:
+                                        properties:
+                                          labelSelector:
+                                            description: As in Kubernetes.
+                                            properties:
+                                              matchExpressions:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    operator:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    values:
+                                                      description: As in Kubernetes.
+                                                      items:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      maxItems: 64
+                                                      type: array
+                                                  required:
+                                                  - key
+                                                  - operator
+                                                  type: object
+                                                maxItems: 64
+                                                type: array
+                                              matchLabels:
+                                                additionalProperties:
+                                                  maxLength: 4096
+                                                  type: string
+                                                description: As in Kubernetes.
+                                                maxProperties: 64
+                                                type: object
+                                            type: object
+                                          matchLabelKeys:
+                                            description: As in Kubernetes.
+                                            items:
+                                              maxLength: 4096
+                                              type: string
+                                            maxItems: 64
+                                            type: array
+                                          mismatchLabelKeys:
+                                            description: As in Kubernetes.
+                                            items:
+                                              maxLength: 4096
+                                              type: string
+                                            maxItems: 64
+                                            type: array
+                                          namespaceSelector:
+                                            description: As in Kubernetes.
+                                            properties:
+                                              matchExpressions:
+                                                description: As in Kubernetes.
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    operator:
+                                                      description: As in Kubernetes.
+                                                      maxLength: 4096
+                                                      type: string
+                                                    values:
+                                                      description: As in Kubernetes.
+                                                      items:
+                                                        maxLength: 4096
+                                                        type: string
+                                                      maxItems: 64
+                                                      type: array
+                                                  required:
+                                                  - key
+                                                  - operator
+                                                  type: object
+                                                maxItems: 64
+                                                type: array
+                                              matchLabels:
+                                                additionalProperties:
+                                                  maxLength: 4096
+                                                  type: string
+                                                description: As in Kubernetes.
+                                                maxProperties: 64
+                                                type: object
+                                            type: object
+                                          namespaces:
+                                            description: As in Kubernetes.
+                                            items:
+                                              maxLength: 4096
+                                              type: string
+                                            maxItems: 64
+                                            type: array
+                                          topologyKey:
+                                            description: As in Kubernetes.
+                                            maxLength: 4096
+                                            type: string
+                                        required:
+                                        - topologyKey
+                                        type: object
+                                      maxItems: 64
+                                      type: array
+                                  type: object
+                              type: object
+                            nodeSelector:
+                              additionalProperties:
+                                maxLength: 4096
+                                type: string
+                              description: Labels that a node must have.
+                              maxProperties: 64
+                              type: object
+                            priorityClassName:
+                              description: Priority class of the pods.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                            tolerations:
+                              description: Taints of nodes that the pods tolerate.
+                              items:
+                                properties:
+                                  effect:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  key:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  operator:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  tolerationSeconds:
+                                    description: As in Kubernetes.
+                                    format: int64
+                                    type: integer
+                                  value:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                type: object
+                              maxItems: 32
+                              type: array
+                            topologySpreadConstraints:
+                              description: Replaces the default constraint, which spreads the pods over zones.
+                              items:
+                                properties:
+                                  labelSelector:
+                                    description: As in Kubernetes.
+                                    properties:
+                                      matchExpressions:
+                                        description: As in Kubernetes.
+                                        items:
+                                          properties:
+                                            key:
+                                              description: As in Kubernetes.
+                                              maxLength: 4096
+                                              type: string
+                                            operator:
+                                              description: As in Kubernetes.
+                                              maxLength: 4096
+                                              type: string
+                                            values:
+                                              description: As in Kubernetes.
+                                              items:
+                                                maxLength: 4096
+                                                type: string
+                                              maxItems: 64
+                                              type: array
+                                          required:
+                                          - key
+                                          - operator
+                                          type: object
+                                        maxItems: 64
+                                        type: array
+                                      matchLabels:
+                                        additionalProperties:
+                                          maxLength: 4096
+                                          type: string
+                                        description: As in Kubernetes.
+                                        maxProperties: 64
+                                        type: object
+                                    type: object
+                                  matchLabelKeys:
+                                    description: As in Kubernetes.
+                                    items:
+                                      maxLength: 4096
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                  maxSkew:
+                                    description: As in Kubernetes.
+                                    format: int32
+                                    type: integer
+                                  minDomains:
+                                    description: As in Kubernetes.
+                                    format: int32
+                                    type: integer
+                                  nodeAffinityPolicy:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  nodeTaintsPolicy:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  topologyKey:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                  whenUnsatisfiable:
+                                    description: As in Kubernetes.
+                                    maxLength: 4096
+                                    type: string
+                                required:
+                                - maxSkew
+                                - topologyKey
+                                - whenUnsatisfiable
+                                type: object
+                              maxItems: 16
+                              type: array
+                          type: object
+                        storage:
+                          default:
+                          - disks: 1
+                            size: 20Gi
+                            type: DISK
+                          description: The volumes of each DataNode in the pool, at most 24 in all. Their number, order and types cannot change.
+                          items:
+                            properties:
+                              disks:
+                                default: 1
+                                description: Number of these volumes of each DataNode.
+                                format: int32
+                                maximum: 24
+                                minimum: 1
+                                type: integer
+                              size:
+                                anyOf:
+                                - {}
+                                - {}
+                                default: 20Gi
+                                description: Size of each volume, at least 2Gi. Smaller volumes grow if the storage class allows it.
+                                maxLength: 64
+                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                x-kubernetes-int-or-string: true
+                              storageClassName:
+                                description: 'Storage class of new volumes. Default: the default class of the Kubernetes cluster.'
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                                type: string
+                              type:
+                                default: DISK
+                                description: The storage type, by which storage policies choose volumes. Files without a policy need DISK.
+                                enum:
+                                - DISK
+                                - SSD
+                                - ARCHIVE
+                                - NVDIMM
+                                type: string
+                            type: object
+                          maxItems: 8
+                          minItems: 1
+                          type: array
+                      required:
+                      - name
+                      type: object
+                      x-kubernetes-validations:
+                      - fieldPath: .name
+                        message: 'a name in spec.dataNodes.pools must not contain ''datanode'': the volumes of another MetadataCluster may have the resulting names'
+                        rule: '!self.name.contains(''datanode'')'
+                      - fieldPath: .storage
+                        message: 'in spec.dataNodes.pools, the number, order and types of a pool''s disks cannot change: give the pool another name, and its blocks move to the new disks'
+                        rule: self.storage.map(s, s.disks) == oldSelf.storage.map(s, s.disks) && self.storage.map(s, s.type) == oldSelf.storage.map(s, s.type)
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
                   rackLabels:
                     default:
                     - topology.kubernetes.io/zone
@@ -1531,7 +2446,7 @@ spec:
                     type: array
                   replicas:
                     default: 3
-                    description: Number of DataNodes. Their pods are NAME-datanode-0 and so on. If you lower the number, the operator first decommissions those with the highest numbers. It deletes their pods and volumes after the other DataNodes have all their blocks.
+                    description: Number of DataNodes outside of pools. Their pods are NAME-datanode-0 and so on. If you lower the number, the operator first decommissions those with the highest numbers. It deletes their pods and volumes after the other DataNodes have all their blocks.
                     format: int32
                     maximum: 256
                     minimum: 0
@@ -7533,6 +8448,29 @@ spec:
               dataNodes:
                 description: State of the DataNodes, including those that run elsewhere.
                 properties:
+                  balancer:
+                    description: The present or last run of the Balancer, if spec.dataNodes.balancer enables it.
+                    properties:
+                      bytesLeftToMove:
+                        description: Bytes that must move until all DataNodes are within the threshold, by their last heartbeats.
+                        format: int64
+                        type: integer
+                      message:
+                        description: What the Balancer waits for, or why it has failed.
+                        maxLength: 4096
+                        type: string
+                      state:
+                        description: Waiting, Running, Succeeded, or Failed. A failed run is repeated.
+                        enum:
+                        - Waiting
+                        - Running
+                        - Succeeded
+                        - Failed
+                        type: string
+                    required:
+                    - message
+                    - state
+                    type: object
                   blocks:
                     description: Counts of blocks. Absent until the leader has checked all blocks.
                     properties:
@@ -7647,6 +8585,43 @@ spec:
                       type: object
                     maxItems: 512
                     type: array
+                  pools:
+                    description: The pools, including removed ones that still have pods or volumes.
+                    items:
+                      properties:
+                        capacityBytes:
+                          description: Size of the volumes of the pool's live DataNodes in bytes.
+                          format: int64
+                          type: integer
+                        name:
+                          description: Name of the pool.
+                          maxLength: 4096
+                          type: string
+                        ready:
+                          description: Ready DataNodes and declared DataNodes, as in 3/3.
+                          maxLength: 4096
+                          type: string
+                        removed:
+                          description: Whether the pool has left spec.dataNodes.pools.
+                          type: boolean
+                        replicas:
+                          description: Number of pods, including those that are being decommissioned.
+                          format: int32
+                          type: integer
+                        usedBytes:
+                          description: Size of their replicas in bytes.
+                          format: int64
+                          type: integer
+                      required:
+                      - capacityBytes
+                      - name
+                      - ready
+                      - removed
+                      - replicas
+                      - usedBytes
+                      type: object
+                    maxItems: 64
+                    type: array
                   ready:
                     description: Ready DataNodes and declared DataNodes, as in 3/3. A DataNode is ready when it has reported its blocks to all servers.
                     maxLength: 4096
@@ -7656,7 +8631,7 @@ spec:
                     format: int64
                     type: integer
                   replicas:
-                    description: Number of pods in the StatefulSet, including those that are being decommissioned.
+                    description: Number of pods in all pools, including those that are being decommissioned.
                     format: int32
                     type: integer
                   usedBytes:
@@ -8263,6 +9238,12 @@ spec:
         - fieldPath: .spec.dataNodes
           message: 'spec.dataNodes cannot be removed, and its storage.disks cannot change, while DataNodes exist: set spec.dataNodes.replicas to 0, and wait until status.dataNodes.replicas is 0'
           rule: '!has(oldSelf.spec.dataNodes) || (has(self.spec.dataNodes) && self.spec.dataNodes.storage.disks == oldSelf.spec.dataNodes.storage.disks) || (oldSelf.spec.dataNodes.replicas == 0 && has(self.status) && has(self.status.dataNodes) && self.status.dataNodes.replicas == 0)'
+        - fieldPath: .spec.dataNodes
+          message: 'spec.dataNodes cannot be removed while it has pools: set its pools to [] first'
+          rule: has(self.spec.dataNodes) || !has(oldSelf.spec.dataNodes) || !has(oldSelf.spec.dataNodes.pools) || size(oldSelf.spec.dataNodes.pools) == 0
+        - fieldPath: .spec.dataNodes.pools
+          message: a name in spec.dataNodes.pools and metadata.name can have at most 42 characters together, because both are part of the names of pods
+          rule: '!has(self.spec.dataNodes) || !has(self.spec.dataNodes.pools) || self.spec.dataNodes.pools.all(pool, size(pool.name) + size(self.metadata.name) <= 42)'
     served: true
     storage: true
     subresources:

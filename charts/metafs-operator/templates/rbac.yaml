@@ -23,6 +23,7 @@
   resources: [services, configmaps, serviceaccounts]
   verbs: [get, list, watch, create, patch]
 # The objects for outside clients are deleted with spec.external, or with their pods.
+# A removed pool of DataNodes loses its ConfigMap.
 - apiGroups: [""]
   resources: [services, configmaps]
   verbs: [delete]

@@ -8,16 +8,16 @@ use kube::KubeSchema;
 use metafs_namespace::settings::DatanodeSettings;
 use serde::{Deserialize, Serialize};
 
-use super::{Scheduling, default_replicas, default_resources};
+use super::{Balancer, DataNodePool, Scheduling, default_replicas, default_resources};
 use crate::quantity::quantity_schema;
 
 /// Hadoop DataNodes, which store the contents of large files.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct DataNodes {
-    /// Number of DataNodes. Their pods are NAME-datanode-0 and so on. If you lower the number, the
-    /// operator first decommissions those with the highest numbers. It deletes their pods and
-    /// volumes after the other DataNodes have all their blocks.
+    /// Number of DataNodes outside of pools. Their pods are NAME-datanode-0 and so on. If you lower
+    /// the number, the operator first decommissions those with the highest numbers. It deletes
+    /// their pods and volumes after the other DataNodes have all their blocks.
     #[serde(default = "default_replicas")]
     #[schemars(range(min = 0, max = 256))]
     pub replicas: i32,
@@ -67,6 +67,19 @@ pub struct DataNodes {
     /// cannot be set. A change restarts the DataNodes one by one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub hdfs_site: BTreeMap<String, String>,
+
+    /// More DataNodes, with their own disks, resources and placement. A pool that leaves the list is
+    /// decommissioned before it is deleted. To remove the last pool, set an empty list: an absent
+    /// field keeps its last value. For a cluster with only pools, set spec.dataNodes.replicas to 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 16))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
+    pub pools: Option<Vec<DataNodePool>>,
+
+    /// Runs Hadoop's Balancer in the pod NAME-balancer whenever DataNodes were added, replaced or
+    /// removed. status.dataNodes.balancer shows its progress. Default: off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub balancer: Option<Balancer>,
 }
 
 /// The volumes of each DataNode.
@@ -104,10 +117,10 @@ fn default_rack_labels() -> Vec<String> {
 fn default_dead_after() -> u32 {
     DatanodeSettings::default().dead_after_seconds
 }
-fn default_disks() -> u8 {
+pub(super) fn default_disks() -> u8 {
     1
 }
-fn default_size() -> Quantity {
+pub(super) fn default_size() -> Quantity {
     Quantity("20Gi".into())
 }
 
@@ -123,6 +136,8 @@ impl Default for DataNodes {
             rack_labels: default_rack_labels(),
             dead_after_seconds: default_dead_after(),
             hdfs_site: BTreeMap::new(),
+            pools: None,
+            balancer: None,
         }
     }
 }

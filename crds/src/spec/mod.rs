@@ -9,6 +9,7 @@
 mod backup;
 mod backup_rules;
 mod block_backup;
+mod datanode_pools;
 mod datanodes;
 mod external;
 mod format;
@@ -30,6 +31,7 @@ use crate::status::MetadataClusterStatus;
 
 pub use backup::{Backup, BackupTimes, Undelete};
 pub use block_backup::{BlockBackup, BlockWorkers};
+pub use datanode_pools::{Balancer, DataNodePool, PoolStorage, StorageType};
 pub use datanodes::{DataNodeStorage, DataNodes};
 pub use external::{External, ExternalType};
 pub use format::FormatVersion;
@@ -306,6 +308,21 @@ pub use templates::Templates;
              status.dataNodes.replicas is 0"
         )
         .field_path(".spec.dataNodes"),
+    validation = Rule::new(
+        "has(self.spec.dataNodes) || !has(oldSelf.spec.dataNodes) || \
+         !has(oldSelf.spec.dataNodes.pools) || size(oldSelf.spec.dataNodes.pools) == 0"
+    )
+        .message("spec.dataNodes cannot be removed while it has pools: set its pools to [] first")
+        .field_path(".spec.dataNodes"),
+    validation = Rule::new(
+        "!has(self.spec.dataNodes) || !has(self.spec.dataNodes.pools) || \
+         self.spec.dataNodes.pools.all(pool, size(pool.name) + size(self.metadata.name) <= 42)"
+    )
+        .message(
+            "a name in spec.dataNodes.pools and metadata.name can have at most 42 characters \
+             together, because both are part of the names of pods"
+        )
+        .field_path(".spec.dataNodes.pools"),
 )]
 #[serde(rename_all = "camelCase", remote = "Self")]
 pub struct MetadataClusterSpec {

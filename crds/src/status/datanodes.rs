@@ -2,6 +2,7 @@
 
 use kube::KubeSchema;
 use metafs_types::{AdminState, BlocksStatus};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Limit of entries in [`DataNodesStatus::nodes`].
@@ -11,7 +12,7 @@ pub const MAX_LISTED_DATANODES: usize = 512;
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct DataNodesStatus {
-    /// Number of pods in the StatefulSet, including those that are being decommissioned.
+    /// Number of pods in all pools, including those that are being decommissioned.
     pub replicas: i32,
 
     /// Ready DataNodes and declared DataNodes, as in 3/3. A DataNode is ready when it has reported
@@ -45,6 +46,69 @@ pub struct DataNodesStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = MAX_LISTED_DATANODES))]
     pub nodes: Vec<DataNodeStatus>,
+
+    /// The pools, including removed ones that still have pods or volumes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pools: Vec<PoolStatus>,
+
+    /// The present or last run of the Balancer, if spec.dataNodes.balancer enables it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub balancer: Option<BalancerStatus>,
+}
+
+/// State of a pool.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PoolStatus {
+    /// Name of the pool.
+    pub name: String,
+
+    /// Number of pods, including those that are being decommissioned.
+    pub replicas: i32,
+
+    /// Ready DataNodes and declared DataNodes, as in 3/3.
+    pub ready: String,
+
+    /// Whether the pool has left spec.dataNodes.pools.
+    pub removed: bool,
+
+    /// Size of the volumes of the pool's live DataNodes in bytes.
+    pub capacity_bytes: i64,
+
+    /// Size of their replicas in bytes.
+    pub used_bytes: i64,
+}
+
+/// A run of the Balancer.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct BalancerStatus {
+    /// Waiting, Running, Succeeded, or Failed. A failed run is repeated.
+    pub state: BalancerState,
+
+    /// What the Balancer waits for, or why it has failed.
+    pub message: String,
+
+    /// Bytes that must move until all DataNodes are within the threshold, by their last heartbeats.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bytes_left_to_move: Option<i64>,
+}
+
+/// State of a run of the Balancer.
+#[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq, JsonSchema)]
+#[non_exhaustive]
+pub enum BalancerState {
+    /// The run has not started yet.
+    #[default]
+    Waiting,
+    /// The Balancer moves blocks.
+    Running,
+    /// The Balancer has found all DataNodes within the threshold.
+    Succeeded,
+    /// The Balancer cannot start, or has exited with an error.
+    Failed,
 }
 
 /// State of one DataNode.

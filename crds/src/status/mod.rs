@@ -21,7 +21,10 @@ pub use backup::{
     RestoredStatus, TablestoreStatus,
 };
 pub use block_backup::{BlockBackupStatus, TieredTree};
-pub use datanodes::{DataNodeStatus, DataNodesStatus, MAX_LISTED_DATANODES};
+pub use datanodes::{
+    BalancerState, BalancerStatus, DataNodeStatus, DataNodesStatus, MAX_LISTED_DATANODES,
+    PoolStatus,
+};
 pub use format::FormatVersionStatus;
 pub use health::{HealthStatus, MAX_LISTED_PROBLEMS, ProblemStatus};
 pub use survivors::{SurvivorStatus, SurvivorsStatus};

@@ -13,8 +13,14 @@ async fn invalid_changes_are_rejected() {
     install(&client).await;
     let mode = |mode: &str| json!({ "tablestore": { "mode": mode } });
     let recovery = || tablestore(json!({ "mode": "Recovery", "tablePrefix": "lost" }));
+    let pool = |name: &str, disk: Value| json!({ "dataNodes": { "pools": [{ "name": name, "storage": [disk] }] } });
     // Spec, change, and a part of the expected error. An empty text means that it is accepted.
     let cases: Vec<(Value, Value, &str)> = vec![
+        (pool("a", json!({})), pool("a", json!({ "size": "1Ti" })), ""),
+        (pool("a", json!({})), pool("b", json!({ "disks": 2 })), ""),
+        (pool("a", json!({})), pool("a", json!({ "disks": 2 })), "another name"),
+        (pool("a", json!({})), pool("a", json!({ "type": "SSD" })), "another name"),
+        (pool("a", json!({})), json!({ "dataNodes": null }), "while it has pools"),
         (json!({}), json!({ "replicas": 5 }), ""),
         (json!({}), json!({ "replicas": 4 }), "must be odd"),
         (json!({}), json!({ "observers": 1 }), ""),

@@ -114,7 +114,8 @@ async fn handle(call: &mut Call<'_>, mut frame: &[u8]) -> CallResult {
     {
         Box::pin(call.context.update_groups(directory, settings)).await;
     }
-    if call.context.peer != Peer::Any {
+    if call.context.peer != Peer::Any && !crate::balancer::admits(call, protocol, &method, request)
+    {
         access::check(call, protocol, &method)?;
     }
     let result = protocol.dispatch(call, &method, request).await;

@@ -20,6 +20,7 @@
 
 mod access;
 mod admin_protocols;
+mod balancer;
 mod call;
 mod caller_context;
 mod client_protocol;

@@ -1,5 +1,7 @@
 //! What a server reports about DataNodes and blocks (`GET /v1/datanodes`).
 
+use std::collections::BTreeMap;
+
 use metafs_namespace::settings::DatanodeSettings;
 use serde::{Deserialize, Serialize};
 
@@ -61,6 +63,19 @@ pub struct DatanodeStatus {
     /// knows them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub awaited_storage_types: Vec<String>,
+    /// The space of each of its storage types, such as `DISK`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub storage_types: BTreeMap<String, StorageSpace>,
+}
+
+/// The storages of one type on a DataNode.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StorageSpace {
+    /// Their size.
+    pub capacity_bytes: u64,
+    /// Their free space.
+    pub remaining_bytes: u64,
 }
 
 impl DatanodeStatus {

@@ -40,6 +40,7 @@ pub use block_backup::{BlockBackupStatus, DrainState, TieredTree};
 pub use continuation::Continuation;
 pub use datanodes::{
     AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus, Orphan, Orphans, SafeMode,
+    StorageSpace,
 };
 pub use integrity::{Integrity, Verification};
 pub use metafs_format::{Feature, Format, FormatRange};

@@ -33,7 +33,9 @@ fn is_usable(live: &Pod, wanted: &Pod) -> bool {
     hash(live) == hash(wanted) && !was_stopped
 }
 
-async fn create(client: &Client, pod: &Pod) -> Result<Pod, Error> {
+/// # Errors
+/// [`Error::ForeignObject`], [`Error::Kubernetes`]
+pub async fn create(client: &Client, pod: &Pod) -> Result<Pod, Error> {
     let name = pod.name_any();
     let pods: Api<Pod> = Api::namespaced(client.clone(), &pod.namespace().unwrap_or_default());
     match pods.create(&PostParams::default(), pod).await {

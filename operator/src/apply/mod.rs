@@ -3,8 +3,9 @@
 //! So objects that a user deletes or changes come back. Objects that others made are left alone
 //! ([`crate::ownership`]).
 
+mod datanodes;
 mod external;
-mod image_check;
+pub mod image_check;
 pub mod resize;
 pub mod security;
 pub mod server_side;
@@ -21,7 +22,6 @@ use tracing::info;
 
 use self::server_side::Applier;
 use crate::build::credentials::pod_credentials;
-use crate::build::datanodes::DataNodeObjects;
 use crate::build::{Objects, ReadReplicaObjects, secret, tablestore_secret};
 use crate::cluster_secret;
 use crate::error::{Error, ErrorContext};
@@ -37,8 +37,8 @@ pub struct AppliedObjects {
     pub voter_set: Option<StatefulSet>,
     /// StatefulSet of the read replicas. `None` while it is being replaced, or if there are none.
     pub read_replica_set: Option<StatefulSet>,
-    /// StatefulSet of the DataNodes. `None` while it cannot be applied, or if there are none.
-    pub datanode_set: Option<StatefulSet>,
+    /// StatefulSets of the pools of DataNodes, without those that cannot be applied at present.
+    pub datanode_sets: Vec<StatefulSet>,
     /// Deployment of the workers, if it was applied.
     pub workers: Option<Box<Deployment>>,
     /// Why an object of the workers cannot be applied. The servers do not depend on them.
@@ -70,7 +70,7 @@ impl AppliedObjects {
         Self {
             voter_set: fetched.voter_set.clone(),
             read_replica_set: fetched.read_replica_set.clone(),
-            datanode_set: fetched.datanodes.set.clone(),
+            datanode_sets: fetched.datanodes.sets.clone(),
             credentials_error: credentials.and_then(|credentials| credentials.error),
             ..Self::default()
         }
@@ -170,7 +170,9 @@ pub async fn apply(
         }
     }
     if let Some(objects) = datanodes {
-        let result = apply_datanodes(applier, cluster, fetched, objects, &mut applied).await;
+        let result =
+            Box::pin(datanodes::apply(applier, cluster, &fetched.datanodes, objects, &mut applied))
+                .await;
         applied.record(result)?;
     }
     let (workers, version) = (workers.as_deref(), applied.credentials_version.as_deref());
@@ -180,29 +182,6 @@ pub async fn apply(
         Err(error) => return Err(error),
     }
     Ok(applied)
-}
-
-/// Applies the objects of the DataNodes. The StatefulSet comes last, as its pods need the rest.
-async fn apply_datanodes(
-    applier: &Applier,
-    cluster: &ValidatedCluster,
-    fetched: &FetchedObjects,
-    objects: &DataNodeObjects,
-    applied: &mut AppliedObjects,
-) -> Result<(), Error> {
-    let DataNodeObjects { config, service, network_policy, stateful_set } = objects;
-    applier.ensure(config).await?;
-    applier.ensure(service).await?;
-    apply_policy(applier, cluster, &stateful_set.name_any(), network_policy.as_ref()).await?;
-    let existing = &fetched.datanodes;
-    if let Some(declared) = &cluster.datanodes {
-        let (size, bytes) = (&declared.spec.storage.size, declared.storage_bytes);
-        applied.datanode_resize_error =
-            resize::grow_claims(&applier.client, cluster, &existing.claims, size, bytes).await?;
-    }
-    applied.datanode_set =
-        apply_or_replace_set(applier, cluster, existing.set.as_ref(), stateful_set).await?;
-    Ok(())
 }
 
 /// Applies a NetworkPolicy, or deletes the one of that name if none is wanted.

@@ -18,6 +18,7 @@ use tracing::info;
 use crate::build::templates;
 use crate::error::{Error, ErrorContext};
 use crate::fetch::FetchedObjects;
+use crate::names::datanodes::STORAGE_TYPE;
 use crate::names::{self, Group};
 use crate::ownership::ignore_missing;
 use crate::validate::ValidatedCluster;
@@ -55,14 +56,15 @@ pub fn new_volume_size(cluster: &ValidatedCluster, claims: &[PersistentVolumeCla
 pub fn template_differs(live: &StatefulSet, wanted: &StatefulSet) -> bool {
     let template = |set: &StatefulSet| {
         let claims = set.spec.as_ref()?.volume_claim_templates.as_ref()?;
-        let claim = claims.first()?;
-        let class = claim.spec.as_ref().and_then(|spec| spec.storage_class_name.clone());
-        Some((
-            claims.len(),
-            requested(claim.spec.as_ref()),
-            class,
-            templates::record(&claim.metadata).cloned(),
-        ))
+        Some(Vec::from_iter(claims.iter().map(|claim| {
+            let class = claim.spec.as_ref().and_then(|spec| spec.storage_class_name.clone());
+            (
+                requested(claim.spec.as_ref()),
+                class,
+                claim.annotations().get(STORAGE_TYPE).cloned(),
+                templates::record(&claim.metadata).cloned(),
+            )
+        })))
     };
     template(live) != template(wanted)
 }

@@ -28,6 +28,16 @@ pub fn datanode_metadata(cluster: &ValidatedCluster) -> ObjectMeta {
     metadata
 }
 
+/// Metadata of an object of one pool of DataNodes.
+pub fn pool_metadata(cluster: &ValidatedCluster, pool: &str) -> ObjectMeta {
+    let shared = datanode_metadata(cluster);
+    ObjectMeta {
+        name: Some(names::datanodes::pool_set(&cluster.name, pool)),
+        labels: shared.labels.map(|labels| names::datanodes::in_pool(labels, pool)),
+        ..shared
+    }
+}
+
 /// Metadata of an object of the workers.
 pub fn worker_metadata(cluster: &ValidatedCluster) -> ObjectMeta {
     let mut metadata = metadata(cluster, names::workers::deployment(&cluster.name));

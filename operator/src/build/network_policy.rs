@@ -48,6 +48,7 @@ pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
         allow(clients.as_deref(), &numbers(&security.client_ports())),
         allow(monitoring.as_deref(), &[names::HEALTH_PORT]),
         allow(Some(datanodes.as_slice()), &for_datanodes),
+        allow_balancer(cluster, &for_datanodes),
         allow_workers(cluster, names::ADMIN_PORT),
         cluster
             .external
@@ -56,6 +57,14 @@ pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
     ];
     let metadata = metadata(cluster, cluster.name.clone());
     Some(ingress_policy(metadata, names::cluster_selector(&cluster.name), rules))
+}
+
+pub(super) fn allow_balancer(
+    cluster: &ValidatedCluster,
+    ports: &[u16],
+) -> Option<NetworkPolicyIngressRule> {
+    cluster.datanodes.as_ref()?.balancer()?;
+    allow(Some(&[pods_with(names::datanodes::balancer_selector(&cluster.name))]), ports)
 }
 
 /// The rule does not depend on the field `workers`, so that removed ones can finish their work.

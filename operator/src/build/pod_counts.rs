@@ -11,6 +11,7 @@ use crate::validate::ValidatedCluster;
 pub struct PodCounts {
     pub voters: u32,
     pub read_replicas: u32,
+    /// Of the unnamed pool.
     pub datanodes: u32,
 }
 
@@ -30,7 +31,7 @@ impl PodCounts {
                 cluster.read_replicas,
                 live(Group::ReadReplicas),
             ),
-            datanodes: fetched.datanodes.pod_count(cluster),
+            datanodes: fetched.datanodes.pools(cluster).first().map_or(0, |pool| pool.pods),
         }
     }
 

@@ -2,7 +2,7 @@
 //! admits its pods, or else the last one that was.
 
 use k8s_openapi::jiff::Timestamp;
-use kube::Client;
+use kube::{Client, ResourceExt};
 use metafs_crds::{DataNodes, MetadataCluster, Security};
 
 use super::context::Context;
@@ -12,6 +12,7 @@ use crate::decide::datanodes::trial::Trial;
 use crate::error::Error;
 use crate::fetch::{self, FetchedObjects, fetch};
 use crate::names::Group;
+use crate::names::datanodes::pool_set;
 use crate::upgrade_record::{AcceptedSpec, UpgradeRecord};
 use crate::validate::invalid::{Invalid, Rejection};
 use crate::validate::{ValidatedCluster, fallback, only_copies, validate};
@@ -128,9 +129,12 @@ pub fn only_repair(cluster: &mut ValidatedCluster, fetched: &FetchedObjects, rej
     cluster.replicas = fetched.live_replicas(Group::Voters).unwrap_or(cluster.replicas);
     cluster.observers = cluster.observers.min(cluster.replicas.saturating_sub(2));
     cluster.read_replicas = fetched.live_replicas(Group::ReadReplicas).unwrap_or_default();
+    fetched.datanodes.add_pools_to(cluster);
     if let Some(datanodes) = &mut cluster.datanodes {
-        let live = fetched.datanodes.set.as_ref().and_then(|set| set.spec.as_ref()?.replicas);
-        datanodes.replicas = live.unwrap_or_default().unsigned_abs();
+        for pool in &mut datanodes.pools {
+            pool.wanted = fetched.datanodes.present_pods(&pool_set(&cluster.name, pool.name()));
+        }
+        datanodes.replicas = datanodes.pools.iter().map(|pool| pool.wanted).sum();
     }
 }
 
@@ -143,20 +147,26 @@ async fn fetch_pods(client: &Client, cluster: &ValidatedCluster) -> Result<Fetch
 /// Tries the pods of a new spec before its templates reach the StatefulSets. With a refused
 /// template, no evicted or lost pod would come back.
 async fn try_pods(client: &Client, cluster: &ValidatedCluster) -> Result<Option<Rejection>, Error> {
+    let fetched = fetch_pods(client, cluster).await?;
+    if let Err(invalid) = fetched.datanodes.check_disks(cluster) {
+        return Ok(Some(Rejection::from(&invalid)));
+    }
     if !cluster.tries_pods() {
         return Ok(None);
     }
-    let fetched = fetch_pods(client, cluster).await?;
     // A new image has a check of its own.
     let image = build::upgrade::template_image(cluster, &fetched);
-    let cluster = ValidatedCluster { image, ..cluster.clone() };
+    let mut cluster = ValidatedCluster { image, ..cluster.clone() };
+    fetched.datanodes.add_pools_to(&mut cluster);
     let objects = build::objects(&cluster, PodCounts::new(&cluster, &fetched))?;
     let sets = [
         fetched.voter_set.as_ref().zip(Some(objects.stateful_set)),
         fetched.read_replica_set.as_ref().zip(objects.read_replicas.map(|own| own.stateful_set)),
-        fetched.datanodes.set.as_ref().zip(objects.datanodes.map(|own| own.stateful_set)),
     ];
-    for (live, wanted) in sets.into_iter().flatten() {
+    let pools = objects.datanodes.into_iter().flat_map(|own| own.pools);
+    let pools = pools
+        .map(|own| fetched.datanodes.set(&own.stateful_set.name_any()).zip(Some(own.stateful_set)));
+    for (live, wanted) in Vec::from_iter(sets.into_iter().chain(pools).flatten()) {
         let mut pods = fetched.pods.iter().chain(&fetched.datanodes.pods);
         let Some(pod) = pods.find(|pod| admission::is_pod_of(live, pod)) else { continue };
         let Some(new) = Box::pin(admission::rejection(client, &wanted, pod)).await.transpose()

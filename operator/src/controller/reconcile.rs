@@ -22,6 +22,7 @@ use crate::decide::{Decision, Housekeeping, Reason, Step, decide, format};
 use crate::error::{Error, ErrorContext};
 use crate::execute::{
     StepContext, apply_budgets, execute, execute_housekeeping, retain_deleted, retain_unscheduled,
+    run_balancer,
 };
 use crate::fetch::{self, FetchedObjects, fetch};
 use crate::finalize::{self, Progress};
@@ -200,7 +201,7 @@ async fn reconcile_cluster(
         context.locality.inform(labels, None);
         return Ok(Action::requeue(context.settings.poll));
     }
-    fetched.datanodes = fetch::datanodes::fetch(client, &cluster).await?;
+    fetched.datanodes = Box::pin(fetch::datanodes::fetch(client, &cluster)).await?;
     fetched.workers = Box::pin(fetch::workers::fetch(client, &cluster)).await?;
     fetched.external = Box::pin(fetch::external::fetch(client, &cluster)).await?;
     retain_deleted(client, &cluster, &mut fetched.datanodes).await;
@@ -271,6 +272,7 @@ async fn reconcile_cluster(
 fn add_existing_state(cluster: &mut ValidatedCluster, fetched: &FetchedObjects) {
     cluster.image = build::upgrade::template_image(cluster, fetched);
     cluster.secret_owner = fetched.secret.as_ref().and_then(|secret| secret.owner_ref(&()));
+    fetched.datanodes.add_pools_to(cluster);
     cluster.endpoints = build::external::endpoints(cluster, fetched);
     cluster.new_volume_size = resize::new_volume_size(cluster, &fetched.claims);
     if let Some(mut backup) = cluster.settings.backup() {
@@ -293,6 +295,7 @@ async fn execute_decision(
         resize_error: applied.resize_error.clone(),
         datanode_resize_error: applied.datanode_resize_error.clone(),
         step_error: None,
+        balancer_error: Box::pin(run_balancer(step_context, decision)).await,
         settings_error: execute_housekeeping(step_context, &decision.housekeeping).await,
         credentials_error: applied.credentials_error.clone(),
     };

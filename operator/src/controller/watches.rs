@@ -87,9 +87,14 @@ where
 /// Maps a pod or a volume claim to the cluster in its label.
 fn by_label<K: ResourceExt>(object: &K) -> Option<ObjectRef<GuardedCluster>> {
     let labels = object.labels();
-    let cluster =
-        [names::CLUSTER, names::datanodes::CLUSTER, names::workers::CLUSTER, names::IMAGE_CHECK]
-            .into_iter()
-            .find_map(|label| labels.get(label))?;
+    let cluster = [
+        names::CLUSTER,
+        names::datanodes::CLUSTER,
+        names::workers::CLUSTER,
+        names::IMAGE_CHECK,
+        names::datanodes::BALANCER,
+    ]
+    .into_iter()
+    .find_map(|label| labels.get(label))?;
     Some(ObjectRef::new(cluster).within(&object.namespace()?))
 }

@@ -118,8 +118,10 @@ pub enum DataNodeStep {
         force: bool,
         why: &'static str,
     },
-    /// Reduce the number of pods.
-    Shrink { to: u32 },
+    /// Reduce the number of pods of a pool.
+    Shrink { pool: String, to: u32 },
+    /// Delete all volume claims and the pod of a decommissioned DataNode. An empty one follows it.
+    Retire { pod: String },
     /// Delete the volume claims of a removed pod.
     DeleteVolumes { pod: String, uids: Vec<String> },
 }

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::context::StepContext;
 use crate::error::{Error, ErrorContext};
-use crate::fetch::datanodes::FetchedDataNodes;
+use crate::fetch::datanodes::{FetchedDataNodes, is_retired};
 use crate::fetch::volume_of;
 use crate::names;
 use crate::validate::ValidatedCluster;
@@ -40,11 +40,12 @@ pub async fn retain_deleted(
     cluster: &ValidatedCluster,
     fetched: &mut FetchedDataNodes,
 ) {
-    let (set, pods) = (names::datanodes::stateful_set(&cluster.name), fetched.pod_count(cluster));
+    let pods = fetched.pods_in_sets(cluster);
     for claim in fetched.claims.iter().filter(|claim| claim.metadata.deletion_timestamp.is_some()) {
         let name = claim.name_any();
         // The other claims belong to DataNodes that were removed because no block needs them.
-        if names::datanodes::claim_ordinal(&set, &name).is_some_and(|ordinal| ordinal < pods)
+        if names::datanodes::split_claim(&name).is_some_and(|(_, pod)| pods.contains(pod))
+            && !is_retired(claim)
             && let Err(error) = retain(client, claim).await
         {
             fetched.retain_errors.insert(name, error.user_message());

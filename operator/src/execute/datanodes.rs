@@ -1,15 +1,19 @@
 //! Executes a step for the DataNodes.
 
+use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
-use kube::api::DeleteParams;
+use kube::api::{Api, DeleteParams, Patch, PatchParams};
+use metafs_crds::RETIRE_ANNOTATION;
+use serde_json::json;
 
 use super::claims::{retain, retained_note};
 use super::context::{StepContext, delete_pod};
 use crate::apply::server_side::apply_once;
 use crate::build;
 use crate::decide::DataNodeStep;
-use crate::error::Error;
+use crate::error::{Error, ErrorContext};
 use crate::events::ClusterEvent;
+use crate::names::datanodes::RETIRED;
 use crate::ownership::delete;
 
 /// Executes a step, and returns events about it.
@@ -51,10 +55,21 @@ pub async fn execute(
             let message = format!("{pod} gets new volumes: {why}.{}", retained_note(&retained));
             ClusterEvent::warning("DataNodeReplaced", "ReplaceVolume", message)
         }
-        DataNodeStep::Shrink { to } => {
-            let set = build::datanodes::stateful_set(cluster, &datanodes.spec, *to);
-            apply_once(client, &set).await?;
-            let message = format!("Reduced the DataNodes to {to}. No block needs the others.");
+        DataNodeStep::Retire { pod } => {
+            retire(context, pod).await?;
+            let message = format!(
+                "Deleted {pod} and its volumes, which no block needs. An empty DataNode gets its name."
+            );
+            ClusterEvent::normal("DataNodeRetired", "DeleteVolume", message)
+        }
+        DataNodeStep::Shrink { pool, to } => {
+            let Some(pool) = datanodes.pools.iter().find(|own| own.name() == pool) else {
+                return Ok(Vec::new());
+            };
+            let set = build::datanodes::stateful_set(cluster, &datanodes.spec, pool, *to);
+            let name = apply_once(client, &set).await?.name_any();
+            let message =
+                format!("Reduced the DataNodes of {name} to {to}. No block needs the others.");
             ClusterEvent::normal("DataNodesRemoved", "Shrink", message)
         }
         DataNodeStep::DeleteVolumes { pod, uids } => {
@@ -67,4 +82,30 @@ pub async fn execute(
         }
     };
     Ok(vec![event])
+}
+
+/// Marks all claims first. So an interrupted step is repeated, and their volumes are not retained
+/// like those of claims that a person deletes.
+async fn retire(context: StepContext<'_>, pod: &str) -> Result<(), Error> {
+    let (client, fetched) = (context.client, &context.fetched.datanodes);
+    let api: Api<PersistentVolumeClaim> =
+        Api::namespaced(client.clone(), &context.cluster.namespace);
+    let claims = fetched.claims_of(pod);
+    for claim in &claims {
+        // The patch fails if a person has just taken the annotation back.
+        let patch = Patch::Merge(json!({ "metadata": {
+            "resourceVersion": claim.resource_version(),
+            "annotations": { RETIRE_ANNOTATION: RETIRED },
+        }}));
+        let name = claim.name_any();
+        let patched = api.patch_metadata(&name, &PatchParams::default(), &patch).await;
+        patched.context(|| format!("annotating PersistentVolumeClaim {name}"))?;
+    }
+    for claim in claims {
+        delete(client, claim, DeleteParams::default()).await?;
+    }
+    match fetched.pods.iter().find(|own| own.name_any() == pod) {
+        Some(pod) => delete(client, pod, DeleteParams::default()).await,
+        None => Ok(()),
+    }
 }

@@ -3,6 +3,7 @@
 //! Each step can be repeated. If the operator dies in the middle, the next reconcile decides again
 //! from what it observes.
 
+mod balancer;
 mod budgets;
 mod claims;
 mod context;
@@ -30,6 +31,7 @@ use crate::ownership::delete;
 use crate::validate::ValidatedCluster;
 use crate::{build, cluster_secret, names};
 
+pub use self::balancer::run_balancer;
 pub use self::budgets::apply_budgets;
 pub use self::claims::retain_deleted;
 pub use self::context::StepContext;

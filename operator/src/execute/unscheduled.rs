@@ -22,21 +22,15 @@ pub async fn retain_unscheduled(
 ) {
     // The deletion of a Kubernetes namespace starts with all its pods, and must free the disks.
     let cluster_stays = fetched.pods.iter().any(|pod| pod.metadata.deletion_timestamp.is_none())
-        && fetched
-            .datanodes
-            .set
-            .as_ref()
-            .is_some_and(|set| set.metadata.deletion_timestamp.is_none());
+        && fetched.datanodes.sets.iter().any(|set| set.metadata.deletion_timestamp.is_none());
     let fetched = &fetched.datanodes;
-    let (set, pods) = (names::datanodes::stateful_set(&cluster.name), fetched.pod_count(cluster));
+    let pods = fetched.pods_in_sets(cluster);
     for claim in fetched.claims.iter().filter(|claim| claim.metadata.deletion_timestamp.is_none()) {
-        let Some(ordinal) = names::datanodes::claim_ordinal(&set, &claim.name_any()) else {
-            continue;
-        };
-        let name = Some(names::pod(&set, ordinal));
-        let pod = fetched.pods.iter().find(|pod| pod.metadata.name == name);
+        let claim_name = claim.name_any();
+        let Some((_, name)) = names::datanodes::split_claim(&claim_name) else { continue };
+        let pod = fetched.pods.iter().find(|pod| pod.metadata.name.as_deref() == Some(name));
         let result = match pod.and_then(|pod| pod.spec.as_ref()) {
-            _ if ordinal >= pods => end(client, claim).await,
+            _ if !pods.contains(name) => end(client, claim).await,
             Some(pod) if pod.node_name.is_some() => end(client, claim).await,
             Some(_) => begin(client, claim).await,
             None if cluster_stays => begin(client, claim).await,

@@ -6,19 +6,21 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::api::{Api, ListParams};
 use kube::{Client, ResourceExt};
+use metafs_crds::RETIRE_ANNOTATION;
 
 use super::replicas::live_replicas;
 use crate::error::{Error, ErrorContext};
 use crate::names::datanodes as names;
-use crate::names::format_selector;
+use crate::names::{format_selector, ordinal};
 use crate::ownership::is_managed;
 use crate::validate::ValidatedCluster;
-use crate::validate::datanodes::MAX_REPLICAS;
 
 /// The existing objects that the operator made for DataNodes.
 #[derive(Clone, Debug, Default)]
 pub struct FetchedDataNodes {
-    pub set: Option<StatefulSet>,
+    /// One for each pool.
+    pub sets: Vec<StatefulSet>,
+    pub balancer: Option<Box<Pod>>,
     pub pods: Vec<Pod>,
     pub claims: Vec<PersistentVolumeClaim>,
     /// Why the volumes of deleted claims are not retained, by the names of the claims.
@@ -30,19 +32,34 @@ pub struct FetchedDataNodes {
 /// # Errors
 /// [`Error::Kubernetes`]
 pub async fn fetch(client: &Client, cluster: &ValidatedCluster) -> Result<FetchedDataNodes, Error> {
-    if cluster.datanodes.is_none() {
-        return Ok(FetchedDataNodes::default());
-    }
+    let Some(datanodes) = &cluster.datanodes else { return Ok(FetchedDataNodes::default()) };
     let sets: Api<StatefulSet> = Api::namespaced(client.clone(), &cluster.namespace);
     let pods: Api<Pod> = Api::namespaced(client.clone(), &cluster.namespace);
     let claims: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), &cluster.namespace);
     let name = names::stateful_set(&cluster.name);
     let managed = ListParams::default().labels(&format_selector(&names::labels(&cluster.name)));
-    let (set, pods, claims) =
-        futures::join!(sets.get_opt(&name), pods.list(&managed), claims.list(&managed));
-    let set = set.context(|| format!("reading StatefulSet {name}"))?;
+    let balancer = names::balancer(&cluster.name);
+    let (listed, pods, claims, balancer) = futures::join!(
+        sets.list(&managed),
+        pods.list(&managed),
+        claims.list(&managed),
+        pods.get_opt(&balancer)
+    );
+    let mut listed = listed.context(|| format!("listing the StatefulSets of {name}"))?.items;
+    // A person may have changed the labels of a StatefulSet.
+    for pool in &datanodes.pools {
+        let name = names::pool_set(&cluster.name, pool.name());
+        if listed.iter().all(|set| set.name_any() != name) {
+            listed.extend(
+                sets.get_opt(&name).await.context(|| format!("reading StatefulSet {name}"))?,
+            );
+        }
+    }
+    listed.retain(|set| is_managed(&set.metadata, &cluster.name));
+    let balancer = balancer.context(|| "reading the pod of the Balancer".into())?;
     Ok(FetchedDataNodes {
-        set: set.filter(|set| is_managed(&set.metadata, &cluster.name)),
+        sets: listed,
+        balancer: balancer.filter(|pod| is_managed(&pod.metadata, &cluster.name)).map(Box::new),
         pods: pods.context(|| format!("listing the pods of {name}"))?.items,
         claims: claims.context(|| format!("listing the PersistentVolumeClaims of {name}"))?.items,
         retain_errors: BTreeMap::new(),
@@ -59,19 +76,33 @@ impl FetchedDataNodes {
             .collect()
     }
 
-    /// The number of pods for now. Surplus pods stay until they are decommissioned. Without a
-    /// StatefulSet every kept volume gets a pod, because it may have the last replica of a block.
-    pub fn pod_count(&self, cluster: &ValidatedCluster) -> u32 {
-        let wanted = cluster.datanodes.as_ref().map_or(0, |datanodes| datanodes.replicas);
-        let set = names::stateful_set(&cluster.name);
-        let kept = self
-            .claims
-            .iter()
-            .filter(|claim| claim.metadata.deletion_timestamp.is_none())
-            .filter_map(|claim| names::claim_ordinal(&set, &claim.name_any()))
-            .filter(|ordinal| *ordinal < MAX_REPLICAS)
-            .max()
-            .map_or(0, |ordinal| ordinal + 1);
-        wanted.max(self.set.as_ref().and_then(live_replicas).unwrap_or(kept))
+    pub fn set(&self, name: &str) -> Option<&StatefulSet> {
+        self.sets.iter().find(|set| set.metadata.name.as_deref() == Some(name))
     }
+
+    /// The pods of a StatefulSet, with their ordinals.
+    pub fn pods_in(&self, set: &str) -> impl Iterator<Item = (u32, &Pod)> {
+        self.pods.iter().filter_map(|pod| Some((ordinal(set, pod.metadata.name.as_ref()?)?, pod)))
+    }
+
+    /// The claims of a StatefulSet that are not being deleted, with ordinal and number of the disk.
+    pub fn claims_in(&self, set: &str) -> impl Iterator<Item = (u32, u8, &PersistentVolumeClaim)> {
+        let kept = self.claims.iter().filter(|claim| claim.metadata.deletion_timestamp.is_none());
+        kept.filter_map(|claim| {
+            let (disk, pod) = names::split_claim(claim.metadata.name.as_ref()?)?;
+            Some((ordinal(set, pod)?, disk, claim))
+        })
+    }
+
+    /// Whether a StatefulSet has or wants pods, or has left volumes.
+    pub fn is_in_use(&self, set: &str) -> bool {
+        self.set(set).and_then(live_replicas) > Some(0)
+            || self.pods_in(set).next().is_some()
+            || self.claims_in(set).next().is_some()
+    }
+}
+
+/// Whether the operator has found that no block needs the volume of a claim.
+pub fn is_retired(claim: &PersistentVolumeClaim) -> bool {
+    claim.annotations().get(RETIRE_ANNOTATION).is_some_and(|value| value == names::RETIRED)
 }

@@ -2,6 +2,7 @@
 
 pub mod datanodes;
 pub mod external;
+pub mod pools;
 mod replicas;
 pub mod security;
 pub mod upgrade;

@@ -17,6 +17,18 @@ pub const EVICTABLE: &str = "metafs.dev/evictable";
 /// Annotation of a PersistentVolume that is retained only while its pod has no node, with the uid
 /// of its claim. The claim has it too, so that the other volumes need not be read.
 pub const RETAINED_FOR: &str = "metafs.dev/retained-for";
+/// Label of the objects of a pool, with its name. Those of the unnamed pool lack it.
+pub const POOL: &str = "metafs.dev/pool";
+/// Annotation of a pool's StatefulSet with its entry in the spec, for the time after its removal.
+pub const POOL_SPEC: &str = "metafs.dev/pool-spec";
+/// Annotation of a pool's volume claim. A DataNode does not record the type on the volume.
+pub const STORAGE_TYPE: &str = "metafs.dev/storage-type";
+/// Value of [`metafs_crds::RETIRE_ANNOTATION`] on a claim whose volume no block needs any more.
+pub const RETIRED: &str = "decommissioned";
+/// Replaces [`CLUSTER`] on the pod of the Balancer, which must not count as a DataNode.
+pub const BALANCER: &str = "metafs.dev/balancer";
+/// Name of the Balancer's container.
+pub const BALANCER_CONTAINER: &str = "balancer";
 /// Name of the container in each pod.
 pub const CONTAINER: &str = "datanode";
 /// First part of the names of the volume claim templates.
@@ -33,7 +45,7 @@ pub const RPC_PORT: u16 = 9867;
 /// The ports in an open cluster, with their names.
 pub const PORTS: [(&str, u16); 3] = [("data", DATA_PORT), ("web", WEB_PORT), ("rpc", RPC_PORT)];
 
-/// Name of the StatefulSet, and of all other objects of the DataNodes.
+/// Name of the StatefulSet of the unnamed pool, and of the objects that all pools share.
 pub fn stateful_set(cluster: &str) -> String {
     format!("{cluster}-datanode")
 }
@@ -65,10 +77,32 @@ pub fn disk(number: u8) -> String {
     format!("{DISK}{number}")
 }
 
-/// Returns the ordinal of the pod that uses a volume claim, if it belongs to this StatefulSet.
-pub fn claim_ordinal(stateful_set: &str, claim: &str) -> Option<u32> {
-    let (_, pod) = claim.strip_prefix(DISK)?.split_once('-')?;
-    names::ordinal(stateful_set, pod)
+/// Returns the number of the disk and the name of the pod of a volume claim.
+pub fn split_claim(claim: &str) -> Option<(u8, &str)> {
+    let (disk, pod) = claim.strip_prefix(DISK)?.split_once('-')?;
+    Some((disk.parse().ok()?, pod))
+}
+
+/// Name of the StatefulSet and the ConfigMap of a pool. The unnamed pool has the empty name.
+pub fn pool_set(cluster: &str, pool: &str) -> String {
+    let shared = stateful_set(cluster);
+    if pool.is_empty() { shared } else { format!("{shared}-{pool}") }
+}
+
+/// Adds the label [`POOL`], unless the pool is the unnamed one.
+pub fn in_pool(mut labels: BTreeMap<String, String>, pool: &str) -> BTreeMap<String, String> {
+    labels.extend((!pool.is_empty()).then(|| (POOL.into(), pool.into())));
+    labels
+}
+
+/// Pod of the Balancer.
+pub fn balancer(cluster: &str) -> String {
+    format!("{cluster}-balancer")
+}
+
+/// Labels that select the pod of the Balancer.
+pub fn balancer_selector(cluster: &str) -> BTreeMap<String, String> {
+    BTreeMap::from([(BALANCER.into(), cluster.into())])
 }
 
 /// The names with which the DataNodes of a cluster register.

@@ -9,20 +9,20 @@ use k8s_openapi::jiff::Timestamp;
 use kube::api::{Api, ListParams};
 use kube::{Client, ResourceExt};
 use metafs_admin_api::DatanodesStatus;
-use metafs_crds::{ALLOW_DISRUPTION_ANNOTATION, REPLACE_ANNOTATION};
+use metafs_crds::{ALLOW_DISRUPTION_ANNOTATION, REPLACE_ANNOTATION, RETIRE_ANNOTATION};
 use tracing::debug;
 
 use super::admin::{AdminClients, STATUS_TIMEOUT};
 use super::pods::{StatefulSetView, pod_view};
-use super::{drains, outage};
+use super::{balancer, drains, outage};
 use crate::error::{Error, ErrorContext};
-use crate::fetch::datanodes::FetchedDataNodes;
+use crate::fetch::datanodes::{FetchedDataNodes, is_retired};
 use crate::names::datanodes::{self as names, HostNames};
 use crate::validate::ValidatedCluster;
-use crate::validate::datanodes::MAX_REPLICAS;
+use crate::validate::pools::{MAX_REPLICAS, Pool};
 use crate::view::View;
 use crate::view::datanodes::{
-    DataNodeView, DataNodesView, DeletedClaim, Outage, REPORT_TIMEOUT_SECONDS, Rack,
+    DataNodeView, DataNodesView, DeletedClaim, Outage, PoolView, REPORT_TIMEOUT_SECONDS, Rack,
 };
 
 /// Observes the DataNodes. `None`: none is declared, and none runs elsewhere.
@@ -33,7 +33,7 @@ pub async fn observe(
     client: &Client,
     cluster: &ValidatedCluster,
     fetched: &FetchedDataNodes,
-    set: Option<&StatefulSet>,
+    sets: &[StatefulSet],
     admin: &AdminClients,
     view: &View,
 ) -> Result<Option<DataNodesView>, Error> {
@@ -67,10 +67,17 @@ pub async fn observe(
         })
         .map(|member| member.name.clone())
         .collect();
-    let set = StatefulSetView::new(set);
-    let pods = fetched.pod_count(cluster);
-    let mut nodes = node_views(&hosts, fetched, pods, set.revision, &racks);
-    for node in &mut nodes {
+    let pools = fetched.pools(cluster);
+    let (mut nodes, mut template_observed) = (Vec::new(), true);
+    for pool in &pools {
+        let name = names::pool_set(&cluster.name, pool.name());
+        let set = StatefulSetView::new(sets.iter().find(|set| set.name_any() == name));
+        // A pool that cannot be created must not hold up the repair of the others.
+        template_observed &= set.template_observed() || !fetched.is_in_use(&name);
+        nodes.extend(node_views(&hosts, fetched, (pool, &name), set.revision, &racks));
+    }
+    for (index, node) in nodes.iter_mut().enumerate() {
+        node.index = index;
         let pod = fetched.pods.iter().find(|pod| pod.metadata.name.as_ref() == Some(&node.name));
         if let Some((pod, state)) =
             pod.zip(node.pod.as_ref()).filter(|(_, state)| !state.ready || state.terminating)
@@ -80,10 +87,14 @@ pub async fn observe(
         }
     }
     let mut datanodes = DataNodesView {
-        wanted: declared.map_or(0, |declared| declared.replicas),
-        pods,
+        pools: pools.iter().map(pool_view).collect(),
+        replication: cluster.settings.default_replication.into(),
+        block_size: cluster.settings.default_block_size,
+        balancer: declared
+            .and_then(|declared| declared.balancer())
+            .map(|spec| balancer::observe(spec, fetched.balancer.as_deref(), &nodes)),
         dead_after_seconds: declared.map(|declared| declared.spec.dead_after_seconds),
-        template_observed: declared.is_none() || set.template_observed(),
+        template_observed,
         node_loss_grace: cluster.node_loss_grace,
         nodes,
         hosts,
@@ -132,33 +143,31 @@ pub(crate) fn rack(keys: &[String], labels: &BTreeMap<String, String>) -> Rack {
 
 fn deleted_claims(fetched: &FetchedDataNodes, pod: &str) -> Vec<DeletedClaim> {
     let view = |claim: &PersistentVolumeClaim| {
-        claim.metadata.deletion_timestamp.as_ref()?;
+        claim.metadata.deletion_timestamp.as_ref().filter(|_| !is_retired(claim))?;
         let (name, volume) = (claim.name_any(), claim.spec.as_ref()?.volume_name.clone()?);
         Some(DeletedClaim { retain_error: fetched.retain_errors.get(&name).cloned(), name, volume })
     };
     fetched.claims_of(pod).into_iter().filter_map(view).collect()
 }
 
+fn pool_view(pool: &Pool) -> PoolView {
+    PoolView { name: pool.name().into(), is_declared: pool.is_declared, wanted: pool.wanted }
+}
+
 fn node_views(
     hosts: &HostNames,
     fetched: &FetchedDataNodes,
-    pod_count: u32,
+    (pool, set): (&Pool, &str),
     revision: Option<&str>,
     racks: &BTreeMap<String, Rack>,
 ) -> Vec<DataNodeView> {
-    let (set, now) = (&hosts.stateful_set, Timestamp::now());
-    let pods: BTreeMap<u32, _> = fetched
-        .pods
-        .iter()
-        .filter_map(|pod| Some((crate::names::ordinal(set, &pod.name_any())?, pod)))
-        .collect();
+    let now = Timestamp::now();
+    let pods: BTreeMap<u32, _> = fetched.pods_in(set).collect();
     let mut claims: BTreeMap<u32, Vec<&PersistentVolumeClaim>> = BTreeMap::new();
-    for claim in fetched.claims.iter().filter(|claim| claim.metadata.deletion_timestamp.is_none()) {
-        if let Some(ordinal) = names::claim_ordinal(set, &claim.name_any()) {
-            claims.entry(ordinal).or_default().push(claim);
-        }
+    for (ordinal, _, claim) in fetched.claims_in(set) {
+        claims.entry(ordinal).or_default().push(claim);
     }
-    let mut ordinals: BTreeSet<u32> = (0..pod_count.min(MAX_REPLICAS)).collect();
+    let mut ordinals: BTreeSet<u32> = (0..pool.pods.min(MAX_REPLICAS)).collect();
     ordinals.extend(pods.keys().chain(claims.keys()));
     let view = |ordinal| {
         let name = crate::names::pod(set, ordinal);
@@ -177,7 +186,14 @@ fn node_views(
         let phase = pod.and_then(|pod| pod.status.as_ref()?.phase.as_deref());
         let wish = pod.and_then(|pod| pod.annotations().get(ALLOW_DISRUPTION_ANNOTATION));
         DataNodeView {
+            index: 0,
+            pool: pool.name().into(),
             ordinal,
+            wanted: ordinal < pool.wanted,
+            in_set: ordinal < pool.pods,
+            retiring: fetched.claims_of(&name).iter().any(|claim| {
+                claim.annotations().get(RETIRE_ANNOTATION).is_some_and(|value| value != "false")
+            }),
             deleted_claims: deleted_claims(fetched, &name),
             host: hosts.host(&name),
             name,

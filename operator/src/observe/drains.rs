@@ -4,7 +4,7 @@ use k8s_openapi::api::core::v1::Node;
 use kube::api::{Api, ListParams};
 use kube::{Client, ResourceExt};
 
-use super::local_volumes::{OnlyNode, node_of_volume};
+use super::local_volumes::{OnlyNode, local_claims};
 use crate::error::{Error, ErrorContext};
 use crate::fetch::datanodes::FetchedDataNodes;
 use crate::view::datanodes::DataNodesView;
@@ -37,9 +37,9 @@ pub async fn observe(
                 || node.last_replica(leader).is_some()
                 || node.has_unchecked_replicas(leader)
         });
-        // The volumes of a pod come from one storage class, so one stands for all.
-        if matters && let Some(claim) = fetched.claims_of(&node.name).first() {
-            node.local_to = node_of_volume(client, claim, pod).await?.map(|only| match only {
+        if matters {
+            let mut local = local_claims(client, &fetched.claims_of(&node.name), pod).await?;
+            node.local_to = local.pop().map(|(_, only)| match only {
                 OnlyNode::Name(value) | OnlyNode::Label { value, .. } => value,
             });
         }

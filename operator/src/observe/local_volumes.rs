@@ -4,6 +4,7 @@
 //! selects a node, and a network volume a zone or nothing. The claim's annotation `selected-node`
 //! does not help: every claim has it, with the first node, and it is never updated.
 
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{
@@ -85,6 +86,29 @@ pub async fn node_of_volume(
     let selected = claim.annotations().get(SELECTED_NODE).map(String::as_str);
     let known: Vec<&str> = pod_node.into_iter().chain(selected).collect();
     Ok(volume_of(client, claim).await?.and_then(|volume| only_node(&volume, &known)))
+}
+
+/// Returns the claims with local volumes, and their node. One volume stands for its storage class.
+///
+/// # Errors
+/// [`Error::Kubernetes`]
+pub async fn local_claims<'a>(
+    client: &Client,
+    claims: &[&'a PersistentVolumeClaim],
+    pod: Option<&Pod>,
+) -> Result<Vec<(&'a PersistentVolumeClaim, OnlyNode)>, Error> {
+    let (mut classes, mut local) = (BTreeMap::new(), Vec::new());
+    for &claim in claims {
+        let is_lost = claim.status.as_ref().is_some_and(|own| own.phase.as_deref() == Some("Lost"));
+        let spec = claim.spec.as_ref().filter(|spec| spec.volume_name.is_some() && !is_lost);
+        let Some(spec) = spec else { continue };
+        let node = match classes.entry(&spec.storage_class_name) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => new.insert(node_of_volume(client, claim, pod).await?),
+        };
+        local.extend(node.clone().map(|node| (claim, node)));
+    }
+    Ok(local)
 }
 
 /// A server or a DataNode that does not answer.

@@ -2,6 +2,7 @@
 //! objects. The result is a [`View`].
 
 mod admin;
+mod balancer;
 pub mod datanodes;
 mod drains;
 mod external;
@@ -157,9 +158,9 @@ pub async fn observe(
         security,
         scheduling: Box::pin(scheduling::observe(client, cluster, fetched, applied)).await?,
     };
-    let set = applied.datanode_set.as_ref();
+    let sets = &applied.datanode_sets;
     let datanodes =
-        datanodes::observe(client, cluster, &fetched.datanodes, set, admin, &view).await?;
+        datanodes::observe(client, cluster, &fetched.datanodes, sets, admin, &view).await?;
     let (settings, _) = cluster.settings_at(view.format());
     let stored_backup = match cluster.backup {
         Some(_) => stored_backup::observe(admin, &view).await,

@@ -8,7 +8,7 @@ use kube::api::{Api, ListParams};
 use kube::{Client, ResourceExt};
 use tracing::warn;
 
-use super::local_volumes::{UnreachableMember, node_of_volume, nodes_gone_for};
+use super::local_volumes::{UnreachableMember, local_claims, nodes_gone_for};
 use crate::convert::time_since;
 use crate::error::Error;
 use crate::view::datanodes::Outage;
@@ -30,21 +30,18 @@ pub async fn observe(
             claim.status.as_ref().is_some_and(|status| status.phase.as_deref() == Some(phase))
         })
     };
-    // The volumes of a pod come from one storage class, so one stands for all.
-    let claim = in_phase("Bound");
+    let local = local_claims(client, claims, Some(pod)).await?;
+    let local = Vec::from_iter(local.into_iter().map(|(claim, _)| claim));
+    // One local volume ties the pod to its node.
+    let claim = local.first().copied().or_else(|| in_phase("Bound"));
     let member = UnreachableMember { pod: Some(pod), claim, unready_for };
     let (node_gone_for, volume_node_gone_for) = nodes_gone_for(client, member, now).await?;
-    let disks_unusable = match claim.filter(|_| fails_on_disks(pod)) {
-        Some(claim) => node_of_volume(client, claim, Some(pod)).await?.is_some(),
-        None => false,
-    };
+    let disks_unusable = !local.is_empty() && fails_on_disks(pod);
     let is_pending = pod.status.as_ref().is_some_and(|s| s.phase.as_deref() == Some("Pending"));
     let mut unmountable = Vec::new();
-    if let Some(claim) = claim.filter(|_| is_pending)
-        && node_of_volume(client, claim, Some(pod)).await?.is_some()
-    {
+    if is_pending && !local.is_empty() {
         let events = failed_mounts(client, pod).await;
-        let failing = claims.iter().filter(|claim| fails_to_mount(claim, &events, now));
+        let failing = local.iter().filter(|claim| fails_to_mount(claim, &events, now));
         unmountable.extend(failing.filter_map(|claim| claim.uid()));
     }
     let newest = claims.iter().filter_map(|claim| Some(claim.creation_timestamp()?.0)).max();

@@ -40,8 +40,8 @@ pub async fn observe(
         ..SchedulingView::default()
     };
     let now = Timestamp::now();
-    let sets = [&applied.voter_set, &applied.read_replica_set, &applied.datanode_set];
-    for set in sets.into_iter().flatten() {
+    let sets = [&applied.voter_set, &applied.read_replica_set];
+    for set in Vec::from_iter(sets.into_iter().flatten().chain(&applied.datanode_sets)) {
         let StatefulSetView { replicas, revision } = StatefulSetView::new(Some(set));
         let mut pods: Vec<&Pod> = fetched.pods.iter().chain(&fetched.datanodes.pods).collect();
         pods.retain(|pod| names::ordinal(&set.name_any(), &pod.name_any()).is_some());

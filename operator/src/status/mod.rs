@@ -150,7 +150,10 @@ pub fn status(
         directories: or_last(namespace.map(|n| n.directories), |last| last.directories),
         bytes: or_last(namespace.map(|n| n.bytes), |last| last.bytes),
         data_nodes: view.datanodes.as_ref().map(|datanodes| {
-            datanodes::status(datanodes, previous.and_then(|last| last.data_nodes.as_ref()))
+            let mut status =
+                datanodes::status(datanodes, previous.and_then(|last| last.data_nodes.as_ref()));
+            status.balancer = datanodes::balancer::status(datanodes, decision.reason, blockers);
+            status
         }),
         tablestore: backup.clone().filter(|_| is_tablestore).map(Into::into),
         backup,

@@ -65,7 +65,7 @@ pub fn condition(cluster: &ValidatedCluster, view: &View, blockers: &Blockers) -
     }
     if let Some(error) = &blockers.datanode_resize_error {
         let message = format!(
-            "The volumes of the DataNodes keep their size. {} Set spec.dataNodes.storage.size \
+            "The volumes of the DataNodes keep their size. {} Set their size in spec.dataNodes \
              back, or let the storage class expand volumes.",
             sentence(error),
         );

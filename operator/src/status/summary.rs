@@ -26,6 +26,8 @@ pub struct Blockers {
     pub resize_error: Option<String>,
     /// The same for the volumes of DataNodes.
     pub datanode_resize_error: Option<String>,
+    /// Why the pod of the Balancer cannot be created or deleted.
+    pub balancer_error: Option<String>,
     /// Why the step of this reconcile failed.
     pub step_error: Option<String>,
     /// Why the servers reject the settings.

@@ -1,12 +1,11 @@
 //! Checks `spec.dataNodes`.
 
-use metafs_crds::{DataNodes, quantity};
+use metafs_crds::{Balancer, DataNodes, Security, User};
+use metafs_namespace::settings::BALANCER_USER;
 
 use crate::validate::invalid::Invalid;
+use crate::validate::pools::{self, Pool};
 use crate::validate::resources;
-
-/// Limit of `spec.dataNodes.replicas`.
-pub const MAX_REPLICAS: u32 = 256;
 
 /// The properties of hdfs-site.xml that the operator relies on.
 const RESERVED: [&str; 6] = [
@@ -23,22 +22,18 @@ const RESERVED_PREFIXES: [&str; 2] = ["dfs.ha.namenodes", "dfs.namenode.rpc-addr
 /// A `spec.dataNodes` that obeys all rules.
 #[derive(Clone, Debug)]
 pub struct ValidatedDataNodes {
+    /// Declared DataNodes of all pools.
     pub replicas: u32,
-    /// The declared size of each volume in bytes.
-    pub storage_bytes: u64,
+    /// The unnamed pool comes first. [`crate::fetch::pools`] adds what depends on existing objects.
+    pub pools: Vec<Pool>,
     pub spec: DataNodes,
 }
 
 impl ValidatedDataNodes {
     /// # Errors
     /// The first rule that the spec violates.
-    pub fn new(spec: DataNodes) -> Result<Self, Invalid> {
-        let replicas = u32::try_from(spec.replicas).ok().filter(|count| *count <= MAX_REPLICAS);
-        let replicas = replicas.ok_or_else(|| {
-            Invalid::field("spec.dataNodes.replicas", format!("must be 0 to {MAX_REPLICAS}"))
-        })?;
-        let storage_bytes = quantity::value(&spec.storage.size)
-            .map_err(|error| Invalid::field("spec.dataNodes.storage.size", error.to_string()))?;
+    pub fn new(cluster: &str, spec: DataNodes, security: &Security) -> Result<Self, Invalid> {
+        let pools = pools::validate(cluster, &spec)?;
         resources::check("spec.dataNodes.resources", &spec.resources)?;
         for (name, value) in &spec.hdfs_site {
             let message = if is_reserved(name.trim()) {
@@ -50,8 +45,30 @@ impl ValidatedDataNodes {
             };
             return Err(Invalid::field("spec.dataNodes.hdfsSite", message));
         }
-        Ok(Self { replicas, storage_bytes, spec })
+        let valid = Self { replicas: pools.iter().map(|pool| pool.wanted).sum(), pools, spec };
+        valid.balancer().map_or(Ok(()), |balancer| check_balancer(balancer, security))?;
+        Ok(valid)
     }
+
+    /// The Balancer, if it is enabled.
+    pub fn balancer(&self) -> Option<&Balancer> {
+        self.spec.balancer.as_ref().filter(|balancer| balancer.enabled)
+    }
+
+    /// The superuser for whom the port of the DataNodes serves the calls of the Balancer.
+    pub fn balancer_user(&self, security: &Security, supergroup: &str) -> Option<User> {
+        self.balancer().filter(|_| security.is_without_kdc())?;
+        Some(User { name: BALANCER_USER.into(), groups: vec![supergroup.into()] })
+    }
+}
+
+fn check_balancer(spec: &Balancer, security: &Security) -> Result<(), Invalid> {
+    if security.kerberos.is_some() && (spec.principal.is_none() || spec.keytab_secret.is_none()) {
+        let message = "with Kerberos, set the principal and the keytabSecret of a superuser";
+        return Err(Invalid::field("spec.dataNodes.balancer", message));
+    }
+    let check = |own| resources::check("spec.dataNodes.balancer.resources", own);
+    spec.resources.iter().try_for_each(check)
 }
 
 fn is_reserved(name: &str) -> bool {

@@ -51,6 +51,7 @@ pub fn valid_part(
     // The DataNodes stay in the status if only their template is wrong.
     if let Some(datanodes) = &mut spec.data_nodes {
         (datanodes.hdfs_site, datanodes.resources) = Default::default();
+        (datanodes.pools, datanodes.balancer) = (None, None);
     }
     let cluster = check(fields_that(&json!(spec), |spec| check(spec).is_some()))?;
     Some(ValidatedCluster { upgrade_record: record.clone(), ..cluster })

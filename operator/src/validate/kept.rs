@@ -28,7 +28,9 @@ const KEPT: &[(&str, Protects)] = &[
     (TABLESTORE_RETENTION, |hours| hours.as_f64() > Some(0.0)),
     (BACKUP_BLOCKS, |blocks| blocks["enabled"] == true),
     (TABLESTORE_BLOCKS, |blocks| blocks["enabled"] == true),
+    (POOLS, |pools| *pools != json!([])),
 ];
+const POOLS: &str = "spec.dataNodes.pools";
 const BACKUP_BLOCKS: &str = "spec.backup.blocks";
 const TABLESTORE_BLOCKS: &str = "spec.tablestore.blocks";
 const BACKUP: &str = "spec.backup";
@@ -52,6 +54,9 @@ pub fn complete(
     }
     if spec.backup.is_none() && !recorded.contains_key(BACKUP) {
         recorded.remove(BACKUP_BLOCKS);
+    }
+    if spec.data_nodes.is_none() {
+        recorded.remove(POOLS);
     }
     for &(path, protects) in KEPT {
         let unreadable = |error| {
@@ -116,6 +121,19 @@ mod tests {
         moved.backup.as_mut().unwrap().mode = metafs_crds::TablestoreMode::Disabled;
         assert_eq!(completed(&moved), moved);
         assert_eq!(completed(&none), none);
+    }
+
+    #[test]
+    fn pools_outlast_a_rollback_until_their_list_is_empty_or_the_datanodes_go() {
+        let mut recorded = BTreeMap::new();
+        let mut completed = |spec: &MetadataClusterSpec| complete(spec, &mut recorded).unwrap();
+        let [one, empty, pruned, none] =
+            [json!({ "pools": [{ "name": "a" }] }), json!({ "pools": [] }), json!({}), Value::Null]
+                .map(|own| serde_json::from_value(json!({ "dataNodes": own })).unwrap());
+        for declared in [&one, &empty, &pruned, &one, &none, &pruned, &one] {
+            assert_eq!(completed(declared), *declared);
+        }
+        assert_eq!(completed(&pruned), one);
     }
 
     #[test]

@@ -11,6 +11,7 @@ pub mod fallback;
 pub mod invalid;
 mod kept;
 pub mod only_copies;
+pub mod pools;
 mod resources;
 pub mod security;
 mod settings;
@@ -196,7 +197,7 @@ pub fn validate(
         relay_contents,
         allow_key_in_clear,
         security,
-        permissions,
+        mut permissions,
         teams,
         limits,
         defaults,
@@ -245,6 +246,12 @@ pub fn validate(
         data_nodes.is_some(),
     )?;
     external.iter().try_for_each(|spec| external::check(spec, &declared_security, &access))?;
+    let datanodes = data_nodes
+        .map(|own| ValidatedDataNodes::new(&name, own, &declared_security))
+        .transpose()?;
+    if let Some(own) = &datanodes {
+        permissions.users.extend(own.balancer_user(&declared_security, &permissions.supergroup));
+    }
     let storage_bytes = quantity::value(&storage.size)?;
     let nameservice = nameservice.unwrap_or_else(|| name.clone());
     let backup = backup::declared(backup, tablestore, tablestore_times)?
@@ -289,7 +296,7 @@ pub fn validate(
         replicas,
         observers,
         read_replicas,
-        datanodes: data_nodes.map(ValidatedDataNodes::new).transpose()?,
+        datanodes,
         auto_msync_period_ms: auto_msync_period_milliseconds,
         nameservice,
         declared_image: image.clone(),

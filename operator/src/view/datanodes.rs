@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use metafs_admin_api::{BlocksStatus, DatanodeStatus, DatanodesStatus};
 
+use super::balancer::BalancerView;
 use super::pod::PodView;
 use crate::convert::sentence;
 use crate::names::datanodes::{DATA_PORT, HostNames};
@@ -19,16 +20,19 @@ pub const REPORT_TIMEOUT_SECONDS: u64 = 300;
 #[derive(Clone, Debug)]
 pub struct DataNodesView {
     pub hosts: HostNames,
-    /// Declared number of DataNodes.
-    pub wanted: u32,
-    /// Number of pods in the StatefulSet.
-    pub pods: u32,
+    /// The unnamed pool comes first.
+    pub pools: Vec<PoolView>,
+    /// The replication and the block size of files whose clients choose none.
+    pub replication: usize,
+    pub block_size: u64,
+    /// `None`: the Balancer is not enabled.
+    pub balancer: Option<BalancerView>,
     /// `None`: the resource declares no DataNodes, so all of them run elsewhere.
     pub dead_after_seconds: Option<u32>,
     pub node_loss_grace: Duration,
-    /// The StatefulSet controller has processed the present pod template.
+    /// The StatefulSet controller has processed the present pod templates.
     pub template_observed: bool,
-    /// All ordinals of the StatefulSet and those that have a pod or a volume, in ascending order.
+    /// All ordinals of the StatefulSets and those that have a pod or a volume, by pool and ordinal.
     pub nodes: Vec<DataNodeView>,
     /// Name of the leader, if it has answered.
     pub leader: Option<String>,
@@ -45,10 +49,27 @@ pub struct DataNodesView {
     pub replacement_refused: bool,
 }
 
-/// The observed state of one ordinal.
+#[derive(Clone, Debug)]
+pub struct PoolView {
+    pub name: String,
+    pub is_declared: bool,
+    /// Declared number of DataNodes.
+    pub wanted: u32,
+}
+
+/// The observed state of one ordinal of a pool.
 #[derive(Clone, Debug)]
 pub struct DataNodeView {
+    /// The position in [`DataNodesView::nodes`].
+    pub index: usize,
+    pub pool: String,
     pub ordinal: u32,
+    /// The spec declares this ordinal.
+    pub wanted: bool,
+    /// The StatefulSet has this ordinal.
+    pub in_set: bool,
+    /// One of its claims has [`metafs_crds::RETIRE_ANNOTATION`].
+    pub retiring: bool,
     /// Name of the pod.
     pub name: String,
     /// The name that the DataNode registers with.
@@ -140,6 +161,11 @@ pub fn is_reporting(status: &DatanodeStatus) -> bool {
 }
 
 impl DataNodeView {
+    /// Whether its blocks must move to other DataNodes.
+    pub fn must_leave(&self) -> bool {
+        !self.wanted || self.retiring
+    }
+
     /// What a server knows under this name. It may remember predecessors with other volumes.
     pub fn registrations<'a>(
         &self,
@@ -190,12 +216,12 @@ impl DataNodesView {
 
     /// The declared DataNodes.
     pub fn wanted_nodes(&self) -> impl Iterator<Item = &DataNodeView> {
-        self.nodes.iter().filter(|node| node.ordinal < self.wanted)
+        self.nodes.iter().filter(|node| node.wanted)
     }
 
-    /// The ordinals of the StatefulSet.
+    /// The ordinals of the StatefulSets.
     pub fn nodes_in_set(&self) -> impl DoubleEndedIterator<Item = &DataNodeView> {
-        self.nodes.iter().filter(|node| node.ordinal < self.pods)
+        self.nodes.iter().filter(|node| node.in_set)
     }
 
     /// Returns why a DataNode is not ready, for users. `None`: all servers have its report.

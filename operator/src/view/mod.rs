@@ -3,6 +3,7 @@
 //! It has durations instead of points in time, so that the decisions need no clock.
 
 pub mod backup;
+pub mod balancer;
 pub mod datanodes;
 pub mod external;
 mod pod;

@@ -157,7 +157,8 @@ impl Loop {
                 None if pod.labels().contains_key("metafs.dev/image-check") => {
                     answer_check(&pods, &pod).await?;
                 }
-                // The tests report the state of workers themselves.
+                // The tests report the state of workers and of the Balancer themselves.
+                None if pod.labels().contains_key("metafs.dev/balancer") => {}
                 None if pod.labels().contains_key("metafs.dev/workers") => {}
                 None => self.bind(&pods, &pod, &lost).await?,
                 Some(node) if lost.contains(&node) => {

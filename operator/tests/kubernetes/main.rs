@@ -20,6 +20,7 @@ mod last_drain;
 mod observers;
 mod operators;
 mod ownership;
+mod pools;
 mod rbac;
 mod rolling;
 mod scaling;

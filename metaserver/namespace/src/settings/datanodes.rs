@@ -6,6 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{ErrorKind, FsError};
 
+/// If this user is a superuser, the port for DataNodes serves it the calls of Hadoop's Balancer.
+pub const BALANCER_USER: &str = "metafs-balancer";
+
 /// Limit of entries in [`DatanodeSettings::hosts`].
 const MAX_HOSTS: usize = 10_000;
 

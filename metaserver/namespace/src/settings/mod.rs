@@ -29,7 +29,7 @@ use crate::principal::check_name;
 
 pub use backup::{BackupMode, BackupSettings};
 pub use block_backup::{BlockBackupSettings, BlockPlace, MIN_BANDWIDTH};
-pub use datanodes::{DatanodeSettings, HostSettings, Service};
+pub use datanodes::{BALANCER_USER, DatanodeSettings, HostSettings, Service};
 pub use hours::Hours;
 pub use location::{
     AzureLocation, DirectoryLocation, GcsLocation, Identity, Location, S3Location,

@@ -1,11 +1,14 @@
 //! Shows DataNodes and blocks, and changes what administrators decide about them.
 
+use std::collections::BTreeMap;
 use std::time::Instant;
 
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
-use metafs_admin_api::{DatanodeStatus, DatanodesStatus, Done, ErrorCode, Orphans, SafeMode};
+use metafs_admin_api::{
+    DatanodeStatus, DatanodesStatus, Done, ErrorCode, Orphans, SafeMode, StorageSpace,
+};
 use metafs_datanodes::{DatanodeInfo, Datanodes};
 use metafs_namespace::Op;
 use metafs_namespace::command::BlockOp;
@@ -33,7 +36,14 @@ pub async fn get(State(admin): State<AdminState>) -> Result<Json<DatanodesStatus
 
 pub(super) fn status(known: &Datanodes, datanode: DatanodeInfo) -> DatanodeStatus {
     let awaited = known.types_awaited_by(&datanode.registration.uuid);
+    let mut storage_types = BTreeMap::<String, StorageSpace>::new();
+    for storage in &datanode.storages {
+        let space = storage_types.entry(storage.kind.name().into()).or_default();
+        space.capacity_bytes = space.capacity_bytes.saturating_add(storage.capacity);
+        space.remaining_bytes = space.remaining_bytes.saturating_add(storage.remaining);
+    }
     DatanodeStatus {
+        storage_types,
         awaited_storage_types: awaited.iter().map(|own| own.name().to_owned()).collect(),
         capacity_bytes: datanode.total(|storage| storage.capacity),
         used_bytes: datanode.total(|storage| storage.used),

@@ -1,12 +1,12 @@
 //! The configuration of the DataNodes: that of clients, and what a DataNode needs in addition.
 
 use k8s_openapi::api::core::v1::ConfigMap;
-use metafs_crds::DataNodes;
+use metafs_crds::{DataNodes, StorageType};
 
 use crate::build::config_map::host;
 use crate::build::discovery;
 use crate::build::hash::hash;
-use crate::build::metadata::datanode_metadata;
+use crate::build::metadata::pool_metadata;
 use crate::build::pod::USER;
 use crate::build::pod_counts::PodCounts;
 use crate::build::security::hadoop;
@@ -14,6 +14,7 @@ use crate::build::site::{Line, property, site};
 use crate::names::DATANODES_PORT;
 use crate::names::datanodes::HostNames;
 use crate::validate::ValidatedCluster;
+use crate::validate::pools::Pool;
 
 /// Key of the file that replaces /etc/passwd. Hadoop fails if its user has no name, and images
 /// differ in their users.
@@ -37,7 +38,12 @@ pub fn disk_path(disk: u8) -> String {
     format!("/disks/{disk}")
 }
 
-pub fn build(cluster: &ValidatedCluster, spec: &DataNodes, pods: PodCounts) -> ConfigMap {
+pub fn build(
+    cluster: &ValidatedCluster,
+    spec: &DataNodes,
+    pool: &Pool,
+    pods: PodCounts,
+) -> ConfigMap {
     let mut hdfs = discovery::hdfs(cluster, pods);
     // A DataNode runs while one disk works. Unlike 1, the value -1 is valid with a single disk.
     hdfs.push(property("dfs.datanode.failed.volumes.tolerated", "-1"));
@@ -51,7 +57,7 @@ pub fn build(cluster: &ValidatedCluster, spec: &DataNodes, pods: PodCounts) -> C
             property(name, format!("{}:{DATANODES_PORT}", host(cluster, member)))
         }));
     }
-    hdfs.extend(own_properties(cluster, spec));
+    hdfs.extend(own_properties(cluster, spec, &pool.types()));
     let mut core = discovery::core(cluster);
     // With it, only the principal of the DataNodes may recover their blocks.
     core.extend(
@@ -69,7 +75,7 @@ pub fn build(cluster: &ValidatedCluster, spec: &DataNodes, pods: PodCounts) -> C
         security.kerberos.as_ref().map(|_| ("ssl-server.xml", site(&hadoop::ssl_server()))),
     );
     ConfigMap {
-        metadata: datanode_metadata(cluster),
+        metadata: pool_metadata(cluster, pool.name()),
         data: Some(files.into_iter().map(|(name, text)| (name.to_owned(), text)).collect()),
         ..ConfigMap::default()
     }
@@ -77,15 +83,25 @@ pub fn build(cluster: &ValidatedCluster, spec: &DataNodes, pods: PodCounts) -> C
 
 /// Hash of the properties that require a restart. The list of servers is not among them. Nor are
 /// the defaults in [`build`], so that an upgrade of the operator restarts no DataNode.
+///
+/// All pools have the hash of the unnamed one, because their own disks cannot change.
 pub fn restart_hash(cluster: &ValidatedCluster, spec: &DataNodes) -> String {
-    hash(&site(&own_properties(cluster, spec)))
+    let disks = vec![StorageType::Disk; spec.storage.disks.into()];
+    hash(&site(&own_properties(cluster, spec, &disks)))
 }
 
-fn own_properties(cluster: &ValidatedCluster, spec: &DataNodes) -> Vec<Line> {
+fn own_properties(
+    cluster: &ValidatedCluster,
+    spec: &DataNodes,
+    disks: &[StorageType],
+) -> Vec<Line> {
     let hosts = HostNames::new(&cluster.name, &cluster.namespace, &cluster.cluster_domain);
     // A DataNode must own its directories, and does not own the roots of its volumes.
-    let directories: Vec<String> =
-        (0..spec.storage.disks).map(|disk| format!("{}/hdfs", disk_path(disk))).collect();
+    let directory = |(disk, type_): (u8, &StorageType)| match type_ {
+        StorageType::Disk => format!("{}/hdfs", disk_path(disk)),
+        _ => format!("[{}]{}/hdfs", type_.name(), disk_path(disk)),
+    };
+    let directories: Vec<String> = (0..u8::MAX).zip(disks).map(directory).collect();
     let mut lines = vec![
         property("dfs.datanode.hostname", hosts.host(&format!("${{env.{POD_NAME}}}"))),
         property("dfs.datanode.data.dir", directories.join(",")),

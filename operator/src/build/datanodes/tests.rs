@@ -1,8 +1,12 @@
 use metafs_crds::DataNodes;
+use serde_json::{Value, json};
 
+use super::PoolObjects;
 use crate::build::{PodCounts, objects};
 use crate::decide::datanodes::tests::spec;
+use crate::fetch::datanodes::FetchedDataNodes;
 use crate::observe::datanodes::rack;
+use crate::validate::ValidatedCluster;
 use crate::validate::datanodes::ValidatedDataNodes;
 use crate::validate::tests::valid;
 use crate::view::datanodes::Rack;
@@ -15,7 +19,8 @@ fn with_property(name: &str, value: &str) -> DataNodes {
 fn properties_restart_the_datanodes_and_numbers_of_pods_do_not() {
     let build = |datanodes, voters| {
         let pods = PodCounts { voters, read_replicas: 0, datanodes: 3 };
-        let built = objects(&valid(spec(datanodes)), pods).unwrap().datanodes.unwrap();
+        let built =
+            objects(&valid(spec(datanodes)), pods).unwrap().datanodes.unwrap().pools.remove(0);
         let site = built.config.data.unwrap().remove("hdfs-site.xml").unwrap();
         (built.stateful_set.spec.unwrap().template, site)
     };
@@ -34,7 +39,7 @@ fn metrics_are_switched_on_without_a_restart() {
         let mut cluster = valid(spec(DataNodes::default()));
         cluster.datanode_metrics = is_on;
         let pods = PodCounts { voters: 3, read_replicas: 0, datanodes: 3 };
-        let built = super::objects(&cluster, pods).unwrap();
+        let built = super::objects(&cluster, pods).unwrap().pools.remove(0);
         let property = "hadoop.prometheus.endpoint.enabled</name><value>true";
         assert_eq!(built.config.data.unwrap()["hdfs-site.xml"].contains(property), is_on);
         built.stateful_set
@@ -48,7 +53,8 @@ fn pods_name_no_user_if_the_platform_assigns_it() {
         let mut cluster = valid(spec(DataNodes::default()));
         cluster.assigned_user_ids = is_assigned;
         let server = crate::build::pod::template(&cluster, crate::names::Group::Voters, "h");
-        let datanode = super::pod::template(&cluster, &DataNodes::default());
+        let datanode =
+            pools(&cluster, &Default::default()).remove(0).stateful_set.spec.unwrap().template;
         assert_eq!(format!("{datanode:?}").contains("/etc/passwd"), !is_assigned);
         for template in [server, datanode] {
             let context = template.spec.unwrap().security_context.unwrap();
@@ -62,7 +68,10 @@ fn pods_name_no_user_if_the_platform_assigns_it() {
 #[test]
 fn properties_of_the_operator_and_control_characters_are_rejected() {
     for (name, value) in [(" dfs.datanode.data.dir", "/tmp"), ("a", "\0")] {
-        let error = ValidatedDataNodes::new(with_property(name, value)).unwrap_err().to_string();
+        let error =
+            ValidatedDataNodes::new("demo", with_property(name, value), &Default::default())
+                .unwrap_err()
+                .to_string();
         assert!(error.starts_with("spec.dataNodes.hdfsSite: remove"), "{error}");
     }
 }
@@ -77,7 +86,7 @@ fn a_rack_has_one_level_for_each_label() {
 
 fn config_file(datanodes: DataNodes, name: &str) -> String {
     let pods = PodCounts { voters: 3, read_replicas: 0, datanodes: 3 };
-    let built = objects(&valid(spec(datanodes)), pods).unwrap().datanodes.unwrap();
+    let built = objects(&valid(spec(datanodes)), pods).unwrap().datanodes.unwrap().pools.remove(0);
     built.config.data.unwrap().remove(name).expect(name)
 }
 
@@ -113,7 +122,94 @@ fn java_gets_a_bounded_number_of_files_and_half_of_the_memory_limit() {
 #[test]
 fn the_pod_template_is_that_of_0_1_0() {
     let datanodes = DataNodes { image: "apache/hadoop:3.4.2".into(), ..DataNodes::default() };
-    let template = super::pod::template(&valid(spec(datanodes.clone())), &datanodes);
-    let text = serde_json::to_string(&template).unwrap();
-    assert_eq!(crate::build::hash::hash(&text), "53d06da13cb8ce67", "{text}");
+    let cluster = valid(spec(datanodes));
+    let mut set = pools(&cluster, &Default::default()).remove(0).stateful_set;
+    let old = &mut set.spec.as_mut().unwrap().template;
+    old.spec.as_mut().unwrap().containers[0].liveness_probe.take().expect("a new pool is probed");
+    old.metadata.as_mut().unwrap().name = Some("demo-datanode-0".into());
+    let pods = vec![serde_json::from_value(json!(old)).unwrap()];
+    let being_replaced = FetchedDataNodes { pods, ..Default::default() };
+    for fetched in [being_replaced, FetchedDataNodes { sets: vec![set], ..Default::default() }] {
+        let text = |cluster| {
+            let set = pools(cluster, &fetched).remove(0).stateful_set;
+            serde_json::to_string(&set.spec.unwrap().template).unwrap()
+        };
+        assert_eq!(crate::build::hash::hash(&text(&cluster)), "53d06da13cb8ce67");
+        assert!(text(&declaring(json!({ "image": "newer" }))).contains("livenessProbe"));
+    }
+}
+
+fn declaring(datanodes: Value) -> ValidatedCluster {
+    valid(spec(serde_json::from_value(datanodes).unwrap()))
+}
+
+fn pools(cluster: &ValidatedCluster, fetched: &FetchedDataNodes) -> Vec<PoolObjects> {
+    let mut cluster = cluster.clone();
+    fetched.add_pools_to(&mut cluster);
+    super::objects(&cluster, PodCounts { voters: 3, read_replicas: 0, datanodes: 3 }).unwrap().pools
+}
+
+fn with_mixed_pool() -> ValidatedCluster {
+    declaring(json!({ "pools": [{
+        "name": "mixed",
+        "storage": [{ "disks": 2 }, { "type": "SSD", "size": "3Gi", "storageClassName": "nvme" }],
+        "resources": { "limits": { "memory": "7Gi" } },
+        "scheduling": { "nodeSelector": { "kind": "new" } },
+    }]}))
+}
+
+#[test]
+fn a_pool_has_its_own_disks_resources_and_nodes_and_changes_no_other_pod() {
+    let [before, after] =
+        [declaring(json!({})), with_mixed_pool()].map(|own| pools(&own, &Default::default()));
+    assert_eq!(before[0].stateful_set, after[0].stateful_set);
+    let site = &after[1].config.data.as_ref().unwrap()["hdfs-site.xml"];
+    assert!(site.contains(">/disks/0/hdfs,/disks/1/hdfs,[SSD]/disks/2/hdfs<"), "{site}");
+    let set = json!(after[1].stateful_set.spec);
+    for (path, value) in [
+        ("/serviceName", "demo-datanode"),
+        ("/volumeClaimTemplates/2/spec/storageClassName", "nvme"),
+        ("/template/spec/nodeSelector/kind", "new"),
+        ("/template/spec/volumes/0/configMap/name", "demo-datanode-mixed"),
+        ("/template/spec/containers/0/resources/limits/memory", "7Gi"),
+    ] {
+        assert_eq!(set.pointer(path), Some(&json!(value)), "{path}");
+    }
+}
+
+#[test]
+fn a_removed_pool_runs_as_before_and_comes_back_only_with_its_disks() {
+    let PoolObjects { stateful_set, .. } = pools(&with_mixed_pool(), &Default::default()).remove(1);
+    let mut claims = stateful_set.spec.clone().unwrap().volume_claim_templates.unwrap();
+    for claim in &mut claims {
+        claim.metadata.name.as_mut().unwrap().push_str("-demo-datanode-mixed-2");
+    }
+    let with_set = FetchedDataNodes { sets: vec![stateful_set.clone()], ..Default::default() };
+    assert_eq!(pools(&declaring(json!({})), &with_set)[1].stateful_set, stateful_set);
+    for fetched in [with_set, FetchedDataNodes { claims, ..Default::default() }] {
+        let built = pools(&declaring(json!({})), &fetched).remove(1);
+        assert_eq!((built.pool.wanted, built.pool.pods), (0, 3));
+        fetched.check_disks(&with_mixed_pool()).unwrap();
+        let other = declaring(json!({ "pools": [{ "name": "mixed" }] }));
+        let error = fetched.check_disks(&other).unwrap_err().to_string();
+        assert!(error.contains("still has the disks DISK, DISK, SSD"), "{error}");
+    }
+}
+
+#[test]
+fn the_error_names_the_wrong_field_of_a_pool() {
+    for (pool, field) in [
+        (json!({ "name": "" }), "name"),
+        (json!({ "name": "a".repeat(39) }), "name"),
+        (json!({ "name": "a", "storage": [{ "size": "1Gi" }] }), "storage[0].size"),
+        (json!({ "name": "a", "storage": [{ "disks": 24 }, {}] }), "storage"),
+        (json!({ "name": "a", "resources": { "limits": { "cpu": "x" } } }), "resources.limits.cpu"),
+    ] {
+        let spec = serde_json::from_value(json!({ "pools": [pool] })).unwrap();
+        let error = ValidatedDataNodes::new("demo", spec, &Default::default()).unwrap_err();
+        assert!(
+            error.to_string().starts_with(&format!("spec.dataNodes.pools[0].{field}:")),
+            "{error}"
+        );
+    }
 }

@@ -41,8 +41,8 @@ pub fn kerberos(
         (datanodes, &spec.data_node_principal, &spec.data_node_keytab_secret)
     {
         let hosts = HostNames::new(name, namespace, cluster_domain);
-        let host = |ordinal| hosts.host(&names::pod(&hosts.stateful_set, ordinal));
-        let needed = (0..pods.datanodes).map(|ordinal| principal.replace("_HOST", &host(ordinal)));
+        let pods = inputs.fetched.datanodes.pods_in_sets(inputs.cluster);
+        let needed = pods.iter().map(|pod| principal.replace("_HOST", &hosts.host(pod)));
         copy(&mut secrets.datanodes, keytab_with(inputs, secret, needed)?);
     }
     Ok(())

@@ -156,7 +156,10 @@ fn only_a_new_cluster_without_a_pin_gets_tls_by_default() {
     assert_eq!(existing.reconcile(), 0);
     let after = existing.objects();
     assert_eq!((before.stateful_set, before.discovery), (after.stateful_set, after.discovery));
-    assert_eq!(before.datanodes.unwrap().stateful_set, after.datanodes.unwrap().stateful_set);
+    assert_eq!(
+        before.datanodes.unwrap().pools[0].stateful_set,
+        after.datanodes.unwrap().pools[0].stateful_set
+    );
     assert!(!existing.server_yaml().contains("security"));
 }
 
@@ -318,7 +321,10 @@ fn without_a_kdc_clients_reach_only_the_ports_that_check_tokens() {
         ports.map(|port| port.port).collect::<Vec<_>>()
     });
     assert_eq!(json!(open_to_all), json!([[8020, 9871, 9872], [9866]]));
-    assert!(datanodes.config.data.unwrap()["hdfs-site.xml"].contains(&format!("{HOST}:8022")));
+    assert!(
+        datanodes.pools[0].config.data.as_ref().unwrap()["hdfs-site.xml"]
+            .contains(&format!("{HOST}:8022"))
+    );
     assert!(!discovery.data.unwrap()["hdfs-site.xml"].contains("8022"));
 }
 

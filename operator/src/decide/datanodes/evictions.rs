@@ -13,8 +13,8 @@ const MAX_EXPLAINED: usize = 3;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Evictions {
-    /// The ordinals of the pods of which one may be evicted, while the rest of them are ready.
-    pub candidates: BTreeSet<u32>,
+    /// The indexes of the pods of which one may be evicted, while the rest of them are ready.
+    pub candidates: BTreeSet<usize>,
     /// Why the other pods must stay. `None`: each DataNode that is up is a candidate.
     pub hold: Option<Hold>,
     /// Sentences about blocks that hold up nothing, although they lack replicas.
@@ -55,7 +55,7 @@ impl Evictions {
         if let Some(node) = guarded(view).find(is_next) {
             let message = format!("A DataNode is down, and only {} may be evicted.", node.name);
             let hold = Some(Cause::DataNodeDown.hold(message));
-            return Ok(Self { candidates: [node.ordinal].into(), hold, notes: Vec::new() });
+            return Ok(Self { candidates: [node.index].into(), hold, notes: Vec::new() });
         }
         if !down.is_empty() {
             return Err(waits_for(&down));
@@ -73,7 +73,7 @@ impl Evictions {
             )));
         }
         Ok(Self {
-            candidates: free.map(|node| node.ordinal).collect(),
+            candidates: free.map(|node| node.index).collect(),
             hold: (!held.is_empty()).then(|| Cause::NeededReplicas.hold(held.join(" "))),
             notes: needs.hopeless().collect(),
         })
@@ -86,7 +86,7 @@ impl Evictions {
             let differs = move |node: &&DataNodeView| {
                 !self.candidates.is_empty()
                     && node.evictable != evictable
-                    && self.candidates.contains(&node.ordinal) == evictable
+                    && self.candidates.contains(&node.index) == evictable
             };
             view.nodes.iter().filter(differs).map(move |node| Change::Label { node, evictable })
         };
@@ -109,7 +109,7 @@ fn can_join(
     down: &[&DataNodeView],
     node: &DataNodeView,
 ) -> bool {
-    let others = || down.iter().copied().filter(|other| other.ordinal != node.ordinal);
+    let others = || down.iter().copied().filter(|other| other.index != node.index);
     let Some(known) = needs.redundancy() else { return others().next().is_none() };
     let rack = |node: &DataNodeView| view.leader()?.settings.hosts.get(&node.host)?.rack.as_ref();
     let shares_rack = rack(node).is_some() && others().all(|other| rack(other) == rack(node));
@@ -127,7 +127,7 @@ fn can_join(
 
 /// Returns the candidates among the pods that a person has released. They still go one at a time:
 /// a DataNode that has just stopped holds them up, unless it is released too.
-fn overridden(view: &DataNodesView) -> BTreeSet<u32> {
+fn overridden(view: &DataNodesView) -> BTreeSet<usize> {
     let is_ready = |node: &DataNodeView| node.pod.as_ref().is_some_and(|pod| pod.ready);
     let is_expected = |node: &DataNodeView| match &node.pod {
         Some(pod) if !pod.terminating => !pod.ready && !node.disruption_allowed,
@@ -139,7 +139,7 @@ fn overridden(view: &DataNodesView) -> BTreeSet<u32> {
     let released = || guarded(view).filter(|node| node.disruption_allowed);
     let first = released().find(|node| node.cordoned);
     match first.or_else(|| released().find(|node| !is_ready(node))) {
-        Some(node) => [node.ordinal].into(),
-        None => released().map(|node| node.ordinal).collect(),
+        Some(node) => [node.index].into(),
+        None => released().map(|node| node.index).collect(),
     }
 }

@@ -7,16 +7,19 @@
 //! 2. The settings declare the rack of each pod, and decommission the surplus pods.
 //! 3. A pod that serves no block and has an older template is restarted at once, also while a
 //!    server is not ready.
-//! 4. The StatefulSet shrinks when no block needs its last pods. Then their volumes are deleted.
+//! 4. A pod and then its volumes are deleted when no block needs them (`removal`).
 //! 5. Any other pod is restarted only while all the rest have reported to each server that uses it.
 //! 6. A rollout of the servers waits until they have the reports of the DataNodes again.
 //! 7. A lost DataNode is moved or replaced, also while a server is not ready (`replacement`).
 //! 8. A restart waits until the blocks have their replicas, unless the DataNode is down and keeps
 //!    its disks (`needs`).
 
+pub mod balancer;
 pub mod deletion;
 pub mod evictions;
 pub mod needs;
+mod obstacles;
+mod removal;
 mod replacement;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -24,10 +27,11 @@ pub mod trial;
 
 use std::collections::BTreeSet;
 
-use metafs_admin_api::{AdminState, DatanodesStatus};
+use metafs_admin_api::DatanodesStatus;
 use metafs_namespace::settings::{DatanodeSettings, HostSettings, Service};
 
 use self::needs::{Cause, Hold, check_deleted_claims, check_restart};
+use self::removal::is_excluded;
 use super::decision::{Decision, Reason};
 use super::step::{DataNodeStep, Housekeeping, Step};
 use crate::view::datanodes::{
@@ -105,6 +109,7 @@ fn new_settings(view: &DataNodesView) -> Option<DatanodeSettings> {
     let leader = view.leader().filter(|_| view.authoritative)?;
     let mut settings = leader.settings.clone();
     settings.dead_after_seconds = view.dead_after_seconds?;
+    let turns = removal::Turns::new(view);
     for node in &view.nodes {
         let HostSettings { rack, service } = settings.hosts.entry(node.host.clone()).or_default();
         match &node.rack {
@@ -112,10 +117,14 @@ fn new_settings(view: &DataNodesView) -> Option<DatanodeSettings> {
             Rack::Default => *rack = None,
             Rack::Path(path) => *rack = Some(path.clone()),
         }
-        let has_live_predecessor =
-            node.registrations(leader).any(|status| status.live && !node.is_present(status));
-        if node.ordinal >= view.wanted {
-            *service = Service::Decommission;
+        let is_ready = node.pod.as_ref().is_some_and(|pod| pod.ready && !pod.terminating);
+        let has_live_predecessor = node
+            .registrations(leader)
+            .any(|status| status.live && !(is_ready && node.is_present(status)));
+        if node.must_leave() {
+            if turns.awaited_by(node).is_none() {
+                *service = Service::Decommission;
+            }
         } else if *service == Service::Decommission && !has_live_predecessor {
             *service = Service::InService;
         }
@@ -130,13 +139,12 @@ pub fn next(view: &DataNodesView) -> Decision {
     }
     replacement::next(view)
         .or_else(|| restart_broken(view))
-        .or_else(|| shrink(view))
-        .or_else(|| delete_volumes(view))
+        .or_else(|| removal::next(view))
         .or_else(|| replacement::waiting(view))
         .or_else(|| held_while_down(view))
         .or_else(|| stuck(view))
         .or_else(|| roll(view))
-        .or_else(|| leaving(view))
+        .or_else(|| obstacles::leaving(view))
         .or_else(|| unready(view))
         .or_else(|| settings_pending(view))
         .unwrap_or_else(|| Decision::wait(Reason::Ready, "All DataNodes are ready."))
@@ -167,14 +175,15 @@ fn restart_broken(view: &DataNodesView) -> Option<Decision> {
 
 fn roll(view: &DataNodesView) -> Option<Decision> {
     let count = Some(outdated(view).count()).filter(|count| *count > 0)?;
-    let progress = format!("{count} of {} DataNodes have an older template", view.pods);
+    let pods = view.nodes_in_set().count();
+    let progress = format!("{count} of {pods} DataNodes have an older template");
     let (unready, reasons): (Vec<&DataNodeView>, Vec<String>) = view
         .nodes_in_set()
         .filter(|node| !fails_only_its_probe(view, node))
         .filter_map(|node| Some((node, view.why_unready(node)?)))
         .unzip();
     let in_turn = outdated(view).filter(|(node, _)| {
-        unready.iter().all(|other| other.ordinal == node.ordinal || shares_gaps(view, node, other))
+        unready.iter().all(|other| other.index == node.index || shares_gaps(view, node, other))
     });
     let mut first_held = None;
     for (node, pod) in in_turn {
@@ -230,86 +239,12 @@ fn fails_only_its_probe(view: &DataNodesView, node: &DataNodeView) -> bool {
         && view.servers.values().all(|known| node.reports_to(known))
 }
 
-/// Whether the leader's settings decommission a DataNode, so that it gets no new blocks.
-fn is_excluded(view: &DataNodesView, node: &DataNodeView) -> bool {
-    let entry = view.leader().and_then(|leader| leader.settings.hosts.get(&node.host));
-    entry.is_some_and(|entry| entry.service == Service::Decommission)
-}
-
-fn is_decommissioned(view: &DataNodesView, node: &DataNodeView) -> bool {
-    view.leader().is_some_and(|leader| {
-        let mut known = node.registrations(leader).peekable();
-        known.peek().is_some()
-            && known.all(|status| {
-                status.admin_state == AdminState::Decommissioned
-                    && (status.reported || !status.live)
-            })
-    })
-}
-
-/// Whether no block needs a DataNode. The leader cannot decommission one that never registered with
-/// it. Such a DataNode can stop if all blocks have their replicas elsewhere. If its pod does
-/// not start, it cannot help with copies, so one replica is enough.
-fn can_stop(view: &DataNodesView, node: &DataNodeView) -> bool {
-    let is_unknown = view.leader().is_some_and(|leader| node.registrations(leader).count() == 0);
-    let cannot_start = node
-        .pod
-        .as_ref()
-        .is_some_and(|pod| pod.start_error.is_some() && pod.unready_for >= STARTING);
-    // The leader counts no blocks before the first DataNode has connected.
-    let is_unused = view.authoritative
-        && view.blocks().is_none()
-        && view.leader().is_some_and(|leader| leader.datanodes.is_empty());
-    let is_unneeded = view.trusted_blocks().is_some_and(|blocks| {
-        is_decommissioned(view, node)
-            || (is_unknown && blocks.missing == 0 && (cannot_start || blocks.under_replicated == 0))
-    });
-    is_excluded(view, node) && (node.unbound || is_unneeded || (cannot_start && is_unused))
-}
-
-fn shrink(view: &DataNodesView) -> Option<Decision> {
-    let surplus = view.nodes_in_set().rev().filter(|node| node.ordinal >= view.wanted);
-    let to = surplus.take_while(|node| can_stop(view, node)).last()?.ordinal;
-    let message = format!("Reducing the number of DataNodes to {to}.");
-    Some(Decision::take(Step::DataNodes(DataNodeStep::Shrink { to }), Reason::Scaling, message))
-}
-
-/// Deletes the volumes of a removed pod. They stay if they may have the last replica of anything.
-fn delete_volumes(view: &DataNodesView) -> Option<Decision> {
-    let all_safe = view.trusted_blocks().is_some_and(|blocks| {
-        blocks.missing == 0 && blocks.orphaned == 0 && blocks.waiting_for_backup == 0
-    });
-    let node = view.nodes.iter().find(|node| {
-        let is_removed = node.ordinal >= view.pods && node.pod.is_none() && !node.claims.is_empty();
-        is_removed && (node.unbound || (all_safe && is_decommissioned(view, node)))
-    })?;
-    let step = DataNodeStep::DeleteVolumes { pod: node.name.clone(), uids: node.claims.clone() };
-    let message = format!("Deleting the volumes of {}.", node.name);
-    Some(Decision::take(Step::DataNodes(step), Reason::Scaling, message))
-}
-
 fn stuck(view: &DataNodesView) -> Option<Decision> {
     let stuck = view
         .wanted_nodes()
         .filter(|node| node.pod.as_ref().is_some_and(|pod| pod.start_error.is_some()));
     let reasons: Vec<String> = stuck.filter_map(|node| view.why_unready(node)).collect();
     (!reasons.is_empty()).then(|| Decision::wait(Reason::PodStuck, reasons.join("; ")))
-}
-
-fn leaving(view: &DataNodesView) -> Option<Decision> {
-    let names: Vec<&str> = view
-        .nodes
-        .iter()
-        .filter(|node| node.ordinal >= view.wanted)
-        .filter(|node| node.ordinal < view.pods || node.pod.is_some())
-        .map(|node| node.name.as_str())
-        .collect();
-    let message = format!(
-        "Decommissioning {}. This ends only if enough DataNodes with free space remain for the \
-         replicas of each file.",
-        names.join(", ")
-    );
-    (!names.is_empty()).then(|| Decision::wait(Reason::Scaling, message))
 }
 
 fn unready(view: &DataNodesView) -> Option<Decision> {
@@ -323,7 +258,11 @@ fn unready(view: &DataNodesView) -> Option<Decision> {
 
 fn settings_pending(view: &DataNodesView) -> Option<Decision> {
     let message = match view.wanted_nodes().find(|node| is_excluded(view, node)) {
-        Some(node) => format!("Waiting until {} is in service again.", node.name),
+        Some(node) => format!(
+            "Waiting until {} is in service again. A deleted DataNode of that name must count as \
+             dead first (spec.dataNodes.deadAfterSeconds).",
+            node.name
+        ),
         None => new_settings(view).map(|_| "Applying the settings of the DataNodes.".to_owned())?,
     };
     view.authoritative.then(|| Decision::wait(Reason::Scaling, message))

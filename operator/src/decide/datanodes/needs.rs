@@ -173,7 +173,7 @@ impl<'a> Needs<'a> {
     pub fn down(self) -> Vec<&'a DataNodeView> {
         let view = self.view;
         let lacks = self.lacks_replicas(self.staying().count() + 1);
-        let is_missed = |node: &DataNodeView| lacks && node.ordinal < view.wanted && !node.unbound;
+        let is_missed = |node: &DataNodeView| lacks && node.wanted && !node.unbound;
         let absent = view.nodes_in_set().filter(|node| !is_up(view, node));
         absent.filter(|node| is_relied_on(view, node) || is_missed(node)).collect()
     }
@@ -247,7 +247,7 @@ pub fn check_deleted_claims(view: &DataNodesView, node: &DataNodeView) -> Result
     check_retained(node)?;
     let needs = Needs::for_loss(view)?;
     let mut down = needs.down();
-    down.retain(|other| other.ordinal != node.ordinal);
+    down.retain(|other| other.index != node.index);
     if down.is_empty() { needs.check_volumes(node) } else { Err(waits_for(&down)) }
 }
 

@@ -39,6 +39,7 @@ pub fn changes(
         let message = format!("The leader is no longer decommissioning {names}.");
         events.push(ClusterEvent::normal("Recommissioned", "Observe", message));
     }
+    events.extend(super::balancer::event(previous, current));
     let known: Vec<&str> = previous.into_iter().flat_map(warnings).map(|old| old.reason).collect();
     events.extend(warnings(current).filter(|new| !known.contains(&new.reason)));
     events

@@ -1,19 +1,20 @@
 //! `status.dataNodes`, and the conditions about DataNodes and blocks. Pure.
 
+pub mod balancer;
 pub mod events;
 #[cfg(test)]
 mod tests;
 
 use metafs_admin_api::{AdminState, BlocksStatus, DatanodeStatus};
 use metafs_crds::status::MAX_LISTED_DATANODES;
-use metafs_crds::{DataNodeStatus, DataNodesStatus, condition};
+use metafs_crds::{DataNodeStatus, DataNodesStatus, PoolStatus, condition};
 
 use crate::convert::{count, int};
 use crate::decide::Reason;
 use crate::decide::datanodes as decide;
 use crate::decide::datanodes::evictions::Evictions;
 use crate::status::condition::ConditionValue;
-use crate::view::datanodes::DataNodesView;
+use crate::view::datanodes::{DataNodesView, PoolView};
 
 /// Reason of BlocksHealthy while files cannot be read.
 pub const MISSING: &str = "MissingBlocks";
@@ -55,9 +56,11 @@ fn listed(view: &DataNodesView) -> Option<Vec<(&DatanodeStatus, DataNodeStatus)>
 pub fn status(view: &DataNodesView, previous: Option<&DataNodesStatus>) -> DataNodesStatus {
     let replicas = count(view.nodes_in_set().count());
     let ready = view.wanted_nodes().filter(|node| view.why_unready(node).is_none()).count();
-    let ready = format!("{ready}/{}", view.wanted);
+    let ready = format!("{ready}/{}", view.pools.iter().map(|pool| pool.wanted).sum::<u32>());
+    let named = view.pools.iter().filter(|pool| !pool.name.is_empty());
+    let pools = named.map(|pool| pool_status(view, pool)).collect();
     let Some(listed) = listed(view) else {
-        return DataNodesStatus { replicas, ready, ..previous.cloned().unwrap_or_default() };
+        return DataNodesStatus { replicas, ready, pools, ..previous.cloned().unwrap_or_default() };
     };
     let (known, nodes): (Vec<_>, Vec<_>) = listed.into_iter().unzip();
     let number =
@@ -76,13 +79,34 @@ pub fn status(view: &DataNodesView, previous: Option<&DataNodesStatus>) -> DataN
         remaining_bytes: sum(|node| node.remaining_bytes),
         blocks: view.blocks(),
         nodes: nodes.into_iter().take(MAX_LISTED_DATANODES).collect(),
+        pools,
+        balancer: None,
     }
+}
+
+fn pool_status(view: &DataNodesView, pool: &PoolView) -> PoolStatus {
+    let nodes = || view.nodes_in_set().filter(|node| node.pool == pool.name);
+    let ready = nodes().filter(|node| node.wanted && view.why_unready(node).is_none()).count();
+    let mut status = PoolStatus::default();
+    (status.name, status.removed) = (pool.name.clone(), !pool.is_declared);
+    (status.replicas, status.ready) = (count(nodes().count()), format!("{ready}/{}", pool.wanted));
+    let latest = nodes()
+        .filter_map(|node| node.registrations(view.leader()?).min_by_key(|own| own.registered_ms));
+    for known in latest.filter(|known| known.live) {
+        status.capacity_bytes = status.capacity_bytes.saturating_add(int(known.capacity_bytes));
+        status.used_bytes = status.used_bytes.saturating_add(int(known.used_bytes));
+    }
+    status
 }
 
 /// Removes the numbers that change all the time, so that two statuses can be compared.
 pub fn remove_volatile_numbers(status: &mut DataNodesStatus) {
     (status.capacity_bytes, status.used_bytes, status.remaining_bytes) = (0, 0, 0);
     status.blocks = None;
+    for pool in &mut status.pools {
+        (pool.capacity_bytes, pool.used_bytes) = (0, 0);
+    }
+    status.balancer.iter_mut().for_each(|balancer| balancer.bytes_left_to_move = None);
 }
 
 /// Returns the conditions. Their messages have no counts of blocks, because a new message

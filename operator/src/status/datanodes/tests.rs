@@ -37,7 +37,7 @@ fn the_cluster_is_ready_only_when_all_servers_have_all_reports() {
 #[test]
 fn datanodes_elsewhere_are_shown_and_removed_pods_are_not() {
     let mut simulator = Simulator::ready(3);
-    simulator.wanted = 2;
+    simulator.wanted[0] = 2;
     simulator.settle();
     let mut view = simulator.view();
     let other = DatanodeStatus { host_name: "far".into(), live: true, ..Default::default() };

@@ -55,8 +55,13 @@ const VOLUMES: &[&str] = &[
     "metafs-*",
     "kube-api-access-*",
 ];
-const CONTAINERS: &[&str] =
-    &[names::CONTAINER, datanodes::CONTAINER, workers::CONTAINER, "balancer", "metafs-*"];
+const CONTAINERS: &[&str] = &[
+    names::CONTAINER,
+    datanodes::CONTAINER,
+    workers::CONTAINER,
+    datanodes::BALANCER_CONTAINER,
+    "metafs-*",
+];
 const PORT_NAMES: &[&str] =
     &["rpc", "web", "https", "raft", "admin", "health", "data", "datanodes", "external-*"];
 const PORTS: &[u16] = &[

@@ -16,7 +16,10 @@ fn declared(templates: &Value) -> MetadataCluster {
         "templates": templates,
         "external": { "type": "NodePort" },
         "access": { "networkPolicy": false },
-        "dataNodes": { "storage": { "disks": 2 } },
+        "dataNodes": {
+            "storage": { "disks": 2 },
+            "balancer": { "principal": "hdfs@X", "keytabSecret": { "name": "hdfs" } },
+        },
         "backup": {
             "mode": "AsyncUpload",
             "s3": { "bucket": "backups" },
@@ -50,8 +53,12 @@ fn pods(mut cluster: ValidatedCluster) -> Vec<(PodKind, PodTemplateSpec)> {
     vec![
         (PodKind::Server, objects.stateful_set.spec.unwrap().template),
         (PodKind::Server, objects.read_replicas.unwrap().stateful_set.spec.unwrap().template),
-        (PodKind::DataNode, objects.datanodes.unwrap().stateful_set.spec.unwrap().template),
+        (
+            PodKind::DataNode,
+            objects.datanodes.unwrap().pools.remove(0).stateful_set.spec.unwrap().template,
+        ),
         (PodKind::Worker, objects.workers.unwrap().deployment.spec.unwrap().template),
+        (PodKind::Balancer, of_pod(build::datanodes::balancer::pod(&cluster, counts, "run"))),
         (PodKind::ImageCheck, of_pod(objects.image_check)),
     ]
 }

@@ -1,7 +1,10 @@
 //! Every method, on both ports.
 
 use metafs_frontend::Backend as _;
+use metafs_namespace::Op;
+use metafs_namespace::settings::BALANCER_USER;
 use metafs_rpc::methods;
+use metafs_rpc::proto::hdfs;
 use metafs_sasl::Protection::Authentication;
 
 use super::*;
@@ -86,4 +89,39 @@ fn a_client_cannot_send_a_report_above_the_limit_of_requests() {
     let (protocol, method) = methods().find(|(_, method)| *method == "blockReport").unwrap();
     let (_, message) = client.call_protocol(protocol, method, &vec![0_u8; 300 << 10]).exception();
     assert!(message.contains("longer than maximum"), "{message}");
+}
+
+#[test]
+fn the_balancer_gets_only_its_own_calls_and_only_if_its_user_is_a_superuser() {
+    let server = start(&ALL);
+    let mut client = Client::connect_to(server.datanode_addr);
+    client.send(&wire::connection_header());
+    client.send_context(BALANCER_USER);
+    assert_denied(&mut client, "only DataNodes", |p, m| !is_for_datanodes(p, m));
+
+    let mut settings = (*server.backend.settings().unwrap()).clone();
+    settings.generation += 1;
+    settings.superuser = BALANCER_USER.into();
+    server.backend.apply(Op::SetSettings(settings.into())).unwrap();
+    let harmless = [
+        "getServerDefaults",
+        "getDatanodeStorageReport",
+        "getDataEncryptionKey",
+        "getHAServiceState",
+        "renewLease",
+        "rollingUpgrade",
+    ];
+    assert_denied(&mut client, "only DataNodes", |p, m| {
+        !is_for_datanodes(p, m) && !p.ends_with(".NamenodeProtocol") && !harmless.contains(&m)
+    });
+    let src = "/system/balancer.id".to_owned();
+    client.call("getFileInfo", &hdfs::GetFileInfoRequestProto { src: src.clone() }).message::<()>();
+    let other_file = hdfs::FsyncRequestProto { src, file_id: Some(16385), ..Default::default() };
+    for denied in [
+        client.call("fsync", &other_file),
+        client.call("delete", &hdfs::DeleteRequestProto { src: "/system".into(), recursive: true }),
+        client.call("rollingUpgrade", &hdfs::RollingUpgradeRequestProto { action: 2 }),
+    ] {
+        assert!(denied.exception().1.contains("only DataNodes"));
+    }
 }

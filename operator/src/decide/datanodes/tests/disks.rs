@@ -7,7 +7,7 @@ use metafs_admin_api::{BlocksStatus, DatanodesStatus, Redundancy};
 use metafs_crds::DataNodes;
 
 use super::eviction_api::{self, Pod};
-use super::simulator::{LEADER, Simulator, leader, ordinal};
+use super::simulator::{LEADER, Simulator, leader};
 use crate::build::pdb;
 use crate::decide::datanodes::evictions::{Change, Evictions};
 use crate::decide::datanodes::next;
@@ -37,7 +37,7 @@ impl Node {
 }
 
 enum Write {
-    /// The ordinal, the pod as it was observed, and whether it gets the label.
+    /// The index, the pod as it was observed, and whether it gets the label.
     Label(usize, Option<Pod>, bool),
     Budget(usize),
 }
@@ -58,7 +58,7 @@ pub struct World {
 }
 
 impl World {
-    /// `places` has the machine and the rack of each DataNode.
+    /// `places` has the machine and the rack of each DataNode. They are in three pools.
     pub fn new(places: &[(u32, u32)], replication: &[usize]) -> Self {
         let cluster = valid(super::spec(DataNodes::default()));
         let budgets = [pdb::evictable_datanodes(&cluster, 0), pdb::held_datanodes(&cluster)];
@@ -73,7 +73,7 @@ impl World {
             writes: VecDeque::new(),
             last_pod: 0,
             cluster,
-            healthy: Simulator::ready(places.len().try_into().unwrap()).view(),
+            healthy: Simulator::with_pools([1, u32::try_from(places.len()).unwrap() - 2, 1]).view(),
         };
         for block in 0..replication.len() {
             world.nodes[block % places.len()].blocks.insert(block);
@@ -164,7 +164,7 @@ impl World {
         let writes = Evictions::new(&view).changes(&view).into_iter().map(|change| match change {
             Change::Budget { candidates } => Write::Budget(candidates),
             Change::Label { node, evictable } => {
-                let n = node.ordinal as usize;
+                let n = node.index;
                 Write::Label(n, self.nodes[n].pod, evictable)
             }
         });
@@ -193,7 +193,7 @@ impl World {
             let Step::DataNodes(DataNodeStep::Restart { pod, .. }) = step else {
                 panic!("{step:?}")
             };
-            let n = ordinal(&pod) as usize;
+            let n = self.healthy.nodes.iter().position(|node| node.name == pod).unwrap();
             assert!(self.may_retain || !self.nodes[n].is_claim_deleted, "{pod} loses a volume");
             self.end_pod(n, false);
         }

@@ -1,6 +1,8 @@
+mod balancer;
 mod disks;
 mod drains;
 mod eviction_api;
+mod pools;
 mod properties;
 pub(crate) mod simulator;
 mod steps;

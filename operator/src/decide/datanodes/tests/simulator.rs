@@ -9,14 +9,17 @@ use metafs_namespace::settings::{DatanodeSettings, Service};
 use crate::decide::datanodes::{new_settings, next};
 use crate::decide::{DataNodeStep, Step};
 use crate::names;
-use crate::names::datanodes::HostNames;
+use crate::names::datanodes::{HostNames, pool_set};
 use crate::view::PodView;
-use crate::view::datanodes::{DataNodeView, DataNodesView, Outage, Rack};
+use crate::view::datanodes::{DataNodeView, DataNodesView, Outage, PoolView, Rack};
 
 pub const LEADER: &str = "demo-0";
-pub const ORDINALS: u32 = 6;
+pub const POOLS: [&str; 3] = ["", "a", "a-1"];
+pub const ORDINALS: u32 = 4;
+/// A slot is an ordinal of a pool. Those of the unnamed pool come first.
+pub const SLOTS: u32 = 3 * ORDINALS;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Node {
     /// Address and template of the pod.
     pub pod: Option<(u32, u32)>,
@@ -27,6 +30,7 @@ pub struct Node {
     pub reports: [Option<u32>; 3],
     /// Seconds since the node with its volume was lost.
     pub lost_for: Option<u64>,
+    pub retiring: bool,
 }
 
 impl Node {
@@ -36,10 +40,10 @@ impl Node {
     }
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Simulator {
-    pub wanted: u32,
-    pub pods: u32,
+    pub wanted: [u32; 3],
+    pub pods: [u32; 3],
     pub template: u32,
     pub nodes: BTreeMap<u32, Node>,
     pub settings: DatanodeSettings,
@@ -50,20 +54,28 @@ fn hosts() -> HostNames {
     HostNames::new("demo", "data", "cluster.local")
 }
 
-pub fn name(ordinal: u32) -> String {
-    names::pod("demo-datanode", ordinal)
+pub fn name(slot: u32) -> String {
+    names::pod(&pool_set("demo", POOLS[pool(slot)]), slot % ORDINALS)
 }
 
-pub fn host(ordinal: u32) -> String {
-    hosts().host(&name(ordinal))
+fn pool(slot: u32) -> usize {
+    (slot / ORDINALS) as usize
 }
 
-pub fn ordinal(pod: &str) -> u32 {
-    names::ordinal("demo-datanode", pod).unwrap()
+pub fn host(slot: u32) -> String {
+    hosts().host(&name(slot))
+}
+
+pub fn slot(pod: &str) -> u32 {
+    (0..SLOTS).find(|slot| name(*slot) == pod).unwrap()
 }
 
 impl Simulator {
     pub fn ready(wanted: u32) -> Self {
+        Self::with_pools([wanted, 0, 0])
+    }
+
+    pub fn with_pools(wanted: [u32; 3]) -> Self {
         let mut simulator = Self { wanted, ..Self::default() };
         simulator.settle();
         simulator
@@ -71,24 +83,37 @@ impl Simulator {
 
     /// Lets everything happen, and returns the steps of the operator.
     pub fn settle(&mut self) -> Vec<DataNodeStep> {
-        let round = |_| {
-            (0..ORDINALS).for_each(|ordinal| self.advance(ordinal));
-            self.reconcile()
-        };
-        (0..60).filter_map(round).collect()
+        let mut steps = Vec::new();
+        for _ in 0..200 {
+            let before = self.clone();
+            (0..SLOTS).for_each(|slot| self.advance(slot));
+            steps.extend(self.reconcile());
+            if *self == before {
+                break;
+            }
+        }
+        steps
     }
 
-    pub fn is_excluded(&self, ordinal: u32) -> bool {
-        let entry = self.settings.hosts.get(&host(ordinal));
+    pub fn is_wanted(&self, slot: u32) -> bool {
+        slot % ORDINALS < self.wanted[pool(slot)]
+    }
+
+    pub fn is_in_set(&self, slot: u32) -> bool {
+        slot % ORDINALS < self.pods[pool(slot)]
+    }
+
+    pub fn is_excluded(&self, slot: u32) -> bool {
+        let entry = self.settings.hosts.get(&host(slot));
         entry.is_some_and(|entry| entry.service == Service::Decommission)
     }
 
     /// Lets one thing happen to a DataNode: it stops, starts, reports, or gains or loses blocks.
-    pub fn advance(&mut self, ordinal: u32) {
-        let is_excluded = self.is_excluded(ordinal);
-        let node = self.nodes.entry(ordinal).or_default();
+    pub fn advance(&mut self, slot: u32) {
+        let (is_excluded, is_in_set) = (self.is_excluded(slot), self.is_in_set(slot));
+        let node = self.nodes.entry(slot).or_default();
         match node.pod {
-            _ if ordinal >= self.pods => node.pod = None,
+            _ if !is_in_set => node.pod = None,
             None => {
                 self.last_address += 1;
                 (node.pod, node.has_volume) = (Some((self.last_address, self.template)), true);
@@ -104,40 +129,57 @@ impl Simulator {
     }
 
     pub fn reconcile(&mut self) -> Option<DataNodeStep> {
-        self.pods = self.pods.max(self.wanted);
+        self.pods = std::array::from_fn(|pool| self.pods[pool].max(self.wanted[pool]));
         let view = self.view();
         if let Some(settings) = new_settings(&view) {
             self.settings = settings;
         }
         let Step::DataNodes(step) = next(&view).step? else { panic!("a step for a server") };
         match &step {
-            DataNodeStep::Restart { pod, .. } => self.node(ordinal(pod)).pod = None,
+            DataNodeStep::Restart { pod, .. } => self.node(slot(pod)).pod = None,
             DataNodeStep::Move { .. } => panic!("a local volume cannot move"),
             DataNodeStep::Replace { pod, .. } => {
-                let node = self.node(ordinal(pod));
+                let node = self.node(slot(pod));
                 assert!(node.lost_for.is_some(), "{pod} is healthy");
                 *node = Node { is_needed: node.is_needed, ..Node::default() };
             }
-            DataNodeStep::Shrink { to } => self.pods = *to,
-            DataNodeStep::DeleteVolumes { pod, .. } => self.node(ordinal(pod)).has_volume = false,
+            DataNodeStep::Shrink { pool, to } => {
+                self.pods[POOLS.iter().position(|own| own == pool).unwrap()] = *to
+            }
+            DataNodeStep::Retire { pod } => {
+                let node = self.node(slot(pod));
+                assert!(!node.is_needed, "{pod} is needed");
+                *node = Node { reports: node.reports, ..Node::default() };
+            }
+            DataNodeStep::DeleteVolumes { pod, .. } => {
+                let node = self.node(slot(pod));
+                (node.has_volume, node.retiring) = (false, false);
+            }
         }
         Some(step)
     }
 
-    pub fn node(&mut self, ordinal: u32) -> &mut Node {
-        self.nodes.entry(ordinal).or_default()
+    pub fn node(&mut self, slot: u32) -> &mut Node {
+        self.nodes.entry(slot).or_default()
     }
 
     pub fn view(&self) -> DataNodesView {
-        let nodes = self.nodes.iter().filter(|(n, node)| **n < self.pods || node.has_volume);
+        let nodes = self.nodes.iter().filter(|(n, node)| self.is_in_set(**n) || node.has_volume);
         DataNodesView {
             hosts: hosts(),
-            wanted: self.wanted,
-            pods: self.pods,
+            pools: Vec::from_iter(POOLS.into_iter().zip(self.wanted).map(|(name, wanted)| {
+                PoolView { name: name.into(), is_declared: wanted > 0, wanted }
+            })),
+            replication: 2,
+            block_size: 10,
+            balancer: None,
             dead_after_seconds: Some(60),
             node_loss_grace: Duration::from_secs(20),
             template_observed: true,
-            nodes: nodes.map(|(ordinal, node)| self.node_view(*ordinal, node)).collect(),
+            nodes: nodes
+                .enumerate()
+                .map(|(index, (slot, node))| self.node_view(index, *slot, node))
+                .collect(),
             leader: Some(LEADER.into()),
             servers: (0..3).map(|server| (format!("demo-{server}"), self.answer(server))).collect(),
             settled_servers: (0..3).map(|server| format!("demo-{server}")).collect(),
@@ -147,12 +189,17 @@ impl Simulator {
         }
     }
 
-    fn node_view(&self, ordinal: u32, node: &Node) -> DataNodeView {
+    fn node_view(&self, index: usize, slot: u32, node: &Node) -> DataNodeView {
         let gone_for = node.lost_for.map(Duration::from_secs);
         DataNodeView {
-            ordinal,
-            name: name(ordinal),
-            host: host(ordinal),
+            index,
+            pool: POOLS[pool(slot)].into(),
+            ordinal: slot % ORDINALS,
+            wanted: self.is_wanted(slot),
+            in_set: self.is_in_set(slot),
+            retiring: node.retiring,
+            name: name(slot),
+            host: host(slot),
             pod: node.pod.map(|(address, template)| PodView {
                 uid: address.to_string(),
                 ready: node.reports.contains(&Some(address)),
@@ -167,8 +214,8 @@ impl Simulator {
             }),
             addresses: node.pod.iter().map(|(address, _)| format!("fd00::{address}")).collect(),
             servers_annotation: Some("3+0".into()),
-            rack: node.pod.map_or(Rack::Unknown, |_| Rack::Path(format!("/zone-{ordinal}"))),
-            claims: node.has_volume.then(|| name(ordinal)).into_iter().collect(),
+            rack: node.pod.map_or(Rack::Unknown, |_| Rack::Path(format!("/zone-{slot}"))),
+            claims: node.has_volume.then(|| name(slot)).into_iter().collect(),
             unbound: false,
             outage: Outage {
                 node_gone_for: gone_for,
@@ -186,20 +233,21 @@ impl Simulator {
     }
 
     fn answer(&self, server: usize) -> DatanodesStatus {
-        let datanodes = self.nodes.iter().filter_map(|(ordinal, node)| {
+        let datanodes = self.nodes.iter().filter_map(|(slot, node)| {
             Some(DatanodeStatus {
-                uuid: name(*ordinal),
-                host_name: host(*ordinal),
+                uuid: name(*slot),
+                host_name: host(*slot),
                 address: format!("[fd00::{}]:9866", node.reports[server]?),
                 live: node.lost_for < Some(60),
                 last_contact_ms: node.lost_for.unwrap_or(0) * 1000,
                 reported: true,
-                admin_state: match (self.is_excluded(*ordinal), node.is_needed) {
+                admin_state: match (self.is_excluded(*slot), node.is_needed) {
                     (false, _) => AdminState::InService,
                     (true, true) => AdminState::Decommissioning,
                     (true, false) => AdminState::Decommissioned,
                 },
                 capacity_bytes: 100,
+                remaining_bytes: 50,
                 ..DatanodeStatus::default()
             })
         });

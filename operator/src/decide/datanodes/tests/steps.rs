@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use metafs_namespace::settings::{HostSettings, Service};
 
-use super::simulator::{Simulator, blocks, host, leader, name, ordinal};
+use super::simulator::{Simulator, blocks, host, leader, name, slot};
 use crate::decide::datanodes::{new_settings, next};
 use crate::decide::{DataNodeStep, Reason, Step, decide};
 use crate::status::tests::ready_cluster;
@@ -11,7 +11,7 @@ use crate::view::datanodes::{DataNodesView, Outage};
 /// Three DataNodes, of which the last one is decommissioned.
 fn decommissioned() -> Simulator {
     let mut simulator = Simulator::ready(3);
-    simulator.wanted = 2;
+    simulator.wanted[0] = 2;
     assert_eq!((simulator.reconcile(), simulator.reconcile()), (None, None));
     simulator.advance(2);
     simulator
@@ -31,7 +31,7 @@ fn assert_prevented(view: &DataNodesView, changes: &[fn(&mut DataNodesView)]) {
 fn a_decommissioned_datanode_loses_its_pod_and_then_its_volumes() {
     let mut simulator = decommissioned();
     let delete = DataNodeStep::DeleteVolumes { pod: name(2), uids: vec![name(2)] };
-    assert_eq!(simulator.settle(), [DataNodeStep::Shrink { to: 2 }, delete]);
+    assert_eq!(simulator.settle(), [DataNodeStep::Shrink { pool: String::new(), to: 2 }, delete]);
     assert!(simulator.is_excluded(2), "the servers would count its replicas again");
 }
 
@@ -99,7 +99,7 @@ fn an_unknown_pod_that_cannot_start_leaves_unless_blocks_are_missing() {
 fn a_name_is_not_recommissioned_while_its_removed_datanode_counts_as_live() {
     let mut simulator = decommissioned();
     simulator.settle();
-    simulator.wanted = 3;
+    simulator.wanted[0] = 3;
     simulator.reconcile();
     assert!(simulator.is_excluded(2));
     simulator.settle();
@@ -156,7 +156,7 @@ fn outdated_without_reports(lacking: &[(u32, usize)]) -> DataNodesView {
 
 fn restarted(view: &DataNodesView) -> Option<u32> {
     match next(view).step? {
-        Step::DataNodes(DataNodeStep::Restart { pod, .. }) => Some(ordinal(&pod)),
+        Step::DataNodes(DataNodeStep::Restart { pod, .. }) => Some(slot(&pod)),
         step => panic!("{step:?} is no restart"),
     }
 }

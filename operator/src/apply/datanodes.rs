@@ -1,0 +1,60 @@
+//! Applies the objects of the DataNodes, and deletes those of a pool that has ended.
+
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt;
+use kube::api::DeleteParams;
+use metafs_crds::quantity;
+
+use super::server_side::Applier;
+use super::{AppliedObjects, apply_or_replace_set, apply_policy, resize};
+use crate::build::datanodes::{DataNodeObjects, PoolObjects};
+use crate::error::Error;
+use crate::fetch::datanodes::FetchedDataNodes;
+use crate::ownership::{delete, delete_if_managed};
+use crate::validate::ValidatedCluster;
+
+/// The StatefulSets come last, as their pods need the rest.
+pub async fn apply(
+    applier: &Applier,
+    cluster: &ValidatedCluster,
+    fetched: &FetchedDataNodes,
+    objects: &DataNodeObjects,
+    applied: &mut AppliedObjects,
+) -> Result<(), Error> {
+    let DataNodeObjects { service, network_policy, pools } = objects;
+    applier.ensure(service).await?;
+    apply_policy(applier, cluster, &service.name_any(), network_policy.as_ref()).await?;
+    for objects in pools {
+        let result = apply_pool(applier, cluster, fetched, objects, applied).await;
+        applied.record(result)?;
+    }
+    Ok(())
+}
+
+async fn apply_pool(
+    applier: &Applier,
+    cluster: &ValidatedCluster,
+    fetched: &FetchedDataNodes,
+    PoolObjects { pool, config, stateful_set }: &PoolObjects,
+    applied: &mut AppliedObjects,
+) -> Result<(), Error> {
+    let (client, name) = (&applier.client, stateful_set.name_any());
+    let live = fetched.set(&name);
+    if let Some(live) = live.filter(|_| !pool.is_declared && !fetched.is_in_use(&name)) {
+        let params = DeleteParams::default();
+        delete_if_managed::<ConfigMap>(client, &cluster.namespace, &name, &cluster.name, params)
+            .await?;
+        applier.forget(&cluster.namespace, &cluster.name);
+        return delete(client, live, DeleteParams::background()).await;
+    }
+    applier.ensure(config).await?;
+    for (number, disk) in Vec::from_iter(pool.disks().filter(|_| pool.is_declared)) {
+        let claims = fetched.claims_in(&name).filter(|(_, own, _)| *own == number);
+        let claims = Vec::from_iter(claims.map(|(.., claim)| claim.clone()));
+        let bytes = quantity::value(&disk.size).unwrap_or_default();
+        let error = resize::grow_claims(client, cluster, &claims, &disk.size, bytes).await?;
+        applied.datanode_resize_error = applied.datanode_resize_error.take().or(error);
+    }
+    applied.datanode_sets.extend(apply_or_replace_set(applier, cluster, live, stateful_set).await?);
+    Ok(())
+}

@@ -1,0 +1,128 @@
+//! Removes the DataNodes of a smaller or removed pool, and those that a person retires.
+
+use metafs_admin_api::AdminState;
+use metafs_namespace::settings::Service;
+
+use super::needs::is_relied_on;
+use crate::decide::decision::{Decision, Reason};
+use crate::decide::step::{DataNodeStep, Step};
+use crate::view::STARTING;
+use crate::view::datanodes::{DataNodeView, DataNodesView};
+
+/// Decides when a decommission begins. From then on a DataNode gets no new blocks, so writes would
+/// fail if all began before their successors run.
+pub struct Turns<'a> {
+    view: &'a DataNodesView,
+    /// The DataNodes that will stay, and that the leader does not use yet.
+    arriving: Vec<&'a DataNodeView>,
+    /// DataNodes are retired one at a time.
+    retiring: Option<&'a DataNodeView>,
+}
+
+impl<'a> Turns<'a> {
+    pub fn new(view: &'a DataNodesView) -> Self {
+        let is_used = |node: &DataNodeView| {
+            let mut known = view.leader().into_iter().flat_map(|leader| node.registrations(leader));
+            !is_excluded(view, node) && known.any(|status| status.reported && status.live)
+        };
+        let (retiring, mut arriving): (Vec<_>, Vec<_>) =
+            view.wanted_nodes().partition(|node| node.retiring);
+        arriving.retain(|node| !is_used(node));
+        let retiring = retiring.into_iter().max_by_key(|node| is_excluded(view, node));
+        Self { view, arriving, retiring }
+    }
+
+    /// Returns the DataNode for which the decommission of `node` waits.
+    pub fn awaited_by(&self, node: &DataNodeView) -> Option<&'a DataNodeView> {
+        let serves =
+            node.pod.as_ref().is_some_and(|pod| pod.ready) || is_relied_on(self.view, node);
+        if !serves || is_excluded(self.view, node) {
+            return None;
+        }
+        // A pod of the same pool may wait for the machine of a surplus one.
+        let arriving = self.arriving.iter().find(|other| node.wanted || other.pool != node.pool);
+        arriving.copied().or(self.retiring.filter(|other| node.wanted && other.index != node.index))
+    }
+}
+
+pub fn next(view: &DataNodesView) -> Option<Decision> {
+    shrink(view).or_else(|| delete_volumes(view)).or_else(|| retire(view))
+}
+
+/// Whether the leader's settings decommission a DataNode, so that it gets no new blocks.
+pub fn is_excluded(view: &DataNodesView, node: &DataNodeView) -> bool {
+    let entry = view.leader().and_then(|leader| leader.settings.hosts.get(&node.host));
+    entry.is_some_and(|entry| entry.service == Service::Decommission)
+}
+
+pub fn is_decommissioned(view: &DataNodesView, node: &DataNodeView) -> bool {
+    view.leader().is_some_and(|leader| {
+        let mut known = node.registrations(leader).peekable();
+        known.peek().is_some()
+            && known.all(|status| {
+                status.admin_state == AdminState::Decommissioned
+                    && (status.reported || !status.live)
+            })
+    })
+}
+
+/// Whether no block needs a DataNode. The leader cannot decommission one that never registered with
+/// it. Such a DataNode can stop if all blocks have their replicas elsewhere. If its pod does
+/// not start, it cannot help with copies, so one replica is enough.
+fn can_stop(view: &DataNodesView, node: &DataNodeView) -> bool {
+    let is_unknown = view.leader().is_some_and(|leader| node.registrations(leader).count() == 0);
+    let cannot_start = node
+        .pod
+        .as_ref()
+        .is_some_and(|pod| pod.start_error.is_some() && pod.unready_for >= STARTING);
+    // The leader counts no blocks before the first DataNode has connected.
+    let is_unused = view.authoritative
+        && view.blocks().is_none()
+        && view.leader().is_some_and(|leader| leader.datanodes.is_empty());
+    let is_unneeded = view.trusted_blocks().is_some_and(|blocks| {
+        is_decommissioned(view, node)
+            || (is_unknown && blocks.missing == 0 && (cannot_start || blocks.under_replicated == 0))
+    });
+    is_excluded(view, node) && (node.unbound || is_unneeded || (cannot_start && is_unused))
+}
+
+/// Whether the volumes of a DataNode cannot have the last replica of anything.
+fn can_lose_volumes(view: &DataNodesView, node: &DataNodeView) -> bool {
+    let all_safe = view.trusted_blocks().is_some_and(|blocks| {
+        blocks.missing == 0 && blocks.orphaned == 0 && blocks.waiting_for_backup == 0
+    });
+    node.unbound || (all_safe && is_decommissioned(view, node))
+}
+
+fn take(step: DataNodeStep, message: String) -> Decision {
+    Decision::take(Step::DataNodes(step), Reason::Scaling, message)
+}
+
+fn shrink(view: &DataNodesView) -> Option<Decision> {
+    let last = view.pools.iter().find_map(|pool| {
+        let own = view.nodes_in_set().rev().filter(|node| node.pool == pool.name);
+        own.take_while(|node| !node.wanted && can_stop(view, node)).last()
+    })?;
+    let step = DataNodeStep::Shrink { pool: last.pool.clone(), to: last.ordinal };
+    Some(take(step, format!("Stopping {} and the later DataNodes of its pool.", last.name)))
+}
+
+fn delete_volumes(view: &DataNodesView) -> Option<Decision> {
+    let node = view.nodes.iter().find(|node| {
+        !node.in_set
+            && node.pod.is_none()
+            && !node.claims.is_empty()
+            && can_lose_volumes(view, node)
+    })?;
+    let step = DataNodeStep::DeleteVolumes { pod: node.name.clone(), uids: node.claims.clone() };
+    Some(take(step, format!("Deleting the volumes of {}.", node.name)))
+}
+
+fn retire(view: &DataNodesView) -> Option<Decision> {
+    let node = view.wanted_nodes().find(|node| {
+        let remains =
+            !node.claims.is_empty() || node.pod.as_ref().is_some_and(|pod| !pod.terminating);
+        node.retiring && remains && is_excluded(view, node) && can_lose_volumes(view, node)
+    })?;
+    Some(take(DataNodeStep::Retire { pod: node.name.clone() }, format!("Retiring {}.", node.name)))
+}

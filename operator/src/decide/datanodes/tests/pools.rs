@@ -1,0 +1,76 @@
+//! Pools that replace each other, and single DataNodes that are retired.
+
+use super::simulator::{ORDINALS, SLOTS, Simulator, blocks, leader, name};
+use crate::decide::DataNodeStep;
+use crate::decide::datanodes::next;
+use crate::view::datanodes::DataNodesView;
+
+fn excluded(simulator: &mut Simulator) -> Vec<u32> {
+    simulator.reconcile();
+    (0..SLOTS).filter(|slot| simulator.is_excluded(*slot)).collect()
+}
+
+/// The unnamed pool is being decommissioned in favour of another.
+fn replacing() -> Simulator {
+    let mut simulator = Simulator::ready(2);
+    simulator.wanted = [0, 2, 0];
+    for slot in [ORDINALS, ORDINALS + 1] {
+        assert_eq!(excluded(&mut simulator), [0; 0], "writers would have too few DataNodes");
+        let message = next(&simulator.view()).message;
+        assert!(message.ends_with(&format!("{} has no pod yet.", name(slot))), "{message}");
+        (0..4).for_each(|_| simulator.advance(slot));
+    }
+    assert_eq!(excluded(&mut simulator), [0, 1]);
+    simulator
+}
+
+#[test]
+fn a_pool_leaves_only_after_its_successor_runs() {
+    let delete = |n| DataNodeStep::DeleteVolumes { pod: name(n), uids: vec![name(n)] };
+    let shrink = DataNodeStep::Shrink { pool: String::new(), to: 0 };
+    assert_eq!(replacing().settle(), [shrink, delete(0), delete(1)]);
+}
+
+#[test]
+fn a_pool_that_is_put_back_is_in_service_before_its_successor_leaves() {
+    let mut simulator = replacing();
+    simulator.wanted = [2, 0, 0];
+    assert_eq!(excluded(&mut simulator), [0; 0]);
+    assert_eq!(excluded(&mut simulator), [ORDINALS, ORDINALS + 1]);
+}
+
+#[test]
+fn the_message_says_what_a_decommission_waits_for() {
+    type Change = fn(&mut DataNodesView);
+    let cases: [(Change, &str); 6] = [
+        (|_| (), "is copying"),
+        (|view| view.replication = 3, "Too few DataNodes remain: 2"),
+        (|view| leader(view).datanodes[3].remaining_bytes = 9, "no room: only 1 of the 2"),
+        (|view| leader(view).datanodes[0].awaited_storage_types.push("SSD".into()), "type SSD"),
+        (|view| blocks(view).paused = true, "copies no blocks"),
+        (|view| _ = leader(view).datanodes.remove(0), "must start first"),
+    ];
+    for (change, expected) in cases {
+        let mut view = replacing().view();
+        change(&mut view);
+        let message = next(&view).message;
+        assert!(message.contains(expected), "{message}");
+    }
+}
+
+#[test]
+fn datanodes_are_retired_one_at_a_time_and_only_when_no_block_needs_them() {
+    let mut simulator = Simulator::ready(4);
+    simulator.node(1).retiring = true;
+    assert_eq!(excluded(&mut simulator), [1]);
+    simulator.node(2).retiring = true;
+    assert_eq!((excluded(&mut simulator), simulator.reconcile()), (vec![1], None));
+    simulator.advance(1);
+    let mut view = simulator.view();
+    blocks(&mut view).waiting_for_backup = 1;
+    assert!(next(&view).message.contains("waiting for the backup"));
+    assert_eq!(simulator.reconcile(), Some(DataNodeStep::Retire { pod: name(1) }));
+    assert_eq!(excluded(&mut simulator), [1], "the deleted DataNode still counts as live");
+    assert_eq!(simulator.settle(), [DataNodeStep::Retire { pod: name(2) }]);
+    assert_eq!(excluded(&mut simulator), [0; 0]);
+}

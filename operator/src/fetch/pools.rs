@@ -1,0 +1,130 @@
+//! Combines the declared pools of DataNodes with those that exist. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, PodSpec};
+use kube::ResourceExt;
+use kube::core::ObjectMeta;
+use metafs_crds::{DataNodePool, PoolStorage};
+
+use super::datanodes::FetchedDataNodes;
+use super::replicas::live_replicas;
+use crate::names::datanodes::{CONTAINER, POOL, POOL_SPEC, STORAGE_TYPE, pool_set};
+use crate::names::{self, CONFIG_HASH};
+use crate::validate::ValidatedCluster;
+use crate::validate::invalid::Invalid;
+use crate::validate::pools::{MAX_DISKS, MAX_REPLICAS, Pool};
+
+impl FetchedDataNodes {
+    /// The declared pools, and then the removed ones that still have a StatefulSet or volumes.
+    pub fn pools(&self, cluster: &ValidatedCluster) -> Vec<Pool> {
+        let Some(datanodes) = &cluster.datanodes else { return Vec::new() };
+        let mut pools = datanodes.pools.clone();
+        let labels = self.sets.iter().map(|set| set.labels());
+        let labels = labels.chain(self.claims.iter().map(|claim| claim.labels()));
+        for name in BTreeSet::from_iter(labels.filter_map(|labels| labels.get(POOL))) {
+            if pools.iter().all(|pool| pool.name() != name) {
+                pools.extend(self.existing(&cluster.name, name));
+            }
+        }
+        for pool in &mut pools {
+            let set = pool_set(&cluster.name, pool.name());
+            pool.pods = pool.wanted.max(self.present_pods(&set));
+            pool.unprobed = self.unprobed(&set);
+        }
+        pools
+    }
+
+    /// Puts [`Self::pools`] into the cluster, for building its objects.
+    pub fn add_pools_to(&self, cluster: &mut ValidatedCluster) {
+        let pools = self.pools(cluster);
+        if let Some(datanodes) = &mut cluster.datanodes {
+            datanodes.pools = pools;
+        }
+    }
+
+    /// The names of all pods that the StatefulSets should have now.
+    pub fn pods_in_sets(&self, cluster: &ValidatedCluster) -> BTreeSet<String> {
+        let pods = self.pools(cluster).into_iter().flat_map(|pool| {
+            let set = pool_set(&cluster.name, pool.name());
+            (0..pool.pods.min(MAX_REPLICAS)).map(move |ordinal| names::pod(&set, ordinal))
+        });
+        pods.collect()
+    }
+
+    /// The API server cannot compare a pool that is put back with its former entry.
+    ///
+    /// # Errors
+    /// A declared pool would not mount an existing volume, or would give it another type.
+    pub fn check_disks(&self, cluster: &ValidatedCluster) -> Result<(), Invalid> {
+        let named = cluster.datanodes.iter().flat_map(|own| own.pools.iter().skip(1));
+        for (index, pool) in named.enumerate() {
+            let (name, set) = (pool.name(), pool_set(&cluster.name, pool.name()));
+            let existing = self.existing(&cluster.name, name).filter(|_| self.is_in_use(&set));
+            let Some(present) = existing.as_ref().map(Pool::types) else { continue };
+            // Without a StatefulSet, the claims of the last disks may be lost.
+            let fits = pool.types() == present
+                || self.set(&set).is_none() && pool.types().starts_with(&present);
+            if !fits {
+                let types = Vec::from_iter(present.iter().map(|type_| type_.name())).join(", ");
+                return Err(Invalid::field(
+                    format!("spec.dataNodes.pools[{index}].storage"),
+                    format!("pool {name} still has the disks {types}: list these, or rename it"),
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Without a StatefulSet every kept volume gets a pod, because it may have the last replica of
+    /// a block.
+    pub fn present_pods(&self, set: &str) -> u32 {
+        self.set(set).and_then(live_replicas).unwrap_or_else(|| {
+            let ordinals = self.claims_in(set).map(|(ordinal, ..)| ordinal);
+            ordinals.filter(|ordinal| *ordinal < MAX_REPLICAS).max().map_or(0, |last| last + 1)
+        })
+    }
+
+    /// Reads a pool from its StatefulSet, or else from its claims.
+    fn existing(&self, cluster: &str, name: &str) -> Option<Pool> {
+        let set = pool_set(cluster, name);
+        let recorded = self.set(&set).and_then(|set| set.annotations().get(POOL_SPEC));
+        let recorded = recorded.and_then(|text| serde_json::from_str(text).ok());
+        let mut spec = recorded.or_else(|| self.spec_of_claims(&set))?;
+        spec.name = name.into();
+        Some(Pool::removed(spec))
+    }
+
+    fn spec_of_claims(&self, set: &str) -> Option<DataNodePool> {
+        let claims = BTreeMap::from_iter(self.claims_in(set).map(|(_, disk, claim)| (disk, claim)));
+        let (last, _) = claims.range(..MAX_DISKS).next_back()?;
+        let disk = |number| claims.get(&number).and_then(|claim| storage_of(claim));
+        let mut spec = DataNodePool::default();
+        spec.storage = (0..=*last).map(|number| disk(number).unwrap_or_default()).collect();
+        Some(spec)
+    }
+
+    /// While a StatefulSet is being replaced, its pods stand for its template.
+    fn unprobed(&self, set: &str) -> Option<(String, String)> {
+        if let Some(set) = self.set(set) {
+            let template = &set.spec.as_ref()?.template;
+            return unprobed(template.metadata.as_ref()?, template.spec.as_ref()?);
+        }
+        self.pods_in(set).map(|(_, pod)| unprobed(&pod.metadata, pod.spec.as_ref()?)).min()?
+    }
+}
+
+fn storage_of(claim: &PersistentVolumeClaim) -> Option<PoolStorage> {
+    let (spec, mut storage) = (claim.spec.as_ref()?, PoolStorage::default());
+    let type_ = claim.annotations().get(STORAGE_TYPE).cloned();
+    storage.type_ = serde_json::from_value(type_.into()).unwrap_or_default();
+    storage.size = spec.resources.as_ref()?.requests.as_ref()?.get("storage")?.clone();
+    storage.storage_class_name.clone_from(&spec.storage_class_name);
+    Some(storage)
+}
+
+fn unprobed(metadata: &ObjectMeta, pod: &PodSpec) -> Option<(String, String)> {
+    let mut containers = pod.containers.iter();
+    let own = containers.find(|own| own.name == CONTAINER && own.liveness_probe.is_none())?;
+    Some((own.image.clone()?, metadata.annotations.as_ref()?.get(CONFIG_HASH)?.clone()))
+}
