@@ -63,7 +63,7 @@ must "the cluster becomes ready" wait_ready 300
 must "a file of 30 blocks is written" write_first_file
 must "a writer starts" start_writer
 METAFS_E2E_RESULTS=$RESULTS "$E2E/docs/run" kubernetes docs/operate/datanode-pools.md
-check "only the new pool has volumes" has_claims disk{0,1}-"$NAME"-datanode-new-{0,1}
+check "only the new pool has volumes" has_claims disk{0,1}-"$NAME"-datanode-new-{0,1,2}
 check "no write has failed" no_write_has_failed
 check "each file has its SHA-256" files_are_intact
 check "the pool and the Balancer pass the restricted Pod Security level" pods_are_restricted
@@ -75,7 +75,7 @@ replicas_on() { in_namespace exec "$1" -- ls -R "/disks/$2/hdfs" | awk '/\.meta$
 mover_fills_the_ssd() {
   in_client hdfs storagepolicies -setStoragePolicy -path /data/large -policy ALL_SSD
   wait_for 600 "the Mover" in_client timeout 300 hdfs mover -p /data/large
-  prints 30 replicas_on "$NAME-datanode-new-0" 1
+  equal "$(in_client hdfs fsck /data/large -files -blocks -locations | grep -c 'SSD].*SSD]')" 30
   in_client hdfs storagepolicies -unsetStoragePolicy -path /data/large
 }
 # The usual volumes share one file system, so the Balancer finds them all equally full.

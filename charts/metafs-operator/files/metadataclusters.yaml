@@ -9236,7 +9236,7 @@ spec:
           message: 'spec.backup.caSecret.name must not be the name of the resource followed by -tablestore: the operator makes a Secret of that name; choose another one'
           rule: '(has(self.spec) && has(self.spec.backup) && has(self.spec.backup.caSecret) && has(self.spec.backup.caSecret.name) ? self.spec.backup.caSecret.name : '''') != self.metadata.name + ''-tablestore'''
         - fieldPath: .spec.dataNodes
-          message: 'spec.dataNodes cannot be removed, and its storage.disks cannot change, while DataNodes exist: set spec.dataNodes.replicas to 0, and wait until status.dataNodes.replicas is 0'
+          message: 'spec.dataNodes cannot be removed, and its storage.disks cannot change, while DataNodes exist, also in pools: keep the field, or set spec.dataNodes.replicas to 0, and wait until status.dataNodes.replicas is 0'
           rule: '!has(oldSelf.spec.dataNodes) || (has(self.spec.dataNodes) && self.spec.dataNodes.storage.disks == oldSelf.spec.dataNodes.storage.disks) || (oldSelf.spec.dataNodes.replicas == 0 && has(self.status) && has(self.status.dataNodes) && self.status.dataNodes.replicas == 0)'
         - fieldPath: .spec.dataNodes
           message: 'spec.dataNodes cannot be removed while it has pools: set its pools to [] first'

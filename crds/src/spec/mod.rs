@@ -304,8 +304,8 @@ pub use templates::Templates;
     )
         .message(
             "spec.dataNodes cannot be removed, and its storage.disks cannot change, while \
-             DataNodes exist: set spec.dataNodes.replicas to 0, and wait until \
-             status.dataNodes.replicas is 0"
+             DataNodes exist, also in pools: keep the field, or set spec.dataNodes.replicas to 0, \
+             and wait until status.dataNodes.replicas is 0"
         )
         .field_path(".spec.dataNodes"),
     validation = Rule::new(

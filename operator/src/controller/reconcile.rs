@@ -18,7 +18,7 @@ use super::security::reconcile_secrets;
 use super::status_writer::{StatusWriter, untyped_resources};
 use crate::apply::{self, AppliedObjects, resize};
 use crate::build::PodCounts;
-use crate::decide::{Decision, Housekeeping, Reason, Step, decide, format};
+use crate::decide::{DataNodeStep, Decision, Housekeeping, Reason, Step, decide, format};
 use crate::error::{Error, ErrorContext};
 use crate::execute::{
     StepContext, apply_budgets, execute, execute_housekeeping, retain_deleted, retain_unscheduled,
@@ -331,6 +331,10 @@ fn may_take(cluster: &ValidatedCluster, step: &Step) -> bool {
         _ if cluster.paused => cluster.repairs_while_paused && step.is_repair(),
         // A raise cannot be undone, and the refused spec may have a pin.
         Step::RaiseFormat { .. } => cluster.rejection.is_none(),
+        // The refused spec may put these DataNodes back. A failed trial refuses no such field.
+        Step::DataNodes(DataNodeStep::Shrink { .. } | DataNodeStep::DeleteVolumes { .. }) => {
+            cluster.rejection.iter().all(|why| why.reason == Reason::PodStuck.as_str())
+        }
         _ => true,
     }
 }

@@ -11,7 +11,7 @@ use metafs_crds::RETIRE_ANNOTATION;
 use super::replicas::live_replicas;
 use crate::error::{Error, ErrorContext};
 use crate::names::datanodes as names;
-use crate::names::{format_selector, ordinal};
+use crate::names::{format_selector, ordinal, with_managed_labels};
 use crate::ownership::is_managed;
 use crate::validate::ValidatedCluster;
 
@@ -37,7 +37,8 @@ pub async fn fetch(client: &Client, cluster: &ValidatedCluster) -> Result<Fetche
     let pods: Api<Pod> = Api::namespaced(client.clone(), &cluster.namespace);
     let claims: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), &cluster.namespace);
     let name = names::stateful_set(&cluster.name);
-    let managed = ListParams::default().labels(&format_selector(&names::labels(&cluster.name)));
+    let managed = format_selector(&with_managed_labels(names::selector(&cluster.name)));
+    let managed = ListParams::default().labels(&managed);
     let balancer = names::balancer(&cluster.name);
     let (listed, pods, claims, balancer) = futures::join!(
         sets.list(&managed),

@@ -104,13 +104,12 @@ impl FetchedDataNodes {
         Some(spec)
     }
 
-    /// While a StatefulSet is being replaced, its pods stand for its template.
+    /// The pods count too: the StatefulSet may be missing, or have a change that is taken back.
     fn unprobed(&self, set: &str) -> Option<(String, String)> {
-        if let Some(set) = self.set(set) {
-            let template = &set.spec.as_ref()?.template;
-            return unprobed(template.metadata.as_ref()?, template.spec.as_ref()?);
-        }
-        self.pods_in(set).map(|(_, pod)| unprobed(&pod.metadata, pod.spec.as_ref()?)).min()?
+        let template = self.set(set).and_then(|set| Some(&set.spec.as_ref()?.template));
+        template.and_then(|own| unprobed(own.metadata.as_ref()?, own.spec.as_ref()?)).or_else(
+            || self.pods_in(set).find_map(|(_, pod)| unprobed(&pod.metadata, pod.spec.as_ref()?)),
+        )
     }
 }
 

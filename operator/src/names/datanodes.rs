@@ -95,6 +95,14 @@ pub fn in_pool(mut labels: BTreeMap<String, String>, pool: &str) -> BTreeMap<Str
     labels
 }
 
+/// Labels of the claims of a pool. An operator before 0.3.0 would grow all claims with [`labels`] to
+/// the size of the unnamed pool.
+pub fn claim_labels(cluster: &str, pool: &str) -> BTreeMap<String, String> {
+    let mut labels = in_pool(labels(cluster), pool);
+    labels.extend((!pool.is_empty()).then(|| (names::COMPONENT.into(), "datanode-pool".into())));
+    labels
+}
+
 /// Pod of the Balancer.
 pub fn balancer(cluster: &str) -> String {
     format!("{cluster}-balancer")

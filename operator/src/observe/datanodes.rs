@@ -78,6 +78,8 @@ pub async fn observe(
     }
     for (index, node) in nodes.iter_mut().enumerate() {
         node.index = index;
+        node.lacks_external_address =
+            cluster.endpoints.iter().any(|own| own.name == node.name && own.address.is_none());
         let pod = fetched.pods.iter().find(|pod| pod.metadata.name.as_ref() == Some(&node.name));
         if let Some((pod, state)) =
             pod.zip(node.pod.as_ref()).filter(|(_, state)| !state.ready || state.terminating)
@@ -187,6 +189,7 @@ fn node_views(
         let wish = pod.and_then(|pod| pod.annotations().get(ALLOW_DISRUPTION_ANNOTATION));
         DataNodeView {
             index: 0,
+            lacks_external_address: false,
             pool: pool.name().into(),
             ordinal,
             wanted: ordinal < pool.wanted,

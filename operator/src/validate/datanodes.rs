@@ -1,6 +1,6 @@
 //! Checks `spec.dataNodes`.
 
-use metafs_crds::{Balancer, DataNodes, Security, User};
+use metafs_crds::{Balancer, DataNodes, Permissions, Security, Team, User};
 use metafs_namespace::settings::BALANCER_USER;
 
 use crate::validate::invalid::Invalid;
@@ -55,10 +55,34 @@ impl ValidatedDataNodes {
         self.spec.balancer.as_ref().filter(|balancer| balancer.enabled)
     }
 
-    /// The superuser for whom the port of the DataNodes serves the calls of the Balancer.
-    pub fn balancer_user(&self, security: &Security, supergroup: &str) -> Option<User> {
-        self.balancer().filter(|_| security.is_without_kdc())?;
-        Some(User { name: BALANCER_USER.into(), groups: vec![supergroup.into()] })
+    /// Adds the superuser for whom the port of the DataNodes serves the calls of the Balancer.
+    ///
+    /// # Errors
+    /// A ServiceAccount would become this superuser.
+    pub fn add_balancer_user(
+        &self,
+        security: &Security,
+        teams: &[Team],
+        permissions: &mut Permissions,
+    ) -> Result<(), Invalid> {
+        if self.balancer().is_none() || !security.is_without_kdc() {
+            return Ok(());
+        }
+        let mapped = security.service_accounts.iter().flat_map(|own| own.users.values());
+        let in_teams = teams.iter().flat_map(|team| &team.users).map(|user| &user.name);
+        let owners = teams.iter().map(|team| team.owner.as_ref().unwrap_or(&team.name));
+        if mapped.chain(in_teams).chain(owners).any(|user| user == BALANCER_USER) {
+            let message = format!(
+                "it makes {BALANCER_USER} a superuser: give no ServiceAccount and no team this user"
+            );
+            return Err(Invalid::field("spec.dataNodes.balancer", message));
+        }
+        permissions.users.retain(|user| user.name != BALANCER_USER);
+        permissions.users.push(User {
+            name: BALANCER_USER.into(),
+            groups: vec![permissions.supergroup.clone()],
+        });
+        Ok(())
     }
 }
 

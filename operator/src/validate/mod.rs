@@ -250,7 +250,7 @@ pub fn validate(
         .map(|own| ValidatedDataNodes::new(&name, own, &declared_security))
         .transpose()?;
     if let Some(own) = &datanodes {
-        permissions.users.extend(own.balancer_user(&declared_security, &permissions.supergroup));
+        own.add_balancer_user(&declared_security, &teams, &mut permissions)?;
     }
     let storage_bytes = quantity::value(&storage.size)?;
     let nameservice = nameservice.unwrap_or_else(|| name.clone());

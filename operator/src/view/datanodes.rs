@@ -70,6 +70,8 @@ pub struct DataNodeView {
     pub in_set: bool,
     /// One of its claims has [`metafs_crds::RETIRE_ANNOTATION`].
     pub retiring: bool,
+    /// Outside clients cannot reach it yet.
+    pub lacks_external_address: bool,
     /// Name of the pod.
     pub name: String,
     /// The name that the DataNode registers with.

@@ -40,6 +40,10 @@ async fn a_pool_survives_a_typo_in_its_name_a_rollback_and_a_new_storage_class()
     until_message(&harness, "Ready", "Decommissioning demo-datanode-fast-0. Too few").await;
     declare(json!([{ "name": "fast" }])).await;
     until_message(&harness, "Stalled", "still has the disks DISK, SSD").await;
+    harness.servers().datanodes(|datanodes| datanodes.hold_copies = false);
+    until_message(&harness, "DataNodesReady", "Stopping demo-datanode-fast-0").await;
+    // The refused spec has held that step, as the uids at the end show.
+    harness.servers().datanodes(|datanodes| datanodes.hold_copies = true);
     declare(json!([])).await;
     declare(pool("fast", Some("other"))).await;
     until_message(&harness, "Ready", "Decommissioning demo-datanode-fsat-0.").await;

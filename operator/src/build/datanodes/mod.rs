@@ -82,7 +82,7 @@ pub fn stateful_set(
 ) -> StatefulSet {
     let is_named = !pool.name().is_empty();
     let claims = pool.disks().map(|(number, disk)| {
-        let labels = names::in_pool(names::labels(&cluster.name), pool.name());
+        let labels = names::claim_labels(&cluster.name, pool.name());
         let (class, size) = (disk.storage_class_name.clone(), disk.size.clone());
         let mut claim = claim_template(&names::disk(number), labels, class, size);
         let type_ = is_named.then(|| (names::STORAGE_TYPE.into(), disk.type_.name().into()));

@@ -6,9 +6,9 @@ use crate::build::{PodCounts, objects};
 use crate::decide::datanodes::tests::spec;
 use crate::fetch::datanodes::FetchedDataNodes;
 use crate::observe::datanodes::rack;
-use crate::validate::ValidatedCluster;
 use crate::validate::datanodes::ValidatedDataNodes;
-use crate::validate::tests::valid;
+use crate::validate::tests::{config, resource, valid};
+use crate::validate::{ValidatedCluster, validate};
 use crate::view::datanodes::Rack;
 
 fn with_property(name: &str, value: &str) -> DataNodes {
@@ -129,7 +129,11 @@ fn the_pod_template_is_that_of_0_1_0() {
     old.metadata.as_mut().unwrap().name = Some("demo-datanode-0".into());
     let pods = vec![serde_json::from_value(json!(old)).unwrap()];
     let being_replaced = FetchedDataNodes { pods, ..Default::default() };
-    for fetched in [being_replaced, FetchedDataNodes { sets: vec![set], ..Default::default() }] {
+    let sets = vec![pools(&cluster, &Default::default()).remove(0).stateful_set];
+    let taken_back = FetchedDataNodes { sets, ..being_replaced.clone() };
+    for fetched in
+        [being_replaced, taken_back, FetchedDataNodes { sets: vec![set], ..Default::default() }]
+    {
         let text = |cluster| {
             let set = pools(cluster, &fetched).remove(0).stateful_set;
             serde_json::to_string(&set.spec.unwrap().template).unwrap()
@@ -212,4 +216,23 @@ fn the_error_names_the_wrong_field_of_a_pool() {
             "{error}"
         );
     }
+}
+
+#[test]
+fn the_user_of_the_balancer_is_a_superuser_only_while_needed_and_for_no_account() {
+    let is_superuser = |enabled: bool, user: &str| {
+        let spec = json!({
+            "dataNodes": { "balancer": { "enabled": enabled } },
+            "security": { "serviceAccounts": { "users": { "a/b": user } } },
+        });
+        let cluster = validate(
+            &resource(serde_json::from_value(spec).unwrap()),
+            &config(),
+            Default::default(),
+        );
+        Some(cluster.ok()?.settings.caller("metafs-balancer").superuser)
+    };
+    assert_eq!(is_superuser(true, "ann"), Some(true));
+    assert_eq!(is_superuser(false, "ann"), Some(false));
+    assert_eq!(is_superuser(true, "metafs-balancer"), None);
 }

@@ -147,7 +147,12 @@ pub fn next(view: &DataNodesView) -> Decision {
         .or_else(|| obstacles::leaving(view))
         .or_else(|| unready(view))
         .or_else(|| settings_pending(view))
-        .unwrap_or_else(|| Decision::wait(Reason::Ready, "All DataNodes are ready."))
+        .unwrap_or_else(|| {
+            Decision::wait(
+                Reason::Ready,
+                format!("All DataNodes are ready.{}", obstacles::kept_volumes(view)),
+            )
+        })
 }
 
 /// The pods with an older template, from the highest ordinal down.
@@ -244,7 +249,10 @@ fn stuck(view: &DataNodesView) -> Option<Decision> {
         .wanted_nodes()
         .filter(|node| node.pod.as_ref().is_some_and(|pod| pod.start_error.is_some()));
     let reasons: Vec<String> = stuck.filter_map(|node| view.why_unready(node)).collect();
-    (!reasons.is_empty()).then(|| Decision::wait(Reason::PodStuck, reasons.join("; ")))
+    (!reasons.is_empty()).then(|| {
+        let leaving = obstacles::leaving(view).map(|own| format!("{} ", own.message));
+        Decision::wait(Reason::PodStuck, leaving.unwrap_or_default() + &reasons.join("; "))
+    })
 }
 
 fn unready(view: &DataNodesView) -> Option<Decision> {

@@ -2,7 +2,7 @@
 
 use metafs_admin_api::{AdminState, DatanodeStatus};
 
-use super::removal::{Turns, is_decommissioned};
+use super::removal::{Awaited, Turns, is_decommissioned};
 use crate::decide::decision::{Decision, Reason};
 use crate::view::datanodes::{DataNodeView, DataNodesView};
 
@@ -17,15 +17,38 @@ pub fn leaving(view: &DataNodesView) -> Option<Decision> {
     let (begun, waiting): (Vec<_>, Vec<_>) =
         nodes.iter().partition(|node| turns.awaited_by(node).is_none());
     let message = if begun.is_empty() {
-        let awaited = turns.awaited_by(waiting.first().copied()?)?;
-        let why = view
-            .why_unready(awaited)
-            .unwrap_or_else(|| format!("{} is not in service yet", awaited.name));
+        let why = match turns.awaited_by(waiting.first().copied()?)? {
+            Awaited::Disk => {
+                "none has the storage type DISK, which files without a policy need".into()
+            }
+            Awaited::DataNode(node) => view.why_unready(node).unwrap_or_else(|| {
+                let state = if node.lacks_external_address {
+                    "has no external address"
+                } else {
+                    "is not in service"
+                };
+                format!("{} {state} yet", node.name)
+            }),
+        };
         format!("The decommission of {} waits for the DataNodes that stay: {why}.", list(&waiting))
     } else {
         format!("Decommissioning {}. {}", list(&begun), obstacle(view, &begun))
     };
     Some(Decision::wait(Reason::Scaling, message))
+}
+
+/// The end of a message about removed DataNodes whose volumes the operator does not delete.
+pub fn kept_volumes(view: &DataNodesView) -> String {
+    let nodes =
+        Vec::from_iter(view.nodes.iter().filter(|node| !node.in_set && !node.claims.is_empty()));
+    if nodes.is_empty() {
+        return String::new();
+    }
+    format!(
+        " The claims of the removed {} stay, because the leader cannot tell that no block or backup \
+         needs them. If this lasts while BlocksHealthy is True, delete them with kubectl.",
+        list(&nodes)
+    )
 }
 
 fn list(nodes: &[&DataNodeView]) -> String {
@@ -37,6 +60,9 @@ fn list(nodes: &[&DataNodeView]) -> String {
 }
 
 fn obstacle(view: &DataNodesView, nodes: &[&DataNodeView]) -> String {
+    if nodes.iter().all(|node| !node.in_set) {
+        return "Their pods are terminating.".into();
+    }
     let Some(leader) = view.leader().filter(|_| view.trusted_blocks().is_some()) else {
         return "The leader copies no blocks at present: it waits for block reports, lacks a quorum, \
                 or is read-only.".into();

@@ -1,6 +1,6 @@
 //! Removes the DataNodes of a smaller or removed pool, and those that a person retires.
 
-use metafs_admin_api::AdminState;
+use metafs_admin_api::{AdminState, DatanodeStatus};
 use metafs_namespace::settings::Service;
 
 use super::needs::is_relied_on;
@@ -17,23 +17,44 @@ pub struct Turns<'a> {
     arriving: Vec<&'a DataNodeView>,
     /// DataNodes are retired one at a time.
     retiring: Option<&'a DataNodeView>,
+    /// DataNodes stay, but none with the type DISK, which files without a storage policy need.
+    loses_disk: bool,
+}
+
+/// What the beginning of a decommission waits for.
+pub enum Awaited<'a> {
+    DataNode(&'a DataNodeView),
+    Disk,
+}
+
+fn has_disk(status: &DatanodeStatus) -> bool {
+    status.storage_types.contains_key("DISK")
 }
 
 impl<'a> Turns<'a> {
     pub fn new(view: &'a DataNodesView) -> Self {
         let is_used = |node: &DataNodeView| {
             let mut known = view.leader().into_iter().flat_map(|leader| node.registrations(leader));
-            !is_excluded(view, node) && known.any(|status| status.reported && status.live)
+            !is_excluded(view, node)
+                && !node.lacks_external_address
+                && known.any(|status| status.reported && status.live)
         };
         let (retiring, mut arriving): (Vec<_>, Vec<_>) =
             view.wanted_nodes().partition(|node| node.retiring);
         arriving.retain(|node| !is_used(node));
         let retiring = retiring.into_iter().max_by_key(|node| is_excluded(view, node));
-        Self { view, arriving, retiring }
+        let leaving = Vec::from_iter(view.nodes.iter().filter(|node| node.must_leave()));
+        let known = view.leader().into_iter().flat_map(|leader| &leader.datanodes);
+        let staying = Vec::from_iter(known.filter(|own| {
+            own.live
+                && own.admin_state == AdminState::InService
+                && leaving.iter().all(|node| node.host != own.host_name)
+        }));
+        let loses_disk = !staying.is_empty() && !staying.into_iter().any(has_disk);
+        Self { view, arriving, retiring, loses_disk }
     }
 
-    /// Returns the DataNode for which the decommission of `node` waits.
-    pub fn awaited_by(&self, node: &DataNodeView) -> Option<&'a DataNodeView> {
+    pub fn awaited_by(&self, node: &DataNodeView) -> Option<Awaited<'a>> {
         let serves =
             node.pod.as_ref().is_some_and(|pod| pod.ready) || is_relied_on(self.view, node);
         if !serves || is_excluded(self.view, node) {
@@ -41,7 +62,11 @@ impl<'a> Turns<'a> {
         }
         // A pod of the same pool may wait for the machine of a surplus one.
         let arriving = self.arriving.iter().find(|other| node.wanted || other.pool != node.pool);
-        arriving.copied().or(self.retiring.filter(|other| node.wanted && other.index != node.index))
+        let retiring = self.retiring.filter(|other| node.wanted && other.index != node.index);
+        arriving.copied().or(retiring).map(Awaited::DataNode).or_else(|| {
+            (self.loses_disk && node.registrations(self.view.leader()?).any(has_disk))
+                .then_some(Awaited::Disk)
+        })
     }
 }
 

@@ -24,7 +24,10 @@ const UNMOUNTABLE: &str = "a local disk cannot be mounted";
 
 /// Returns the next step for a lost DataNode.
 pub fn next(view: &DataNodesView) -> Option<Decision> {
-    view.wanted_nodes().find_map(|node| replace(view, node).or_else(|| move_pod(view, node)))
+    view.nodes.iter().find_map(|node| {
+        let may_replace = node.wanted || node.in_set && !node.given_up.is_empty();
+        replace(view, node).filter(|_| may_replace).or_else(|| move_pod(view, node))
+    })
 }
 
 /// Reports a lost DataNode that cannot be replaced.
@@ -68,7 +71,8 @@ fn replace(view: &DataNodesView, node: &DataNodeView) -> Option<Decision> {
 fn move_pod(view: &DataNodesView, node: &DataNodeView) -> Option<Decision> {
     let (pod, outage) = (node.pod.as_ref()?, &node.outage);
     check_deleted_claims(view, node).ok()?;
-    let can_move = outage.volume_node_gone_for.is_none() && !outage.volume_lost;
+    // A removed pod only has to end.
+    let can_move = !node.in_set || outage.volume_node_gone_for.is_none() && !outage.volume_lost;
     (outage.node_gone_for? >= view.node_loss_grace && can_move && is_dead(view, node)).then(|| {
         let step = DataNodeStep::Move { pod: node.name.clone(), uid: pod.uid.clone() };
         let message = format!("Moving {} away from its lost node.", node.name);

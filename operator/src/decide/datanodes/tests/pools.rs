@@ -1,8 +1,8 @@
 //! Pools that replace each other, and single DataNodes that are retired.
 
 use super::simulator::{ORDINALS, SLOTS, Simulator, blocks, leader, name};
-use crate::decide::DataNodeStep;
-use crate::decide::datanodes::next;
+use crate::decide::datanodes::{new_settings, next};
+use crate::decide::{DataNodeStep, Step};
 use crate::view::datanodes::DataNodesView;
 
 fn excluded(simulator: &mut Simulator) -> Vec<u32> {
@@ -73,4 +73,34 @@ fn datanodes_are_retired_one_at_a_time_and_only_when_no_block_needs_them() {
     assert_eq!(excluded(&mut simulator), [1], "the deleted DataNode still counts as live");
     assert_eq!(simulator.settle(), [DataNodeStep::Retire { pod: name(2) }]);
     assert_eq!(excluded(&mut simulator), [0; 0]);
+}
+
+#[test]
+fn no_decommission_begins_while_writers_cannot_use_the_other_pool() {
+    let mut simulator = Simulator::with_pools([1, 1, 0]);
+    simulator.wanted[0] = 0;
+    let (mut only_ssd, mut unreachable) = (simulator.view(), simulator.view());
+    for (known, type_) in leader(&mut only_ssd).datanodes.iter_mut().zip(["DISK", "SSD"]) {
+        known.storage_types.insert(type_.into(), Default::default());
+    }
+    unreachable.nodes[1].lacks_external_address = true;
+    for (view, text) in [(only_ssd, "storage type DISK"), (unreachable, "no external address")] {
+        assert_eq!(new_settings(&view), None);
+        assert!(next(&view).message.contains(text));
+    }
+}
+
+#[test]
+fn a_lost_datanode_of_a_removed_pool_can_move_be_given_up_and_end() {
+    let mut simulator = replacing();
+    simulator.node(1).lost_for = Some(100);
+    let mut view = simulator.view();
+    assert_eq!(next(&view).step, None);
+    view.nodes[1].outage.volume_node_gone_for = None;
+    assert!(matches!(next(&view).step, Some(Step::DataNodes(DataNodeStep::Move { .. }))));
+    view.nodes[1].given_up = vec![name(1)];
+    assert!(matches!(next(&view).step, Some(Step::DataNodes(DataNodeStep::Replace { .. }))));
+    simulator.node(1).is_needed = false;
+    assert!(matches!(simulator.reconcile(), Some(DataNodeStep::Shrink { to: 1, .. })));
+    assert!(matches!(simulator.reconcile(), Some(DataNodeStep::Move { .. })));
 }

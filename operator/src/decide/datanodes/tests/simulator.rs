@@ -137,7 +137,10 @@ impl Simulator {
         let Step::DataNodes(step) = next(&view).step? else { panic!("a step for a server") };
         match &step {
             DataNodeStep::Restart { pod, .. } => self.node(slot(pod)).pod = None,
-            DataNodeStep::Move { .. } => panic!("a local volume cannot move"),
+            DataNodeStep::Move { pod, .. } => {
+                assert!(!self.is_in_set(slot(pod)), "a local volume cannot move");
+                self.node(slot(pod)).pod = None;
+            }
             DataNodeStep::Replace { pod, .. } => {
                 let node = self.node(slot(pod));
                 assert!(node.lost_for.is_some(), "{pod} is healthy");
@@ -198,6 +201,7 @@ impl Simulator {
             wanted: self.is_wanted(slot),
             in_set: self.is_in_set(slot),
             retiring: node.retiring,
+            lacks_external_address: false,
             name: name(slot),
             host: host(slot),
             pod: node.pod.map(|(address, template)| PodView {
