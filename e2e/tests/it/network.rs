@@ -55,6 +55,26 @@ async fn add_block(
     Ok(client.call_active::<AddBlockResponseProto>("addBlock", &add).await?.block)
 }
 
+async fn retry(
+    server: SocketAddr,
+    path: &str,
+    b: ExtendedBlockProto,
+    excluded: &[DatanodeInfoProto],
+) -> anyhow::Result<LocatedBlockProto> {
+    let mut client = Client::new(&[server]);
+    let abandon =
+        AbandonBlockRequestProto { b, src: path.into(), holder: "writer".into(), file_id: None };
+    client.call_active::<()>("abandonBlock", &abandon).await?;
+    let (src, client_name) = (abandon.src, abandon.holder);
+    let add = AddBlockRequestProto {
+        src,
+        client_name,
+        exclude_nodes: excluded.into(),
+        ..Default::default()
+    };
+    Ok(client.call_active::<AddBlockResponseProto>("addBlock", &add).await?.block)
+}
+
 async fn write_file(server: SocketAddr, datanodes: &mut [Reporter]) -> anyhow::Result<()> {
     let last =
         ExtendedBlockProto { num_bytes: Some(1), ..add_block(server, "/file", &[]).await?.b };
@@ -120,7 +140,9 @@ async fn each_client_gets_addresses_that_it_and_its_pipeline_reach() {
             failed.truncate(1);
             assert_eq!(add_block(outside, "/excluded", &failed).await?.locs.len(), 1);
             failed[0].last_update = Some(1);
-            assert_eq!(sorted(&add_block(outside, "/restarted", &failed).await?), external);
+            let second = add_block(outside, "/restarted", &failed).await?;
+            assert_eq!(sorted(&second), external);
+            assert_eq!(retry(outside, "/restarted", second.b, &failed).await?.locs.len(), 1);
 
             let error =
                 register("localhost", 2, outside).await.err().context("it has registered")?;

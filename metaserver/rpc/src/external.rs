@@ -71,11 +71,12 @@ impl Addresses {
         let servers = &external.addresses.servers;
         let first = block.b.block_id.checked_rem(servers.len() as u64).unwrap_or(0);
         // Workers have no external addresses, and each server can read the object store.
-        let mut readers = servers.values().cycle().skip(first as usize);
+        // The first one spreads the load, and this one is known to run.
+        let (mut reader, own) = (servers.values().nth(first as usize), servers.get(&external.own));
         for (location, storage) in block.locs.iter_mut().zip(&block.storage_ids) {
             let server = match storage.as_str() {
-                INLINE_POOL => servers.get(&external.own),
-                block_store::STORAGE => readers.next(),
+                INLINE_POOL => own,
+                block_store::STORAGE => reader.take().or(own),
                 _ => None,
             };
             if let Some(server) = server {

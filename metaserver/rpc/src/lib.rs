@@ -32,6 +32,7 @@ mod datanode_protocol;
 mod datanodes;
 mod dispatch;
 mod error;
+mod exclusions;
 mod external;
 mod file_rights;
 mod go_client;

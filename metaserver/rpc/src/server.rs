@@ -9,6 +9,7 @@ use tokio::sync::Semaphore;
 
 use crate::data_transfer::retained::RetainedContents;
 use crate::data_transfer::token::TokenSigner;
+use crate::exclusions::Abandoned;
 use crate::limits::Limits;
 use crate::metrics::RpcMetrics;
 use crate::upgrade_status::UpgradeStatus;
@@ -20,6 +21,7 @@ pub struct RpcServer {
     pub(crate) metrics: RpcMetrics,
     pub(crate) impersonation: Impersonation,
     pub(crate) favored: FavoredNodes,
+    pub(crate) abandoned: Abandoned,
     pub(crate) datanode_names: HostNames,
     pub(crate) signer: TokenSigner,
     pub(crate) retained: RetainedContents,
@@ -41,6 +43,7 @@ impl RpcServer {
             metrics,
             impersonation: Impersonation::new("rpc"),
             favored: FavoredNodes::default(),
+            abandoned: Abandoned::default(),
             datanode_names: HostNames::default(),
             retained: RetainedContents::default(),
             upgrade_status: UpgradeStatus::default(),

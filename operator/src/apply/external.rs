@@ -1,16 +1,17 @@
 //! Applies or removes the objects for outside peers.
 
-use k8s_openapi::api::core::v1::ConfigMap;
-use kube::ResourceExt;
-use kube::api::DeleteParams;
+use k8s_openapi::api::core::v1::{ConfigMap, Service};
+use kube::api::{Api, DeleteParams, Patch, PatchParams};
+use kube::{Client, ResourceExt};
+use serde_json::json;
 
 use super::security::refresh_files;
 use super::server_side::Applier;
 use crate::build::{PodCounts, external};
-use crate::error::Error;
+use crate::error::{Error, ErrorContext};
 use crate::fetch::FetchedObjects;
 use crate::names;
-use crate::ownership::{delete, delete_if_managed};
+use crate::ownership::{delete, delete_if_managed, ignore_missing};
 use crate::validate::ValidatedCluster;
 
 /// Returns why an object is refused. The cluster does not depend on these objects.
@@ -32,12 +33,12 @@ pub async fn apply(
     }
     for service in live.values() {
         if wanted.iter().all(|other| other.metadata.name != service.metadata.name) {
-            delete(client, service, DeleteParams::default()).await?;
+            remove(client, service).await?;
         }
     }
     let mut first_error = None;
     let mut record = |result: Result<(), Error>, is_needed: bool| match result {
-        Err(error) if error.is_permanent() && !is_needed => {
+        Err(error) if !is_needed => {
             first_error.get_or_insert_with(|| error.user_message());
             Ok(())
         }
@@ -52,6 +53,20 @@ pub async fn apply(
         record(applier.ensure(&discovery).await, false)?;
     }
     Ok(first_error)
+}
+
+/// Closes a Service first, because the finalizer of a load balancer can keep it for long.
+async fn remove(client: &Client, service: &Service) -> Result<(), Error> {
+    if external::exposes_more(service, &Service::default()) {
+        let (name, namespace) = (service.name_any(), service.namespace().unwrap_or_default());
+        let selector = json!({ names::external::CLOSED: "true" });
+        let patch =
+            json!({ "metadata": { "uid": service.uid() }, "spec": { "selector": selector } });
+        let api = Api::<Service>::namespaced(client.clone(), &namespace);
+        let closed = api.patch(&name, &PatchParams::default(), &Patch::Merge(patch)).await;
+        ignore_missing(closed.map(drop)).context(|| format!("closing Service {name}"))?;
+    }
+    delete(client, service, DeleteParams::default()).await
 }
 
 /// Makes the kubelets of the servers mount the present addresses at once.

@@ -203,7 +203,8 @@ async fn reconcile_cluster(
     }
     fetched.datanodes = Box::pin(fetch::datanodes::fetch(client, &cluster)).await?;
     fetched.workers = Box::pin(fetch::workers::fetch(client, &cluster)).await?;
-    fetched.external = Box::pin(fetch::external::fetch(client, &cluster)).await?;
+    let pods = [&fetched.pods[..], &fetched.datanodes.pods];
+    fetched.external = Box::pin(fetch::external::fetch(client, &cluster, pods)).await?;
     retain_deleted(client, &cluster, &mut fetched.datanodes).await;
     Box::pin(retain_unscheduled(client, &cluster, &fetched)).await;
     add_existing_state(&mut cluster, &fetched);

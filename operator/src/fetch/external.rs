@@ -1,9 +1,9 @@
 //! Fetches the external Services, and the addresses of nodes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use k8s_openapi::api::core::v1::{Node, Service};
-use kube::api::{Api, ListParams};
+use k8s_openapi::api::core::v1::{Node, Pod, Service};
+use kube::api::{Api, GetParams, ListParams};
 use kube::{Client, ResourceExt};
 use metafs_crds::ExternalType;
 
@@ -16,25 +16,38 @@ use crate::validate::ValidatedCluster;
 pub struct FetchedExternal {
     /// By their names.
     pub services: BTreeMap<String, Service>,
-    /// The addresses of the ready nodes, if clients get such addresses.
+    /// The addresses of the ready nodes of pods and Services, if clients get such addresses.
     pub nodes: BTreeMap<String, String>,
 }
 
 /// # Errors
 /// [`Error::Kubernetes`]
-pub async fn fetch(client: &Client, cluster: &ValidatedCluster) -> Result<FetchedExternal, Error> {
+pub async fn fetch(
+    client: &Client,
+    cluster: &ValidatedCluster,
+    pods: [&[Pod]; 2],
+) -> Result<FetchedExternal, Error> {
     let own = ListParams::default().labels(&format!("{}={}", names::CLUSTER, cluster.name));
     let services = Api::<Service>::namespaced(client.clone(), &cluster.namespace).list(&own).await;
     let services = services.context(|| "listing the external Services".into())?.into_iter();
     let services = services.filter(|service| is_managed(&service.metadata, &cluster.name));
-    let services = services.map(|service| (service.name_any(), service)).collect();
+    let services: BTreeMap<_, _> = services.map(|service| (service.name_any(), service)).collect();
 
     let mut nodes = BTreeMap::new();
     if cluster.external.iter().any(|own| own.type_ == ExternalType::NodePort && own.host.is_none())
     {
-        let all = Api::<Node>::all(client.clone()).list(&ListParams::default().match_any()).await;
-        let all = all.context(|| "listing nodes".into())?;
-        nodes.extend(all.iter().filter_map(|node| Some((node.name_any(), ready_address(node)?))));
+        let used =
+            pods.into_iter().flatten().filter_map(|pod| pod.spec.as_ref()?.node_name.as_ref());
+        let named = services.values().filter_map(|service| service.annotations().get(names::NODE));
+        let wanted = BTreeSet::from_iter(used.chain(named));
+        for name in wanted {
+            let node =
+                match Api::<Node>::all(client.clone()).get_with(name, &GetParams::any()).await {
+                    Err(kube::Error::Api(status)) if status.is_not_found() => continue,
+                    other => other.context(|| format!("reading Node {name}"))?,
+                };
+            nodes.extend(ready_address(&node).map(|address| (name.clone(), address)));
+        }
     }
     Ok(FetchedExternal { services, nodes })
 }

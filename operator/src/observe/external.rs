@@ -26,25 +26,21 @@ pub async fn observe(
     admin: &AdminClients,
     view: &View,
 ) -> Option<ExternalView> {
-    cluster.external.as_ref()?;
+    if cluster.external.is_none() {
+        let is_left_open = cluster.paused && !fetched.external.services.is_empty();
+        return is_left_open.then(|| ExternalView { is_left_open, ..ExternalView::default() });
+    }
     let pending = cluster.endpoints.iter().filter(|endpoint| endpoint.address.is_none());
     let pending = Vec::from_iter(pending.map(|own| names::external::service(&own.name)));
     let created =
         |name| Some(fetched.external.services.get(name)?.metadata.creation_timestamp.as_ref()?.0);
     let oldest = pending.iter().filter_map(created).min();
-    let pem = fetched.server_pem(&cluster.name);
-    let is_missing = |host: &String| {
-        cluster.security.has_tls() && pem.check(host, Usage::Member, SystemTime::now()).is_err()
-    };
     let mut external = ExternalView {
         error,
         is_closed: build::external::is_closed(cluster, fetched),
         is_overdue: oldest.is_some() && time_since(oldest, Timestamp::now()) >= ADDRESS_TIMEOUT,
         pending,
-        uncertified: endpoints::hosts(&cluster.endpoints, false)
-            .into_iter()
-            .filter(is_missing)
-            .collect(),
+        uncertified: uncertified(cluster, fetched),
         ..ExternalView::default()
     };
 
@@ -65,4 +61,19 @@ pub async fn observe(
         }
     }
     Some(external)
+}
+
+/// The hosts that the certificate of the servers lacks, or that of the DataNodes.
+fn uncertified(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> Vec<String> {
+    let missing = |secret: String, of_datanodes| {
+        let files = fetched.security.get(&secret).and_then(|secret| secret.data.as_ref());
+        let pem = names::files::pem(files.unwrap_or(&Default::default()));
+        let hosts = endpoints::hosts(&cluster.endpoints, of_datanodes).into_iter();
+        hosts.filter(move |host| pem.check(host, Usage::WebOnly, SystemTime::now()).is_err())
+    };
+    let ValidatedCluster { name, security, .. } = cluster;
+    let of_servers = security.has_tls().then(|| missing(names::server_files(name), false));
+    let of_datanodes =
+        security.spec.kerberos.as_ref().map(|_| missing(names::datanodes::files(name), true));
+    of_servers.into_iter().chain(of_datanodes).flatten().collect()
 }

@@ -10,10 +10,21 @@ use crate::view::external::ExternalView;
 pub const AWAITING_ADDRESS: &str = "AwaitingAddress";
 
 pub fn condition(cluster: &str, view: &ExternalView) -> ConditionValue {
-    let ExternalView { error, is_closed, pending, is_overdue, uncertified, too_old, behind } = view;
+    let ExternalView {
+        is_left_open,
+        error,
+        is_closed,
+        pending,
+        is_overdue,
+        uncertified,
+        too_old,
+        behind,
+    } = view;
     let list =
         |text: &str, names: &[String]| format!("{text}: {}", truncate(&names.join(", "), 500));
-    let (reason, message) = if let Some(error) = error {
+    let (reason, message) = if *is_left_open {
+        ("StillExposed", "The external Services stay open while the cluster is paused".into())
+    } else if let Some(error) = error {
         (OBJECT_REFUSED, error.clone())
     } else if !too_old.is_empty() {
         ("ServersTooOld", list("These servers need version 0.3.0 for spec.external", too_old))
@@ -28,17 +39,10 @@ pub fn condition(cluster: &str, view: &ExternalView) -> ConditionValue {
     } else if !behind.is_empty() {
         (Reason::Rolling.as_str(), list("These servers do not give out the addresses yet", behind))
     } else if !uncertified.is_empty() {
-        (
-            "CertificateLacksNames",
-            list("The certificate of the servers is not valid for", uncertified),
-        )
+        ("CertificateLacksNames", list("No certificate is valid for", uncertified))
     } else {
         let name = names::external::discovery(cluster);
-        return ConditionValue::new(
-            true,
-            "Ready",
-            format!("Outside clients and DataNodes use ConfigMap {name}"),
-        );
+        return ConditionValue::new(true, "Ready", format!("Outside clients use ConfigMap {name}"));
     };
     ConditionValue::new(false, reason, message)
 }

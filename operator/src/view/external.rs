@@ -2,6 +2,8 @@
 
 #[derive(Clone, Debug, Default)]
 pub struct ExternalView {
+    /// The field is removed, but the Services stay because the cluster is paused.
+    pub is_left_open: bool,
     /// Why an object is refused.
     pub error: Option<String>,
     /// The Services admit no client until all pods authenticate.
@@ -10,7 +12,7 @@ pub struct ExternalView {
     pub pending: Vec<String>,
     /// One of them has existed for longer than a load balancer needs.
     pub is_overdue: bool,
-    /// The hosts that the certificate of the servers lacks.
+    /// The hosts that a certificate lacks.
     pub uncertified: Vec<String>,
     /// The servers whose version has no ports for outside peers.
     pub too_old: Vec<String>,

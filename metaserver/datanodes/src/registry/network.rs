@@ -79,6 +79,10 @@ impl Datanodes {
         self.state.read().datanodes.get(uuid).is_some_and(|datanode| datanode.is_outside)
     }
 
+    pub fn has_outside(&self) -> bool {
+        self.state.read().datanodes.values().any(|datanode| datanode.is_outside)
+    }
+
     /// Returns the UUIDs of the DataNodes whose route is [`Route::Pending`].
     pub fn unreachable_from_outside(&self) -> Vec<String> {
         let state = self.state.read();

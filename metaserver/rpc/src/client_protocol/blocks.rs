@@ -3,8 +3,7 @@
 //! The active server chooses the DataNodes of a new block. The namespace stores them as the block's
 //! pipeline, and assigns id and generation stamp.
 
-use std::net::IpAddr;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use metafs_datanodes::storage_types::{Fallback, Types};
 use metafs_datanodes::{Datanodes, Location, placement};
@@ -18,8 +17,9 @@ use metafs_namespace::reply::FileEnd;
 use metafs_namespace::{ErrorKind, FsError, Reply, path};
 
 use crate::call::{Call, CallResult, decode, encode};
-use crate::datanodes::{REPORT_TIMEOUT, add_locations, block, located_block, now_ms};
+use crate::datanodes::{REPORT_TIMEOUT, add_locations, block, located_block};
 use crate::error::RpcError;
+use crate::exclusions::excluded;
 use crate::file_rights::{self, Subject};
 use crate::proto::hdfs::{
     AbandonBlockRequestProto, AddBlockFlagProto, AddBlockRequestProto, AddBlockResponseProto,
@@ -92,33 +92,6 @@ fn uuids(datanodes: &[DatanodeInfoProto]) -> Vec<String> {
     datanodes.iter().map(|datanode| datanode.id.datanode_uuid.clone()).collect()
 }
 
-/// Returns the DataNodes that a client excludes, except for those that have another address by now.
-///
-/// A writer excludes each DataNode that has ever failed it. If that included restarted pods, it
-/// would have no DataNode left after a rolling restart. For an outside client, the result also has
-/// the DataNodes without an external address.
-fn excluded(call: &Call<'_>, datanodes: &[DatanodeInfoProto]) -> Vec<String> {
-    let (known, now) = (call.backend().datanodes(), Instant::now());
-    let has_moved = |seen: &DatanodeInfoProto| {
-        let Some((ip, since)) = known.address_of(&seen.id.datanode_uuid, now) else { return false };
-        // An external address outlasts its pod, so the age of the client's knowledge decides.
-        let age = Duration::from_millis(now_ms().saturating_sub(seen.last_update()));
-        let may_be_external =
-            call.server.limits.external_port.is_some() && seen.id.ip_addr == seen.id.host_name;
-        let is_other = |other: IpAddr| other != ip;
-        match may_be_external {
-            true => seen.last_update() > 0 && age > since + Duration::from_secs(1),
-            false => seen.id.ip_addr.trim_matches(['[', ']']).parse().is_ok_and(is_other),
-        }
-    };
-    let unmoved = datanodes.iter().filter(|datanode| !has_moved(datanode));
-    let mut uuids = Vec::from_iter(unmoved.map(|datanode| datanode.id.datanode_uuid.clone()));
-    if call.is_outside() {
-        uuids.extend(known.unreachable_from_outside());
-    }
-    uuids
-}
-
 /// Waits for the first report of a committed block, if this leader has added it.
 ///
 /// The pipeline has acknowledged such a block to its writer. Its report may have gone to another
@@ -146,6 +119,7 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
         let message = format!("Not replicated yet: {path}");
         return Err(FsError::new(ErrorKind::NotReplicatedYet, message).into());
     }
+    let is_retry = !request.exclude_nodes.is_empty() && call.server.abandoned.take(inode);
     let has_flag = |flag: AddBlockFlagProto| request.flags.contains(&flag.into());
     let placement = placement::Request {
         replicas: file.replication.into(),
@@ -153,11 +127,17 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
         writer: (!has_flag(AddBlockFlagProto::IgnoreClientLocality)).then_some(call.client_ip()),
         avoid_writer: has_flag(AddBlockFlagProto::NoLocalWrite),
         existing: Vec::new(),
-        excluded: excluded(call, &request.exclude_nodes),
+        excluded: excluded(call, &request.exclude_nodes, is_retry),
         favored: call.server.favored.resolve(datanodes, &request.favored_nodes).await,
         types: storage_policy::types_of_file(call.backend(), inode)?,
     };
-    let pipeline = choose_pipeline(call, &path, &placement)?;
+    let pipeline = match choose_pipeline(call, &path, &placement) {
+        Err(_) if is_retry => {
+            let excluded = excluded(call, &request.exclude_nodes, false);
+            choose_pipeline(call, &path, &placement::Request { excluded, ..placement })?
+        }
+        chosen => chosen?,
+    };
     let holder = request.client_name;
     let mutation = Mutation::AddBlock { path, inode, holder, previous, pipeline };
     let Reply::BlockAdded(added) = call.write(mutation).await? else {
@@ -219,6 +199,7 @@ pub(super) async fn abandon_block(call: &mut Call<'_>, request: &[u8]) -> CallRe
     let path = path::normalize(src)?;
     let inode = opened_inode(call, &path, file_id).await?;
     call.write(Mutation::AbandonBlock { path, inode, holder, block: b.block_id }).await?;
+    call.server.abandoned.add(inode);
     Ok(Vec::new())
 }
 
@@ -266,7 +247,7 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
         writer: Some(call.client_ip()),
         avoid_writer: false,
         existing: uuids(&existings),
-        excluded: excluded(call, &excludes),
+        excluded: excluded(call, &excludes, false),
         favored: Vec::new(),
         types,
     };

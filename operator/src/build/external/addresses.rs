@@ -23,9 +23,9 @@ pub fn endpoints(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> Vec<En
     let servers = PodCounts::new(cluster, fetched).servers(&cluster.name);
     all.extend(servers.into_iter().map(|name| (name, Kind::Server)));
     all.extend(
-        datanodes(fetched)
+        datanodes(cluster, fetched)
             .into_iter()
-            .map(|pod| (pod.into(), Kind::DataNode { host_name: hosts.host(pod) })),
+            .map(|pod| (pod.clone(), Kind::DataNode { host_name: hosts.host(&pod) })),
     );
 
     let endpoint = |(name, kind): (String, Kind)| {
@@ -41,13 +41,13 @@ pub fn endpoints(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> Vec<En
     all.into_iter().map(endpoint).collect()
 }
 
-/// The claims count too, so that a DataNode keeps its Service while its pod is replaced.
-fn datanodes(fetched: &FetchedObjects) -> BTreeSet<&str> {
-    let claims = fetched.datanodes.claims.iter();
-    let of_claims =
-        claims.filter_map(|claim| Some(claim.metadata.name.as_ref()?.split_once('-')?.1));
-    let pods = fetched.datanodes.pods.iter().filter_map(|pod| pod.metadata.name.as_deref());
-    pods.chain(of_claims).collect()
+/// Missing pods count too, so that a DataNode keeps its Service while its pod is replaced.
+fn datanodes(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> BTreeSet<String> {
+    let wanted = cluster.datanodes.iter().flat_map(|all| &all.pools).flat_map(|pool| {
+        let set = names::datanodes::pool_set(&cluster.name, pool.name());
+        (0..pool.pods).map(move |ordinal| names::pod(&set, ordinal))
+    });
+    fetched.datanodes.pods.iter().map(ResourceExt::name_any).chain(wanted).collect()
 }
 
 /// Every node passes connections on. A server keeps its node for as long as that is ready, because
