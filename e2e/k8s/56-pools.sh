@@ -74,7 +74,7 @@ if [[ -z ${METAFS_FULL:-} ]] || own_cluster; then exit 0; fi
 replicas_on() { in_namespace exec "$1" -- ls -R "/disks/$2/hdfs" | awk '/\.meta$/ { n++ } END { print n + 0 }'; }
 mover_fills_the_ssd() {
   in_client hdfs storagepolicies -setStoragePolicy -path /data/large -policy ALL_SSD
-  wait_for 600 "the Mover" in_client timeout 300 hdfs mover -p /data/large
+  wait_for 300 "the Mover" in_client env HADOOP_LOG_DIR=/tmp timeout 200 hdfs mover -p /data/large
   equal "$(in_client hdfs fsck /data/large -files -blocks -locations | grep -c 'SSD].*SSD]')" 30
   in_client hdfs storagepolicies -unsetStoragePolicy -path /data/large
 }

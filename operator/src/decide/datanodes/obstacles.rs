@@ -87,8 +87,8 @@ fn obstacle(view: &DataNodesView, nodes: &[&DataNodeView]) -> String {
     let mut known = nodes.iter().flat_map(|node| node.registrations(leader));
     if count < replication {
         format!(
-            "Too few DataNodes remain: {count} for the default replication of {replication}. Add \
-             DataNodes, or lower the replication of the files."
+            "Too few DataNodes remain: {count} for the default replication of {replication}. If \
+             files have more than {count} replicas, add DataNodes or lower their replication."
         )
     } else if let Some(message) = known.find_map(DatanodeStatus::why_it_cannot_leave) {
         message
