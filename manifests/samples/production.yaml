@@ -8,6 +8,9 @@
 # Then let the servers check the tokens of ServiceAccounts, here for the namespace default:
 #   kubectl create clusterrolebinding metafs-default-warehouse \
 #     --clusterrole=system:auth-delegator --serviceaccount=default:warehouse
+#
+# Only administrators should create pods in the cluster's namespace, because such a pod can reach
+# all data. So give the cluster a namespace of its own, and run the teams' pods in others.
 apiVersion: metafs.dev/v1alpha1
 kind: MetadataCluster
 metadata:

@@ -18,7 +18,12 @@ async fn declare(cluster: &Cluster, generation: u64, teams: Value) -> anyhow::Re
     let server = cluster.server(0);
     server
         .admin()
-        .put_settings(&Settings { generation, teams, ..cluster.settings().clone() })
+        .put_settings(&Settings {
+            generation,
+            teams,
+            trash_interval_minutes: 60,
+            ..cluster.settings().clone()
+        })
         .await?;
     eventually("a report", TIMEOUT, async || {
         let report = server.status().await?.teams.filter(|report| report.generation == generation);
@@ -53,6 +58,7 @@ async fn a_directory_follows_its_team_and_stays_without_it() {
         until_declared(&mut root, "/old").await?;
         ensure!(attributes(&mut root, "/old/f").await? == of_file);
         ensure!(attributes(&mut root, "/teams").await? == json!(["hdfs", "supergroup", "755"]));
+        ensure!(attributes(&mut root, "/user/ann").await? == json!(["ann", "lab", "700"]));
         ann.create("/teams/new/f", b"new", false).await?;
         let error = ann.mkdirs("/teams/new/d").await.expect_err("the quota is full");
         ensure!(error.exception() == Some("NSQuotaExceededException"), "{error}");

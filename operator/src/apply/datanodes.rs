@@ -8,6 +8,7 @@ use metafs_crds::quantity;
 use super::server_side::Applier;
 use super::{AppliedObjects, apply_or_replace_set, apply_policy, resize};
 use crate::build::datanodes::{DataNodeObjects, PoolObjects};
+use crate::build::templates::with_claim_metadata_of;
 use crate::error::Error;
 use crate::fetch::datanodes::FetchedDataNodes;
 use crate::ownership::{delete, delete_if_managed};
@@ -55,6 +56,9 @@ async fn apply_pool(
         let error = resize::grow_claims(client, cluster, &claims, &disk.size, bytes).await?;
         applied.datanode_resize_error = applied.datanode_resize_error.take().or(error);
     }
+    // Only its StatefulSet knows the placement of a pool that is being removed.
+    let kept = live.filter(|_| !pool.is_declared || applied.is_metadata_refused);
+    let stateful_set = &Box::new(with_claim_metadata_of(kept, stateful_set));
     applied.datanode_sets.extend(apply_or_replace_set(applier, cluster, live, stateful_set).await?);
     Ok(())
 }

@@ -22,6 +22,7 @@ use tracing::info;
 
 use self::server_side::Applier;
 use crate::build::credentials::pod_credentials;
+use crate::build::templates::with_claim_metadata_of;
 use crate::build::{Objects, ReadReplicaObjects, secret, tablestore_secret};
 use crate::cluster_secret;
 use crate::error::{Error, ErrorContext};
@@ -51,6 +52,9 @@ pub struct AppliedObjects {
     pub image_check_error: Option<String>,
     /// A StatefulSet is being replaced. Until it exists again, the present pod template is unknown.
     pub replacing_set: bool,
+    /// A pod or a claim did not get the metadata of its template. A policy may then refuse new
+    /// claims too, or keep a deleted StatefulSet from releasing its pods.
+    pub is_metadata_refused: bool,
     /// Why Kubernetes rejects larger volumes.
     pub resize_error: Option<String>,
     /// The same for the volumes of DataNodes.
@@ -134,7 +138,9 @@ pub async fn apply(
         applied.record(applier.ensure(service).await)?;
     }
     Box::pin(external::refresh(applier, cluster, fetched)).await;
-    applied.record(Box::pin(templates::apply(client, cluster, fetched)).await)?;
+    let updated = Box::pin(templates::apply(client, cluster, fetched)).await;
+    applied.is_metadata_refused = !matches!(updated, Ok(true));
+    applied.record(updated.map(drop))?;
     applied.resize_error = resize::resize_claims(client, cluster, fetched).await?;
     apply_credentials(applier, cluster, fetched, &mut applied).await?;
     if has_foreign || is_exposed {
@@ -243,6 +249,8 @@ async fn apply_set(
     applied: &mut AppliedObjects,
 ) -> Result<Option<StatefulSet>, Error> {
     let live = fetched.stateful_set(group);
+    let wanted =
+        &Box::new(with_claim_metadata_of(live.filter(|_| applied.is_metadata_refused), wanted));
     let result = async {
         check_claims(&applier.client, cluster, fetched, wanted).await?;
         apply_or_replace_set(applier, cluster, live, wanted).await

@@ -19,20 +19,23 @@ use crate::fetch::FetchedObjects;
 use crate::ownership::ignore_missing;
 use crate::validate::ValidatedCluster;
 
+/// Returns whether all pods have their metadata.
+///
 /// # Errors
 /// [`Error::Kubernetes`]: a claim cannot be changed.
 pub async fn apply(
     client: &Client,
     cluster: &ValidatedCluster,
     fetched: &FetchedObjects,
-) -> Result<(), Error> {
-    let templates = &cluster.templates;
+) -> Result<bool, Error> {
+    let (templates, mut is_complete) = (&cluster.templates, true);
     for (kind, pods) in
         [(PodKind::Server, &fetched.pods), (PodKind::DataNode, &fetched.datanodes.pods)]
     {
         let Some(template) = templates.pods.get(&kind) else { continue };
         for pod in pods {
             if let Err(error) = update(client, pod, &template.metadata).await {
+                is_complete = false;
                 let ValidatedCluster { name, namespace, .. } = cluster;
                 warn!(cluster = name, namespace, %error, "a pod gets its labels only with its restart");
             }
@@ -41,7 +44,7 @@ pub async fn apply(
     for claim in fetched.claims.iter().chain(&fetched.datanodes.claims) {
         update(client, claim, &templates.claims).await?;
     }
-    Ok(())
+    Ok(is_complete)
 }
 
 async fn update<K>(client: &Client, live: &K, template: &MetadataTemplate) -> Result<(), Error>

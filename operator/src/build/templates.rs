@@ -37,12 +37,32 @@ pub fn stateful_set(
     set
 }
 
+/// Returns `wanted` with the claims' metadata of `live`, so that this causes no replacement.
+pub fn with_claim_metadata_of(live: Option<&StatefulSet>, wanted: &StatefulSet) -> StatefulSet {
+    let mut set = wanted.clone();
+    let live = live.and_then(|live| live.spec.as_ref()?.volume_claim_templates.as_ref());
+    let claims = set.spec.get_or_insert_default().volume_claim_templates.iter_mut().flatten();
+    for (claim, live) in claims.zip(live.into_iter().flatten()) {
+        claim.metadata.clone_from(&live.metadata);
+    }
+    set
+}
+
 pub fn service(cluster: &ValidatedCluster, mut service: Service) -> Service {
     let template = &cluster.templates.services;
     add_metadata(&mut service.metadata, &template.metadata);
     // The Services have the same ports, so an address can lead to only one of them.
     if service.metadata.name == Some(names::active_service(&cluster.name)) {
         append(&mut service.spec.get_or_insert_default().external_ips, &template.external_ips);
+    }
+    // A leader whose sidecar fails is not ready, but no other server takes its clients.
+    let spec = service.spec.get_or_insert_default();
+    let role = spec.selector.as_ref().and_then(|selector| selector.get(names::ROLE));
+    let servers = cluster.templates.pods.get(&PodKind::Server);
+    if role.is_some_and(|role| role == names::role::ACTIVE)
+        && servers.is_some_and(|own| !own.sidecars.is_empty())
+    {
+        spec.publish_not_ready_addresses = Some(true);
     }
     service
 }

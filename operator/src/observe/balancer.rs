@@ -10,15 +10,21 @@ use crate::build::datanodes::balancer::run_id;
 use crate::convert::time_since;
 use crate::names::CONFIG_HASH;
 use crate::names::datanodes::BALANCER_CONTAINER;
+use crate::validate::ValidatedCluster;
 use crate::view::balancer::{BalancerView, Run};
 use crate::view::datanodes::DataNodeView;
 
 /// The exit codes NO_MOVE_PROGRESS and NO_MOVE_BLOCK.
 const EXHAUSTED: [i32; 2] = [253, 254];
 
-pub fn observe(spec: &Balancer, pod: Option<&Pod>, nodes: &[DataNodeView]) -> BalancerView {
+pub fn observe(
+    cluster: &ValidatedCluster,
+    spec: &Balancer,
+    pod: Option<&Pod>,
+    nodes: &[DataNodeView],
+) -> BalancerView {
     let claims = nodes.iter().filter(|node| !node.must_leave()).flat_map(|node| &node.claims);
-    let run_id = run_id(spec, &claims.collect());
+    let run_id = run_id(cluster, spec, &claims.collect());
     let run = pod.map_or(Run::Due, |pod| run(pod, &run_id, Timestamp::now()));
     BalancerView { threshold_percent: spec.threshold_percent, run_id, run }
 }

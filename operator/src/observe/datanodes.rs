@@ -94,7 +94,7 @@ pub async fn observe(
         block_size: cluster.settings.default_block_size,
         balancer: declared
             .and_then(|declared| declared.balancer())
-            .map(|spec| balancer::observe(spec, fetched.balancer.as_deref(), &nodes)),
+            .map(|spec| balancer::observe(cluster, spec, fetched.balancer.as_deref(), &nodes)),
         dead_after_seconds: declared.map(|declared| declared.spec.dead_after_seconds),
         template_observed,
         node_loss_grace: cluster.node_loss_grace,

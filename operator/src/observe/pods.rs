@@ -10,10 +10,14 @@ use kube::ResourceExt;
 use crate::convert::time_since;
 use crate::crashes::{crash_error, main_container};
 use crate::names;
+use crate::validate::templates::reserved;
 use crate::view::PodView;
 
 /// Time for the scheduler before an unscheduled pod counts as stuck. A new node may be starting.
 const SCHEDULING_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Time after which the kubelet reports that it cannot mount the volumes of a pod.
+const MOUNT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Time for which a restarted sidecar must run before its pod counts as ready.
 const STEADY_AFTER: Duration = Duration::from_secs(30);
@@ -106,12 +110,24 @@ fn start_error(pod: &Pod, unready_for: Duration) -> Option<String> {
         let reason = status.message.as_deref().or(status.reason.as_deref());
         return Some(format!("the pod failed: {}", reason.unwrap_or("no reason given")));
     }
-    scheduling_error(status, unready_for).or_else(|| {
+    scheduling_error(status, unready_for).or_else(|| mount_error(pod, unready_for)).or_else(|| {
         unready_containers(status).find_map(|container| {
             let error = container_error(container)?;
             let is_main = main_container(pod).is_some_and(|main| main.name == container.name);
             Some(if is_main { error } else { format!("container {}: {error}", container.name) })
         })
+    })
+}
+
+/// No dry run finds a ConfigMap, Secret or host path of a template that does not exist.
+fn mount_error(pod: &Pod, unready_for: Duration) -> Option<String> {
+    let mut conditions = pod.status.as_ref()?.conditions.iter().flatten();
+    conditions.find(|own| own.type_ == "PodReadyToStartContainers" && own.status == "False")?;
+    let volumes = pod.spec.as_ref()?.volumes.iter().flatten();
+    let added = volumes.filter(|own| own.empty_dir.is_none() && !reserved::is_volume(&own.name));
+    let names = Vec::from_iter(added.map(|volume| volume.name.as_str())).join(", ");
+    (!names.is_empty() && unready_for >= MOUNT_TIMEOUT).then(|| {
+        format!("no container starts: see the pod's events, and check the volumes {names}")
     })
 }
 
@@ -272,5 +288,19 @@ mod tests {
             let now = Timestamp::from_second(seconds).unwrap();
             assert_eq!(pod_view(&serde_json::from_value(pod).unwrap(), None, now).ready, is_ready);
         }
+    }
+
+    #[test]
+    fn a_pod_that_waits_for_its_volumes_names_those_of_the_template() {
+        let error = |volume: &str, waited| {
+            let pod = serde_json::json!({
+                "spec": { "volumes": [{ "name": volume, "configMap": { "name": "absent" } }] },
+                "status": { "conditions": [{ "type": "PodReadyToStartContainers", "status": "False" }] },
+            });
+            start_error(&serde_json::from_value(pod).unwrap(), waited)
+        };
+        assert!(error("agent", MOUNT_TIMEOUT).unwrap().ends_with("the volumes agent"));
+        assert_eq!(error("agent", Duration::ZERO), None);
+        assert_eq!(error("config", MOUNT_TIMEOUT), None);
     }
 }

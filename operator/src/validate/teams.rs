@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use metafs_crds::{Security, Team, quantity};
 use metafs_namespace::Settings;
-use metafs_namespace::principal::check_name;
 use metafs_namespace::settings::{self, check_account};
 
 use super::invalid::Invalid;
@@ -48,9 +47,6 @@ fn valid_users(security: &Security) -> Option<BTreeMap<String, String>> {
 fn convert(team: &Team) -> Result<settings::Team, Invalid> {
     let or_name = |value: &Option<String>| value.as_ref().unwrap_or(&team.name).clone();
     let owner = or_name(&team.owner);
-    for user in &team.users {
-        check_name(&user.name).map_err(|error| invalid(team, "users", error.message))?;
-    }
     let mut service_accounts = BTreeMap::new();
     let users = team.users.iter().map(|user| (&user.name, &user.service_accounts));
     for (user, accounts) in users.chain([(&owner, &team.service_accounts)]) {
@@ -69,6 +65,7 @@ fn convert(team: &Team) -> Result<settings::Team, Invalid> {
         mode: team.mode.clone().unwrap_or_else(|| "0770".into()),
         name_quota: team.name_quota,
         space_quota: space_quota.map_err(|error| invalid(team, "spaceQuota", error.to_string()))?,
+        users: team.users.iter().map(|user| user.name.clone()).collect(),
         service_accounts,
     })
 }
@@ -118,6 +115,7 @@ mod tests {
         let expected = json!({
             "path": "/teams/a", "owner": "a", "group": "a", "mode": "0770", "nameQuota": null,
             "spaceQuota": 1024, "serviceAccounts": { "lab/*": "a", "lab/ann": "ann" },
+            "users": ["ann"],
         });
         assert_eq!(json!(settings.teams["a"]), expected);
         assert_eq!(settings.groups["ann"], ["ann", "a", "b"]);

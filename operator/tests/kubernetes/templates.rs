@@ -5,6 +5,7 @@ use std::fmt::Debug;
 use k8s_openapi::api::admissionregistration::v1::{
     ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
 };
+use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Namespace, PersistentVolumeClaim, Pod, Service};
 use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Resource, ResourceExt};
@@ -73,6 +74,15 @@ async fn a_label_rescues_a_cluster_from_a_new_policy_and_claims_follow_their_tem
     until_labelled(&harness.api::<Service>(), LABEL, Some("42")).await;
     let before = pods.get("demo-2").await.unwrap();
     assert_eq!(json!(before.spec)["initContainers"][0]["name"], "logs");
+    let active = harness.api::<Service>().get("demo-active").await.unwrap();
+    assert_eq!(active.spec.unwrap().publish_not_ready_addresses, Some(true));
+
+    let sets = harness.api::<StatefulSet>();
+    let set = sets.get("demo").await.unwrap();
+    harness.change("demo", json!({ "templates": { "claims": null } })).await;
+    until_stalled(&harness, "ObjectRefused", "spec.templates to PersistentVolumeClaim").await;
+    assert_eq!(sets.get("demo").await.unwrap().metadata.generation, set.metadata.generation);
+    assert_eq!(sets.get("demo").await.unwrap().uid(), set.uid());
 
     let changed = json!({ "labels": { LABEL: "43", "tier": null } });
     let templates = json!({ "services": changed, "claims": changed });

@@ -23,6 +23,9 @@ pub struct Team {
     pub name_quota: Option<u64>,
     /// Bytes times replication.
     pub space_quota: Option<u64>,
+    /// Those who get a home directory for their trash, besides the owner.
+    #[serde(default)]
+    pub users: Vec<String>,
     /// The user for `NAMESPACE/ACCOUNT` or `NAMESPACE/*`.
     #[serde(default)]
     pub service_accounts: BTreeMap<String, String>,
@@ -34,6 +37,11 @@ impl Team {
         u16::from_str_radix(&self.mode, 8).ok().filter(|bits| *bits <= 0o1777)
     }
 
+    /// Whether `other` is the team's directory, or lies above or below it.
+    pub fn overlaps(&self, other: &str) -> bool {
+        path::starts_with(other, &self.path) || path::starts_with(&self.path, other)
+    }
+
     fn check(&self) -> Result<(), (&'static str, String)> {
         let is_normal = path::normalize_new(&self.path).is_ok() && !self.path.ends_with('/');
         if !is_normal
@@ -43,6 +51,10 @@ impl Team {
         }
         check_name(&self.owner).map_err(|error| ("owner", error.message))?;
         check_name(&self.group).map_err(|error| ("group", error.message))?;
+        self.users
+            .iter()
+            .try_for_each(|user| check_name(user))
+            .map_err(|error| ("users", error.message))?;
         self.permission().ok_or(("mode", "must be octal, from 0000 to 1777".into()))?;
         for (field, quota, least) in
             [("nameQuota", self.name_quota, 1), ("spaceQuota", self.space_quota, 0)]
@@ -92,11 +104,8 @@ impl Settings {
             let at = |field: &str, why: String| (format!("teams[{name}].{field}"), why);
             team.check().map_err(|(field, why)| at(field, why))?;
             // The owner of the outer directory could replace the inner one.
-            let overlaps = |other: &str| {
-                path::starts_with(other, &team.path) || path::starts_with(&team.path, other)
-            };
             let mut earlier = self.teams.iter().take(index);
-            if let Some((other, _)) = earlier.find(|(_, other)| overlaps(&other.path)) {
+            if let Some((other, _)) = earlier.find(|(_, other)| team.overlaps(&other.path)) {
                 let why = format!("{} overlaps the directory of team {other}", team.path);
                 return Err(at("path", why));
             }

@@ -41,7 +41,12 @@ impl Duty for Teams {
             {
                 return Ok(Duration::ZERO);
             }
-            let problem = self.correct(member, &settings, team).await?;
+            let mut problem = self.correct(member, &settings, team).await?;
+            for user in team.users.iter().chain([&team.owner]) {
+                if let Some(home) = missing_home(member, &settings, team, user) {
+                    problem = problem.or(self.correct(member, &settings, &home).await?);
+                }
+            }
             problems.extend(problem.map(|why| (name.clone(), why)));
             tokio::task::consume_budget().await;
         }
@@ -101,6 +106,24 @@ impl Teams {
         tracing::info!(path, "gave the directory of a team its owner, mode and quotas");
         Ok(None)
     }
+}
+
+/// The home directory to create for a user. With a trash, `hadoop fs -rm` fails without one. It
+/// gets the team's quotas, so that it is no unlimited space.
+fn missing_home(member: &Member, settings: &Settings, team: &Team, user: &str) -> Option<Team> {
+    if settings.trash_interval_minutes == 0 || user == settings.superuser || user.contains('/') {
+        return None;
+    }
+    let path = path::normalize_new(&format!("/user/{user}")).ok()?;
+    let superuser = settings.caller(&settings.superuser);
+    let found = member.node.view(|view| view.find(&superuser, &path)).ok()?.ok()?;
+    // The last leader may have stopped before it set the owner.
+    let is_unfinished = |home: Arc<Inode>| {
+        let is_empty = home.directory().is_some_and(|directory| directory.children == 0);
+        is_empty && *home.owner == *settings.superuser && home.permission == 0o700
+    };
+    (found.is_none_or(is_unfinished) && !settings.teams.values().any(|any| any.overlaps(&path)))
+        .then(|| Team { path, owner: user.to_owned(), mode: "0700".into(), ..team.clone() })
 }
 
 /// The mutations that turn `found` into the declared directory. A new directory has its quotas

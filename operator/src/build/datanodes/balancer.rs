@@ -25,9 +25,9 @@ use crate::validate::ValidatedCluster;
 /// Hadoop's default of 10 MiB would leave a cluster of small files as it is.
 const MIN_BLOCK_SIZE: (&str, u32) = ("dfs.balancer.getBlocks.min-block-size", 1 << 20);
 
-/// Identifies a run. A new one is due when the settings or the uids of the claims change.
-pub fn run_id(spec: &Balancer, claims: &BTreeSet<&String>) -> String {
-    hash(&json!([spec, claims]).to_string())
+/// Identifies a run. A new one is due when the settings, the template or the claims change.
+pub fn run_id(cluster: &ValidatedCluster, spec: &Balancer, claims: &BTreeSet<&String>) -> String {
+    hash(&json!([spec, cluster.templates.pods.get(&PodKind::Balancer), claims]).to_string())
 }
 
 /// Builds the pod of a run. `None`: the Balancer is not enabled.

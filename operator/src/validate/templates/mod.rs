@@ -3,7 +3,7 @@
 mod metadata;
 mod pod;
 pub mod privileges;
-mod reserved;
+pub mod reserved;
 #[cfg(test)]
 mod tests;
 
@@ -15,6 +15,9 @@ use metafs_crds::spec::templates::{MetadataTemplate, PodTemplate, ServiceTemplat
 
 pub use self::pod::PodAdditions;
 use super::invalid::Invalid;
+
+const EXPOSES: &str =
+    "needs authentication in spec.security, or spec.external.allowUnauthenticated";
 
 /// The kinds of pods that the operator makes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,7 +85,7 @@ pub fn validate(
     require(
         may_expose || services.external_ips.is_empty(),
         "spec.templates.services.externalIPs".into(),
-        "needs authentication in spec.security, or spec.external.allowUnauthenticated",
+        EXPOSES,
     )?;
     let mut pods = BTreeMap::new();
     for (kind, field, template) in pod_templates(&mut spec) {
@@ -92,6 +95,11 @@ pub fn validate(
                            nor admits pods in the node's network";
             return Err(Invalid::field(format!("{field}.hostNetwork"), message));
         }
+        require(
+            may_expose || template.host_network != Some(true),
+            format!("{field}.hostNetwork"),
+            EXPOSES,
+        )?;
         pods.insert(kind, pod::validate(field, kind, cluster, template, &all_pods)?);
     }
     Ok(ValidatedTemplates { pods, services, claims })

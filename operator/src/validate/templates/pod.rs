@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::{Container, EnvVar, Volume, VolumeMount};
 use metafs_crds::quantity;
 use metafs_crds::spec::templates::{MetadataTemplate, PodTemplate};
 use metafs_namespace::path;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::metadata::is_dns_label;
@@ -19,11 +19,11 @@ const OWN_SECRET: &str = "names a Secret with the cluster's keys, which only the
 const OWN_PROPERTY: &str = "sets a Java property that the operator relies on";
 
 /// A [`PodTemplate`] in the types of Kubernetes.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct PodAdditions {
     /// Includes the labels and annotations for all pods.
-    #[serde(skip)]
+    #[serde(skip_deserializing)]
     pub metadata: MetadataTemplate,
     pub env: Vec<EnvVar>,
     pub java_options: Vec<String>,

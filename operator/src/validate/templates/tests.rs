@@ -220,9 +220,12 @@ fn a_template_does_not_open_the_network_of_a_default_cluster() {
     let config = Settings { allow_privileged_templates: true, ..config() };
     for (templates, needed) in [
         (json!({ "servers": { "hostNetwork": true } }), "spec.access.networkPolicy"),
+        (json!({ "servers": { "hostNetwork": true } }), "spec.security"),
         (json!({ "services": { "externalIPs": ["192.0.2.1"] } }), "spec.security"),
     ] {
-        let spec = serde_json::from_value(json!({ "templates": templates })).unwrap();
+        let access = json!({ "networkPolicy": needed != "spec.security" });
+        let spec =
+            serde_json::from_value(json!({ "templates": templates, "access": access })).unwrap();
         let error = validate(&resource(spec), &config, UpgradeRecord::default()).unwrap_err();
         assert!(error.to_string().contains(needed), "{error}");
     }
@@ -242,4 +245,15 @@ fn the_examples_of_the_manual_are_valid() {
             assert_eq!(json!(resource.spec)[field], example[field], "a field is unknown");
         }
     }
+}
+
+#[test]
+fn another_template_of_the_balancer_starts_another_run() {
+    let run_id = |templates| {
+        let cluster = checked(&templates, false).unwrap();
+        let spec = cluster.datanodes.as_ref().unwrap().balancer().unwrap();
+        build::datanodes::balancer::run_id(&cluster, spec, &[].into())
+    };
+    assert_ne!(run_id(json!({ "balancer": with_sidecar(json!({})) })), run_id(Value::Null));
+    assert_eq!(run_id(json!({ "servers": with_sidecar(json!({})) })), run_id(Value::Null));
 }

@@ -17,12 +17,13 @@ NODE_LABEL='node-role.example.com/metadata'
 SAMPLES=$REPO/manifests/samples
 FILE=/teams/research/numbers
 
+in_team() { kubectl -n research "$@"; }
 policy_manifest() { sed "s/NAMESPACE/$NAMESPACE/" "$E2E/manifests/label-policy.yaml"; }
 cleanup() {
   policy_manifest | kubectl delete --ignore-not-found -f -
   kubectl delete clusterrolebinding "metafs-$NAMESPACE-$NAME" --ignore-not-found
   kubectl label nodes --all "$NODE_LABEL-"
-  kubectl delete namespace "$NAMESPACE" --ignore-not-found --timeout=180s
+  kubectl delete namespace "$NAMESPACE" research --ignore-not-found --timeout=180s
 }
 
 prepare_namespace() {
@@ -34,7 +35,8 @@ prepare_namespace() {
     --clusterrole=system:auth-delegator --serviceaccount="$NAMESPACE:$NAME"
   in_namespace create secret generic backup-keys \
     --from-literal=accessKeyId=testid --from-literal=accessKeySecret=testsecret
-  in_namespace create serviceaccount research
+  kubectl create namespace research
+  in_team create serviceaccount jobs
 }
 create_unlabelled_pod() {
   client_manifest | sed "s|/name: $CLIENT|/name: metafs|" | kubectl create --dry-run=server -f -
@@ -63,15 +65,17 @@ patch_teams() {
   wait_condition TeamsReady 60
 }
 start_team_client() {
+  in_namespace get configmap "$NAME-discovery" -o json | jq '.metadata |= {name}' |
+    in_team apply -f -
   sed "s|REGISTRY/metafs:.*|$(project_image)|; s|$APACHE_HADOOP_IMAGE|$(client_image)|
-    s/runAsUser: 1000/runAsUser: 65532/; s/team-client/$CLIENT/; s/team-admin/research/
+    s/runAsUser: 1000/runAsUser: 65532/; s/team-client/$CLIENT/; s/team-admin/jobs/
     s/\bteam\b/$NAME/; s/\bdefault\b/$NAMESPACE/" "$SAMPLES/service-account-client.yaml" |
-    in_namespace apply -f -
-  in_namespace wait --for=condition=Ready "pod/$CLIENT" --timeout=120s
+    in_team apply -f -
+  in_team wait --for=condition=Ready "pod/$CLIENT" --timeout=120s
 }
-in_client() { in_namespace exec "$CLIENT" -c hadoop -- "$@"; }
+in_client() { in_team exec "$CLIENT" -c hadoop -- "$@"; }
 get_token() {
-  in_namespace exec "$CLIENT" -c token -- metactl token --once --nameservice="$NAME" \
+  in_team exec "$CLIENT" -c token -- metactl token --once --nameservice="$NAME" \
     --web="https://$NAME-active.$NAMESPACE.svc.cluster.local:9871" \
     --web-ca-file=/etc/hadoop/conf/ca.crt --account-token-file=/var/run/account/token \
     --file="/var/run/hadoop/$SRANDOM"
@@ -85,7 +89,7 @@ delete_and_undelete() {
   metactl "$(leader)" undelete restore "$FILE"
 }
 map_account() {
-  patch_cluster "spec: {security: {serviceAccounts: {users: {$NAMESPACE/research: research}}}}"
+  patch_cluster "spec: {security: {serviceAccounts: {users: {research/jobs: research}}}}"
   wait_for 60 "a token" get_token
   wait_ready 60
 }
@@ -100,7 +104,7 @@ check "it authenticates" wait_reason SecurityReady Authenticating 60
 pods=$(all_pods)
 
 must "a team is added" patch_teams '{"op": "add", "path": "/spec/teams/-", "value":
-  {"name": "research", "spaceQuota": "1Gi", "serviceAccounts": ["production/research"]}}'
+  {"name": "research", "spaceQuota": "1Gi", "serviceAccounts": ["research/*"]}}'
 must "its client gets a token" start_team_client
 must "it writes a large file" write_large_file "$FILE"
 check "its quota applies" fails_with 'DiskSpace quota' \
@@ -108,6 +112,8 @@ check "its quota applies" fails_with 'DiskSpace quota' \
 check "it cannot read the directory of another team" \
   fails_with 'Permission denied' in_client hadoop fs -ls /teams/analytics
 check "the bucket gets its block" wait_for 120 "the upload" block_is_uploaded
+check "it can use the trash" in_client sh -c \
+  "hadoop fs -touchz $FILE.old && hadoop fs -rm $FILE.old && hadoop fs -test -e .Trash"
 check "the file can be undeleted" delete_and_undelete
 
 must "the team is removed" patch_teams '{"op": "remove", "path": "/spec/teams/1"}'
