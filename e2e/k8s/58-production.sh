@@ -69,6 +69,7 @@ start_team_client() {
     in_team apply -f -
   sed "s|REGISTRY/metafs:.*|$(project_image)|; s|$APACHE_HADOOP_IMAGE|$(client_image)|
     s/runAsUser: 1000/runAsUser: 65532/; s/team-client/$CLIENT/; s/team-admin/jobs/
+    s/value: hdfs/value: research/
     s/\bteam\b/$NAME/; s/\bdefault\b/$NAMESPACE/" "$SAMPLES/service-account-client.yaml" |
     in_team apply -f -
   in_team wait --for=condition=Ready "pod/$CLIENT" --timeout=120s

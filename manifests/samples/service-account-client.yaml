@@ -44,6 +44,8 @@ spec:
       env:
         - {name: HADOOP_CONF_DIR, value: /etc/hadoop/conf}
         - {name: HADOOP_TOKEN_FILE_LOCATION, value: /var/run/hadoop/token}
+        # The account's user. Hadoop finds the home directory and the trash by this name.
+        - {name: HADOOP_USER_NAME, value: hdfs}
       resources: {requests: {cpu: 250m, memory: 256Mi}}
       securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
       volumeMounts:
