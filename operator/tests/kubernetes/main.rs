@@ -12,6 +12,7 @@ mod block_backup;
 mod datanodes;
 mod deletion;
 mod evictions;
+mod external;
 mod formation;
 mod harness;
 mod healing;
