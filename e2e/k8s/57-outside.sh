@@ -105,6 +105,10 @@ check "it uploads over WebHDFS" upload "webhdfs://$NAME/uploaded"
 check "it reads all files with both protocols" \
   are_intact {hdfs,webhdfs}://"$NAME"/{failover,from-pod,uploaded}
 
+must "the ports of the servers are fixed" patch_cluster '{"spec": {"external": {"firstNodePort": 30000}}}'
+check "the configuration names them" wait_for 60 "the ports" \
+  mentions ':30009<' in_namespace get configmap "$NAME-discovery-external" -o yaml
+
 must "the type becomes LoadBalancer" patch_cluster '{"spec": {"external": {"type": "LoadBalancer"}}}'
 check "the status waits for the load balancers" wait_reason ExternalReady AwaitingAddress 60
 must "they get addresses" assign_balancers

@@ -38,6 +38,13 @@ pub struct External {
     #[schemars(length(min = 1, max = 190))]
     pub host: Option<String>,
 
+    /// Gives the servers fixed node ports, which outlast their Services: three for NAME-active,
+    /// three for each of nine servers, and then three for each read replica. Default: Kubernetes
+    /// chooses the ports, as it always does for DataNodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 65000))]
+    pub first_node_port: Option<u16>,
+
     /// Annotations of these Services. In a value, {pod} stands for the name of the pod, or for
     /// NAME-active.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -18,7 +18,7 @@ use super::hash::hash;
 use super::metadata::metadata;
 use crate::endpoints::{self, Endpoint, Kind};
 use crate::fetch::FetchedObjects;
-use crate::names::{self, external};
+use crate::names::{self, Group, external};
 use crate::validate::ValidatedCluster;
 use crate::validate::external::POD;
 
@@ -119,10 +119,30 @@ fn ports(cluster: &ValidatedCluster, endpoint: &Endpoint) -> Vec<ServicePort> {
         ServicePort {
             name: Some(name.into()),
             port: port.into(),
+            node_port: fixed_node_port(cluster, endpoint, port),
             target_port: Some(IntOrString::Int(target.into())),
             protocol: Some("TCP".into()),
             ..ServicePort::default()
         }
     };
     ports.into_iter().map(port).collect()
+}
+
+fn fixed_node_port(cluster: &ValidatedCluster, endpoint: &Endpoint, port: u16) -> Option<i32> {
+    const MAX_VOTERS: u32 = 9;
+    let first = cluster.external.as_ref()?.first_node_port?;
+    let (_, offset) = [names::RPC_PORT, names::WEB_PORT, names::HTTPS_PORT]
+        .into_iter()
+        .zip(0..)
+        .find(|(own, _)| *own == port)?;
+    let ordinal =
+        |group| names::ordinal(&names::stateful_set(&cluster.name, group), &endpoint.name);
+    let slot = match endpoint.kind {
+        Kind::Active => 0,
+        _ => {
+            1 + ordinal(Group::Voters)
+                .or_else(|| Some(MAX_VOTERS + ordinal(Group::ReadReplicas)?))?
+        }
+    };
+    i32::try_from(u32::from(first) + 3 * slot + offset).ok()
 }

@@ -121,3 +121,15 @@ fn a_wrong_field_is_named() {
         assert!(error.starts_with(&format!("spec.external.{field}: ")), "{error}");
     }
 }
+
+#[test]
+fn a_first_node_port_fixes_the_ports_of_the_servers() {
+    let spec = json!({ "type": "NodePort", "allowUnauthenticated": true, "firstNodePort": 30000 });
+    let World(cluster, fetched) = World::new(spec, json!({}));
+    let ports =
+        services(&cluster, &fetched).into_iter().flat_map(|own| own.spec.unwrap().ports.unwrap());
+    assert_eq!(
+        Vec::from_iter(ports.filter_map(|port| port.node_port)),
+        [30000, 30001, 30003, 30004]
+    );
+}
