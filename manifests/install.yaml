@@ -3311,6 +3311,12 @@ spec:
                     description: Annotations of these Services. In a value, {pod} stands for the name of the pod, or for NAME-active.
                     maxProperties: 64
                     type: object
+                  firstNodePort:
+                    description: 'Gives the servers fixed node ports, which outlast their Services: three for NAME-active, three for each of nine servers, and then three for each read replica. Default: Kubernetes chooses the ports, as it always does for DataNodes.'
+                    format: int32
+                    maximum: 65000
+                    minimum: 1
+                    type: integer
                   host:
                     description: 'DNS name or IP address that clients use. {pod} stands for the name of the pod, or for NAME-active, and is required with LoadBalancer. Default: the address of the load balancer, or of the pod''s node.'
                     maxLength: 190
