@@ -269,13 +269,13 @@ spec:
             description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: {{ $value }} disks of running DataNodes have failed." | quote }}
             runbook_url: {{ printf "%s/datanode-dead.md" $runbooks | quote }}
         - alert: MetafsDataNodesFull
-          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_datanodes_remaining_bytes / metafs_datanodes_capacity_bytes and metafs_raft_is_leader == 1` "2m") }}) < 0.15
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `(metafs_datanodes_least_free_ratio or metafs_datanodes_remaining_bytes / metafs_datanodes_capacity_bytes) and metafs_raft_is_leader == 1` "2m") }}) < 0.15
           for: 10m
           labels:
             severity: warning
           annotations:
             summary: The DataNodes are nearly full
-            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: less than 15% of the space on the DataNodes is free." | quote }}
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: less than 15% of the space on the DataNodes, or of the type DISK or ARCHIVE, is free." | quote }}
             runbook_url: {{ printf "%s/datanodes-full.md" $runbooks | quote }}
         - alert: MetafsDeletingAheadOfBackup
           expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_blocks_deleting_ahead_of_backup` "10m") }}) == 1

@@ -54,7 +54,7 @@ pub struct ClientConfig {
     pub has_observers: bool,
     /// -1: off.
     pub auto_msync_period_ms: i64,
-    /// The number of DataNodes; `None`: the cluster has only inline files.
+    /// See [`usable_datanodes`]; `None`: the cluster has only inline files.
     pub datanodes: Option<u32>,
     pub authentication: Option<Authentication>,
     /// With TLS, the certificates of the CAs in PEM.
@@ -119,6 +119,12 @@ impl ClientConfig {
     }
 }
 
+/// Returns the number of DataNodes among which every writer can choose. HOT and COLD use only those
+/// with DISK and with ARCHIVE, so the others are no spares for them.
+pub fn usable_datanodes(all: u32, with_disk_and_archive: [u32; 2]) -> u32 {
+    with_disk_and_archive.into_iter().filter(|count| *count > 0).min().unwrap_or(all)
+}
+
 fn ssl_client() -> [Line; 2] {
     let location = format!("${{env.HADOOP_CONF_DIR:-/etc/hadoop/conf}}/{TRUSTSTORE}");
     [
@@ -136,6 +142,12 @@ pub fn only_certificates(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn datanodes_of_other_types_are_no_spares() {
+        let usable = [[9, 0], [3, 0], [6, 3], [0, 0]].map(|own| super::usable_datanodes(9, own));
+        assert_eq!(usable, [9, 3, 3, 9]);
+    }
+
     #[test]
     fn a_key_beside_the_certificate_of_a_ca_is_left_out() {
         let [key, certificate] = ["PRIVATE KEY", "CERTIFICATE"]

@@ -183,6 +183,18 @@ impl State {
         request
     }
 
+    /// Whether the DataNode of a replica has a storage type that a request allows.
+    pub fn has_allowed_type(
+        &self,
+        holder: &Holder,
+        request: &placement::Request,
+        now: Instant,
+    ) -> bool {
+        let request = self.adapt(request, now);
+        let reports = self.storage(holder.storage).into_iter().flat_map(|(own, _)| own.reports());
+        reports.filter_map(|report| report.kind.storage_type()).any(|own| request.types.allows(own))
+    }
+
     /// Returns a type that a failed request wants, if a DataNode could serve it with another type.
     pub fn lacking_type(&self, request: &placement::Request, now: Instant) -> Option<StorageType> {
         let any = Types { fallback: Fallback::Any, ..Types::default() };

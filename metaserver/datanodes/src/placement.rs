@@ -6,7 +6,8 @@
 //!
 //! A DataNode gets at most one replica of a block, and needs a disk with room. Overloaded DataNodes
 //! are chosen only if the block would have too few replicas otherwise, and stale ones only if it
-//! would have none. A fallback of the storage policy is used when no DataNode has a wanted type.
+//! would have none. A fallback of the storage policy is used when no DataNode has a wanted type,
+//! or when all replicas would be in one rack otherwise.
 
 use std::collections::{HashMap, HashSet};
 use std::net::IpAddr;
@@ -222,9 +223,17 @@ impl<'r, 'a> Policy<'r, 'a> {
             };
             // A policy has at most two types.
             let best = best_with(&[first, last]);
-            let Some((best, storage)) = best.or_else(|| fallbacks.chunks(1).find_map(best_with))
-            else {
-                break;
+            let mut options = best.into_iter().chain(fallbacks.chunks(1).filter_map(best_with));
+            let Some(best) = options.next() else { break };
+            let leaves_one_rack = |(index, _): &(usize, _)| {
+                racks.len() >= self.max_per_rack
+                    && racks.iter().all(|rack| *rack == candidates[*index].1.rack)
+            };
+            let (best, storage) = match leaves_one_rack(&best) {
+                // The caller tries again with its fallbacks.
+                true if fallbacks != self.request.types.fallbacks() => break,
+                true => options.find(|other| !leaves_one_rack(other)).unwrap_or(best),
+                false => best,
             };
             let (_, best) = candidates.swap_remove(best);
             satisfy(&mut wanted, storage.kind);

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::datanodes::StorageSpace;
 use crate::datanodes::{AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus};
 use crate::security::SecurityProblem;
 
@@ -68,6 +69,10 @@ pub struct StorageTotals {
     pub used: u64,
     /// The part of it that is free.
     pub remaining: u64,
+    /// The part with the storage type DISK. HOT files can use no other.
+    pub disk: StorageSpace,
+    /// Likewise for ARCHIVE and COLD files.
+    pub archive: StorageSpace,
     /// Blocks of which a DataNode has reported a replica.
     pub reported: u64,
     /// The reported blocks, and the missing ones that no DataNode has reported.
@@ -96,6 +101,11 @@ impl StorageTotals {
                 totals.capacity = totals.capacity.saturating_add(node.capacity_bytes);
                 totals.used = totals.used.saturating_add(node.used_bytes);
                 totals.remaining = totals.remaining.saturating_add(node.remaining_bytes);
+                for (name, sum) in [("DISK", &mut totals.disk), ("ARCHIVE", &mut totals.archive)] {
+                    let own = node.storage_types.get(name).copied().unwrap_or_default();
+                    sum.capacity_bytes = sum.capacity_bytes.saturating_add(own.capacity_bytes);
+                    sum.remaining_bytes = sum.remaining_bytes.saturating_add(own.remaining_bytes);
+                }
             }
         }
         totals

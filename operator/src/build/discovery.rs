@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
-use metafs_client_config::{ClientConfig, Server, TRUSTSTORE};
+use metafs_client_config::{ClientConfig, Server, TRUSTSTORE, usable_datanodes};
+use metafs_crds::StorageType;
 
 use super::config_map::host;
 use super::metadata::metadata;
@@ -76,7 +77,20 @@ pub(super) fn config(cluster: &ValidatedCluster, pods: PodCounts) -> ClientConfi
         active: Some(format!("{active}.{namespace}.svc.{cluster_domain}:{}", names::RPC_PORT)),
         has_observers: cluster.observers > 0 || cluster.read_replicas > 0,
         auto_msync_period_ms: cluster.auto_msync_period_ms,
-        datanodes: cluster.datanodes.as_ref().map(|datanodes| datanodes.replicas),
+        datanodes: cluster.datanodes.as_ref().map(|datanodes| {
+            let with = |wanted| {
+                datanodes
+                    .pools
+                    .iter()
+                    .filter(|pool| pool.types().contains(&wanted))
+                    .map(|pool| pool.wanted)
+                    .sum()
+            };
+            usable_datanodes(
+                datanodes.replicas,
+                [StorageType::Disk, StorageType::Archive].map(with),
+            )
+        }),
         authentication: hadoop::authentication(cluster),
         authorities: security.has_tls().then(|| security.authorities.clone()),
         is_https_only: security.spec.is_https_only(),

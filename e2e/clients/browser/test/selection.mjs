@@ -46,6 +46,20 @@ await test("a second attempt to trash a selection repeats only what has failed",
   assert.deepEqual(await names(`/user/ann/.Trash/Current${TOP}`), ["a", "foreign", "tree"]);
 });
 
+await test("after Stop, no further entry is changed", async () => {
+  for (const name of ["a", "keep"]) await select(name);
+  async function stopFirst(route) {
+    await press("Stop");
+    await dialog.waitFor({ state: "detached" });
+    await route.continue();
+  }
+  await page.route(/SETREPLICATION/, stopFirst, { times: 1 });
+  await submit("Set replication", { Replicas: "3" });
+  await sees("1 of 2 entries not done");
+  assert.equal((await status(`${TOP}/keep`)).replication, 1);
+  await page.reload();
+});
+
 await test("entries that the filter hides leave the selection", async () => {
   await select("all on this page");
   await page.getByLabel("Filter by name").fill("b");

@@ -163,10 +163,10 @@ impl Manager {
                 Attempt::Accepted if may_copy => self.topology.set_lacking_type(id, None),
                 Attempt::Accepted => {}
                 Attempt::NotNow => self.findings.postponed.insert(id),
-                Attempt::NoTarget(lacking) => {
+                Attempt::NoTarget { lacking, needs_room: would_help } => {
                     self.topology.set_lacking_type(id, lacking);
                     self.findings.postponed.insert(id);
-                    needs_room = true;
+                    needs_room = would_help;
                 }
             }
         }

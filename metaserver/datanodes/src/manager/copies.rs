@@ -32,8 +32,13 @@ pub(super) enum Attempt {
     Accepted,
     /// Copying is paused, or no DataNode with a good replica answers.
     NotNow,
-    /// No DataNode can take another replica. It names the storage type, if that is the reason.
-    NoTarget(Option<StorageType>),
+    /// No DataNode can take another replica.
+    NoTarget {
+        /// The storage type, if that is the reason.
+        lacking: Option<StorageType>,
+        /// The deletion of a bad replica could help.
+        needs_room: bool,
+    },
 }
 
 #[derive(Debug)]
@@ -138,7 +143,10 @@ impl Copies {
         if targets.is_empty() {
             queue.set(block.id, !busy.is_empty());
             return if busy.is_empty() {
-                Attempt::NoTarget(state.lacking_type(&request, round.now))
+                let mut bad = holders.iter().filter(|own| own.condition(block) != Condition::Good);
+                let needs_room = !state.has_types
+                    || bad.any(|own| state.has_allowed_type(own, &request, round.now));
+                Attempt::NoTarget { lacking: state.lacking_type(&request, round.now), needs_room }
             } else {
                 Attempt::Accepted
             };

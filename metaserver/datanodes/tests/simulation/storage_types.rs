@@ -1,7 +1,7 @@
 //! Storage policies on DataNodes with different storage types.
 
 use metafs_datanodes::storage_types::Types;
-use metafs_datanodes::{AdminState, StorageKind, placement};
+use metafs_datanodes::{AdminState, ReplicaState, StorageKind, placement};
 use metafs_namespace::Mutation;
 use metafs_namespace::block_backup::BlockBackupOp;
 use metafs_namespace::command::BlockOp;
@@ -129,4 +129,29 @@ fn a_decommission_names_the_type_that_it_waits_for() {
     set_policy(&mut cluster, Hot);
     assert_eq!(state(&cluster), (AdminState::Decommissioned, vec![]));
     assert_eq!(live_replicas(&cluster, id), "AD");
+}
+
+#[test]
+fn a_new_block_uses_a_fallback_to_reach_a_second_rack() {
+    let mut cluster = cluster("SSSDD", AllSsd);
+    cluster.configure(4, |host| host.rack = Some("/other".into()));
+    cluster.run(1);
+    for _ in 0..20 {
+        let chosen = cluster.known().choose(&new_block(AllSsd), cluster.now);
+        assert_eq!(sorted_initials(chosen.iter().map(|to| to.kind)), "DSS");
+        assert_eq!(chosen[2].datanode.rack, "/other");
+    }
+}
+
+#[test]
+fn a_corrupt_replica_makes_room_only_on_a_type_that_the_policy_can_use() {
+    let mut cluster = cluster("DDA", Cold);
+    cluster.datanodes[2].remaining = 0;
+    let id = cluster.write(2, &[0, 1], false);
+    cluster.run(5);
+    cluster.datanodes[1].disk.get_mut(&id).unwrap().state = ReplicaState::Damaged;
+    cluster.run(40);
+    assert_eq!((cluster.commands, cluster.status().corrupt), (0, 1));
+    set_policy(&mut cluster, Hot);
+    assert_eq!((live_replicas(&cluster, id), cluster.status().corrupt), ("DD".into(), 0));
 }

@@ -6,8 +6,11 @@ use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use metafs_admin_api::ClientAccess;
-use metafs_client_config::{Authentication, ClientConfig, Kerberos, Server, only_certificates};
+use metafs_client_config::{
+    Authentication, ClientConfig, Kerberos, Server, only_certificates, usable_datanodes,
+};
 use metafs_config::{Config, KerberosConfig};
+use metafs_datanodes::{AdminState, Datanodes, StorageKind};
 use metafs_frontend::Backend;
 use metafs_namespace::{ErrorKind, FsError, Settings};
 use metafs_tls::host_of;
@@ -51,7 +54,6 @@ async fn gather(raft: &RaftBackend) -> Result<ClientConfig, FsError> {
     let [rpc_protection, data] = [&security.protection, &security.data_transfer_protection]
         .map(|list| Vec::from_iter(list.iter().map(|each| each.name())).join(","));
     let has_pool = backend.peek(|view| Ok(view.block_pool()?)).flatten().is_some();
-    let datanodes = backend.datanodes().datanodes(Instant::now()).len();
     let authorities = read(tls.as_ref().map(|tls| &*tls.ca_file)).await?;
     Ok(ClientConfig {
         has_observers: !settings.observers.is_empty(),
@@ -60,7 +62,7 @@ async fn gather(raft: &RaftBackend) -> Result<ClientConfig, FsError> {
         active: None,
         is_outside: false,
         auto_msync_period_ms: -1,
-        datanodes: has_pool.then(|| datanodes.try_into().unwrap_or(u32::MAX)),
+        datanodes: has_pool.then(|| count(backend.datanodes())),
         authentication: security.is_on().then(|| Authentication {
             rpc_protection,
             data_transfer_protection: Some(data).filter(|list| !list.is_empty()),
@@ -70,6 +72,18 @@ async fn gather(raft: &RaftBackend) -> Result<ClientConfig, FsError> {
         authorities: authorities.as_deref().map(only_certificates),
         is_https_only: tls.as_ref().is_some_and(|tls| tls.https_only),
     })
+}
+
+fn count(datanodes: &Datanodes) -> u32 {
+    let mut all = datanodes.datanodes(Instant::now());
+    all.retain(|own| own.is_live && own.admin_state == AdminState::InService);
+    let with = |kind| {
+        all.iter().map(|own| u32::from(own.storages.iter().any(|one| one.kind == kind))).sum()
+    };
+    usable_datanodes(
+        all.len().try_into().unwrap_or(u32::MAX),
+        [StorageKind::Disk, StorageKind::Archive].map(with),
+    )
 }
 
 /// Returns each member with its principal. One that does not answer is taken to be like this one.

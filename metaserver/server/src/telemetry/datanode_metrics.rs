@@ -4,7 +4,9 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Instant;
 
-use metafs_datanodes::{AdminState, BlockLoad, BlocksStatus, Capacity, Datanodes};
+use metafs_datanodes::{
+    AdminState, BlockLoad, BlocksStatus, Capacity, DatanodeInfo, Datanodes, StorageKind,
+};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
@@ -55,10 +57,30 @@ impl Collector for DatanodeMetrics {
             let metric = gauge(value);
             metric.encode(encoder.encode_descriptor(name, help, None, metric.metric_type())?)?;
         }
+        let name = "metafs_datanodes_least_free_ratio";
+        let help = "Free share of DISK, of ARCHIVE or of all storages, whichever is least";
+        let descriptor = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
+        ConstGauge::new(least_free_ratio(&datanodes)).encode(descriptor)?;
         let (name, help) = ("metafs_blocks_checks", "Checks of blocks in this leader's term");
         let descriptor = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
         ConstCounter::new(checks).encode(descriptor)
     }
+}
+
+/// Policies have fallbacks for the other types, so those may be full.
+fn least_free_ratio(datanodes: &[DatanodeInfo]) -> f64 {
+    let ratio = |kind: Option<StorageKind>| {
+        let serving =
+            datanodes.iter().filter(|d| d.is_live && d.admin_state == AdminState::InService);
+        let storages = serving
+            .flat_map(|d| &d.storages)
+            .filter(|own| kind.is_none_or(|kind| own.kind == kind));
+        let (free, size) = storages.fold((0.0, 0.0), |(free, size), own| {
+            (free + own.remaining as f64, size + own.capacity as f64)
+        });
+        if size > 0.0 { free / size } else { 1.0 }
+    };
+    ratio(None).min(ratio(Some(StorageKind::Disk))).min(ratio(Some(StorageKind::Archive)))
 }
 
 /// Returns the name, the description and the value of each metric that only the leader has.

@@ -30,10 +30,18 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
     if blocks.deleting_ahead_of_backup {
         found.add(Reason::DeletingAheadOfBackup, "Blocks that the backup needs are being deleted.");
     }
+    let type_below = |percent| {
+        [("DISK", storage.disk), ("ARCHIVE", storage.archive)]
+            .into_iter()
+            .find(|(_, own)| is_below(percent, own.remaining_bytes, own.capacity_bytes))
+    };
     if is_below(15, storage.remaining, storage.capacity) {
         found.add(Reason::DataNodesFull, "The DataNodes are nearly full.");
+    } else if let Some((name, _)) = type_below(15) {
+        found.add(Reason::DataNodesFull, format!("The storage type {name} is nearly full."));
     }
     let lacks_space = is_below(20, storage.remaining, storage.capacity)
+        || type_below(20).is_some()
         || found.has_any(&[Reason::DiskFillingUp, Reason::DiskFull]);
     let kept = facts.best().and_then(|best| best.undelete);
     if lacks_space && kept.is_some_and(|kept| kept.deletions > 0) {

@@ -230,6 +230,14 @@ fn a_restore_shows_its_state_and_its_lost_files() {
 }
 
 #[test]
+fn a_full_storage_type_is_a_problem_although_others_have_room() {
+    let full = json!({"capacityBytes": 10, "remainingBytes": 1});
+    for name in ["disk", "archive"] {
+        assert_eq!(with_leader(json!({"vitals": {"storage": {name: full}}})), [DataNodesFull]);
+    }
+}
+
+#[test]
 fn kept_deletions_are_a_problem_only_when_space_is_short() {
     let kept = crate::UndeleteStatus { deletions: 1, ..Default::default() };
     let with_free = |free: u64| {

@@ -34,11 +34,14 @@ async function askForAll(title, parent, chosen, { content, verb, apply, success 
     const more = left.size > MAX_NAMED && ` and ${left.size - MAX_NAMED} more`;
     fill(state, left.size < chosen.length ? "Left: " : "Selected: ", names.join(", "), more);
   }
-  async function submit() {
+  /** @param {Element} cancel */
+  async function submit(cancel) {
+    fill(cancel, "Stop");
     const [due, failures] = [[...left], /** @type {string[]} */ ([])];
     // All entries get the choices that were confirmed.
     choices.disabled = true;
     for (const [index, entry] of due.entries()) {
+      if (!state.isConnected) break;
       fill(state, progress("Entries that are done", index, due.length));
       await apply(join(parent, entry.name), entry).then(
         () => left.delete(entry),
@@ -48,7 +51,8 @@ async function askForAll(title, parent, chosen, { content, verb, apply, success 
     choices.disabled = false;
     showLeft();
     if (left.size < due.length) toast(success(entries(due.length - left.size)));
-    const summary = `${left.size} of ${entries(chosen.length)} failed.`;
+    const outcome = failures.length < left.size ? "not done, because you stopped" : "failed";
+    const summary = `${left.size} of ${entries(chosen.length)} ${outcome}.`;
     if (left.size > 0) throw new Error([summary, ...failures].join("\n\n"));
   }
   const choices = h("fieldset", {}, ...content);

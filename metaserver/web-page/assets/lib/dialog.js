@@ -23,7 +23,7 @@ export const field = (label, control, hint = "") =>
 
 /** Shows a form until `submit` succeeds or the visitor cancels. Returns whether it succeeded.
  * @param {string} title @param {Child[]} content @param {Child} verb
- * @param {() => unknown} submit @returns {Promise<boolean>} */
+ * @param {(cancel: Element) => unknown} submit @returns {Promise<boolean>} */
 export function ask(title, content, verb, submit, classes = "primary") {
   const problem = h("p", { class: "problem", role: "alert" });
   const confirm = h("button", { class: classes }, verb);
@@ -35,7 +35,7 @@ export function ask(title, content, verb, submit, classes = "primary") {
     fill(cancel, "Hide");
     fill(problem);
     try {
-      await submit();
+      await submit(cancel);
       dialog.close();
       return true;
     } catch (error) {
