@@ -274,7 +274,7 @@ impl Manager {
         if bulk_changed.len() <= STEP as u64 && !round.awaits_reports {
             backlog.insert_all(&std::mem::take(&mut bulk_changed));
         }
-        backlog.insert_all(&self.removals.release(round));
+        backlog.insert_all(&self.removals.release(round, &self.datanodes));
         self.files.extend(changes.files);
 
         if changes.overflowed || self.gaps.as_ref() != Some(&round.pool.gaps) {

@@ -6,6 +6,7 @@
 use std::time::{Duration, Instant};
 
 use super::round::Round;
+use crate::Datanodes;
 use crate::block_set::BlockSet;
 
 /// A backup that lags by this time has stalled.
@@ -54,21 +55,43 @@ impl Removals {
     }
 
     /// Returns the blocks whose wait has ended.
-    pub fn release(&mut self, round: &Round) -> BlockSet {
+    pub fn release(&mut self, round: &Round, datanodes: &Datanodes) -> BlockSet {
         self.ahead = self.ahead.filter(|index| !round.progress.is_backed_up(*index));
         if !self.closed.blocks.is_empty() && !round.progress.is_backed_up(self.closed.index) {
             let has_stalled = self.since.is_some_and(|since| round.now >= since + STALLED_AFTER);
-            if !(has_stalled && round.is_short_of_space) {
+            if !has_stalled || round.short_types.is_empty() {
                 return BlockSet::default();
             }
-            tracing::warn!(
-                blocks = self.closed.blocks.len(),
-                "the DataNodes are nearly full; deleting blocks whose removal is not backed up"
-            );
-            self.ahead = Some(self.closed.index);
+            return self.release_early(round, datanodes);
         }
         self.since = Some(round.now);
         let blocks = std::mem::replace(&mut self.closed, std::mem::take(&mut self.open)).blocks;
+        self.released.insert_all(&blocks);
+        blocks
+    }
+
+    /// Ends the wait of the older blocks that have a replica on a type without room.
+    fn release_early(&mut self, round: &Round, datanodes: &Datanodes) -> BlockSet {
+        let frees_room = |id: &u64| {
+            let state = datanodes.state.read();
+            let mut storages =
+                state.replicas_of(*id).filter_map(|(number, _)| state.storage(number));
+            storages.any(|(_, storage)| round.short_types.contains(&storage.report.kind))
+        };
+        self.since = Some(round.now);
+        let mut blocks = BlockSet::default();
+        for batch in [&mut self.closed, &mut self.open] {
+            blocks.extend(batch.blocks.from(0).filter(frees_room));
+            if !blocks.is_empty() {
+                tracing::warn!(
+                    blocks = blocks.len(),
+                    "the DataNodes are nearly full; deleting blocks whose removal is not backed up"
+                );
+                batch.blocks.remove_all(&blocks);
+                self.ahead = self.ahead.max(Some(batch.index));
+                break;
+            }
+        }
         self.released.insert_all(&blocks);
         blocks
     }

@@ -6,6 +6,8 @@ use metafs_namespace::Settings;
 use metafs_namespace::block_ids::Jump;
 use metafs_namespace::blocks::BlockPool;
 
+use crate::StorageKind::{Archive, Disk, Nvdimm, Ssd};
+use crate::datanode::Datanode;
 use crate::{Datanodes, StorageKind, StorageReport};
 
 /// How far the namespace and its backup are.
@@ -38,7 +40,9 @@ pub(super) struct Round {
     pub has_racks: bool,
     /// Number of blocks with replicas.
     pub reported_blocks: u64,
-    /// At least half of the DataNodes in service are nearly full.
+    /// The types without a fallback that are nearly full on at least half of their DataNodes.
+    pub short_types: Vec<StorageKind>,
+    /// DISK is one of them, or the cluster has no DISK and another type is.
     pub is_short_of_space: bool,
     /// The settings turn tiering on.
     pub is_tiering: bool,
@@ -55,19 +59,26 @@ impl Round {
         now: Instant,
     ) -> Self {
         let state = datanodes.state.read();
-        // Room on other types does not help the files without a policy.
-        let has_disks = state.in_service(now).any(|datanode| datanode.has(StorageKind::Disk));
-        let counts = |report: &&StorageReport| !has_disks || report.kind == StorageKind::Disk;
-        let counted =
-            || state.in_service(now).filter(|own| !has_disks || own.has(StorageKind::Disk));
-        let full = counted().filter(|datanode| {
+        let with = |kind| state.in_service(now).filter(move |datanode| datanode.has(kind));
+        let is_full = |datanode: &Datanode, kind| {
             let total = |field: fn(&StorageReport) -> u64| {
-                datanode.reports().filter(counts).map(field).fold(0, u64::saturating_add)
+                datanode
+                    .reports()
+                    .filter(|own| own.kind == kind)
+                    .map(field)
+                    .fold(0, u64::saturating_add)
             };
             let capacity = total(|storage| storage.capacity);
             // A small disk has no room for a block long before it is 90% full.
             let reserve = settings.default_block_size.saturating_mul(2);
             total(|storage| storage.remaining) < reserve.clamp(capacity / 10, capacity / 2)
+        };
+        let has_disks = with(Disk).next().is_some();
+        // Writers of SSD and NVDIMM fall back to DISK.
+        let mut short_types =
+            if has_disks { vec![Disk, Archive] } else { vec![Archive, Ssd, Nvdimm] };
+        short_types.retain(|&kind| {
+            2 * with(kind).filter(|own| is_full(own, kind)).count() >= with(kind).count().max(1)
         });
         Self {
             now,
@@ -80,7 +91,8 @@ impl Round {
             awaits_reports: state.awaits_reports(now),
             has_racks: state.has_racks(now),
             reported_blocks: state.replicas.blocks(),
-            is_short_of_space: 2 * full.count() >= counted().count().max(1),
+            is_short_of_space: short_types.iter().any(|kind| *kind == Disk || !has_disks),
+            short_types,
         }
     }
 }

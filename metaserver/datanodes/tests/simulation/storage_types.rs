@@ -155,3 +155,19 @@ fn a_corrupt_replica_makes_room_only_on_a_type_that_the_policy_can_use() {
     set_policy(&mut cluster, Hot);
     assert_eq!((live_replicas(&cluster, id), cluster.status().corrupt), ("DD".into(), 0));
 }
+
+#[test]
+fn only_the_blocks_on_a_full_type_do_not_wait_for_a_stalled_backup() {
+    for (full, left) in [(0, [0, 1, 1]), (1, [1, 0, 1]), (2, [1, 1, 1])] {
+        let mut cluster = cluster("DAS", Hot);
+        let ids = [0, 1, 2].map(|datanode| cluster.write(1, &[datanode], false));
+        cluster.back_up();
+        for id in ids {
+            cluster.delete(id);
+            cluster.run(2);
+        }
+        cluster.datanodes[full].remaining = 0;
+        cluster.run(40);
+        assert_eq!(ids.map(|id| cluster.holders(id).len()), left);
+    }
+}
