@@ -85,9 +85,11 @@ delete_cluster_and_pods() {
   delete_cluster
   wait_for 120 "the DataNodes to end" prints '' datanode_uids
 }
+# A single replica would always go to the DataNode on the client's node.
 write_tree() {
   hdfs -mkdir /tree
-  write_large_file /tree/large
+  write_large_file /tree/large -D dfs.replication=3
+  in_client timeout 240 hadoop fs -setrep -w 1 /tree/large
 }
 # status_shows FIELD VALUE
 status_shows() { wait_for 120 "status.$1" prints "$2" mdc_field ".status.$1"; }
