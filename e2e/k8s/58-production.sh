@@ -20,6 +20,8 @@ FILE=/teams/research/numbers
 in_team() { kubectl -n research "$@"; }
 policy_manifest() { sed "s/NAMESPACE/$NAMESPACE/" "$E2E/manifests/label-policy.yaml"; }
 cleanup() {
+  # In a namespace that is being deleted, the API server would deny the requests of the operator.
+  delete_cluster
   policy_manifest | kubectl delete --ignore-not-found -f -
   kubectl delete clusterrolebinding "metafs-$NAMESPACE-$NAME" --ignore-not-found
   kubectl label nodes --all "$NODE_LABEL-"
