@@ -47,7 +47,7 @@ await test("a second attempt to trash a selection repeats only what has failed",
 });
 
 await test("after Stop, no further entry is changed", async () => {
-  for (const name of ["a", "keep"]) await select(name);
+  for (const name of ["b", "keep"]) await select(name);
   async function stopFirst(route) {
     await press("Stop");
     await dialog.waitFor({ state: "detached" });
