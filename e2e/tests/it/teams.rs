@@ -98,3 +98,22 @@ async fn an_obstacle_is_reported_for_its_team_until_it_is_gone() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn a_directory_that_a_stranger_has_made_waits_for_a_superuser() {
+    with_cluster(Options { servers: 1, ..Options::default() }, TIMEOUT * 3, async |cluster| {
+        let mut root = cluster.client();
+        root.mkdirs("/open").await?;
+        root.call("PUT", "/open", "op=SETPERMISSION&permission=1777", b"").await?;
+        Client::new(cluster.webhdfs_addresses(), "eve").mkdirs("/open/a").await?;
+        root.mkdirs("/closed/b").await?;
+        root.call("PUT", "/closed/b", "op=SETOWNER&owner=eve", b"").await?;
+        let teams = json!({ "a": team("/open/a", None), "b": team("/closed/b", None) });
+        let problems = declare(cluster, 2, teams).await?;
+        ensure!(problems["a"].to_string().contains("belongs to eve"), "{problems}");
+        ensure!(problems["b"].is_null(), "{problems}");
+        root.call("PUT", "/open/a", "op=SETOWNER&owner=ann", b"").await?;
+        until_declared(&mut root, "/open/a").await
+    })
+    .await;
+}

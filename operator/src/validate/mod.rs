@@ -276,7 +276,7 @@ pub fn validate(
         undelete,
     }
     .into_settings()?;
-    teams::add_to(&mut settings, &teams, &declared_security, upgrade_record.security.as_ref())?;
+    teams::add_to(&mut settings, &teams, &declared_security, &mut upgrade_record)?;
     let may_expose = declared_security.authenticates()
         || external.as_ref().is_some_and(|spec| spec.allow_unauthenticated == Some(true));
     let templates = templates::validate(

@@ -7,8 +7,12 @@ use metafs_namespace::Settings;
 use metafs_namespace::settings::{self, check_account};
 
 use super::invalid::Invalid;
+use crate::upgrade_record::UpgradeRecord;
 
-/// `accepted` is the security that stays in force if `declared` has a problem.
+/// The field of the record with the groups that teams have or had.
+const GROUPS: &str = "teamGroups";
+
+/// `record` has the security that stays in force if `declared` has a problem.
 ///
 /// # Errors
 /// The first team that is invalid, or conflicts with another part of the spec.
@@ -16,9 +20,10 @@ pub fn add_to(
     settings: &mut Settings,
     teams: &[Team],
     declared: &Security,
-    accepted: Option<&Security>,
+    record: &mut UpgradeRecord,
 ) -> Result<(), Invalid> {
-    settings.account_users = valid_users(declared).or_else(|| valid_users(accepted?));
+    settings.account_users =
+        valid_users(declared).or_else(|| valid_users(record.security.as_ref()?));
     let mut memberships = Vec::new();
     for team in teams {
         let converted = convert(team)?;
@@ -31,8 +36,22 @@ pub fn add_to(
             return Err(invalid(team, "name", "is listed twice: keep one entry"));
         }
     }
+    // Without a member, the group of a removed team would go to the user of the same name.
+    let former = former_groups(settings, record).into_iter().filter(|_| declared.ldap.is_none());
+    memberships.extend(former.map(|group| (settings.superuser.clone(), group)));
     add_members(settings, memberships, declared.ldap.is_some());
     settings.check_teams().map_err(|(field, why)| Invalid::field(format!("spec.{field}"), why))
+}
+
+/// Records the groups of the teams, and returns those that no team has any more.
+fn former_groups(settings: &Settings, record: &mut UpgradeRecord) -> BTreeSet<String> {
+    let known = record.fields.get(GROUPS).and_then(|text| serde_json::from_str(text).ok());
+    let known: BTreeSet<String> = known.unwrap_or_default();
+    let present = BTreeSet::from_iter(settings.teams.values().map(|team| team.group.clone()));
+    if !present.is_subset(&known) {
+        record.fields.insert(GROUPS.into(), serde_json::json!(&known | &present).to_string());
+    }
+    &known - &present
 }
 
 fn invalid(team: &Team, field: &str, message: impl Into<String>) -> Invalid {

@@ -200,3 +200,13 @@ fn the_production_sample_is_valid_with_datanodes_a_backup_and_authentication() {
     assert!(cluster.datanodes.is_some() && cluster.backup.is_some());
     assert!(cluster.declared_security.authenticates());
 }
+
+#[test]
+fn the_group_of_a_removed_team_goes_to_no_user_of_its_name() {
+    let spec = |team| serde_json::from_value(serde_json::json!({ "teams": [team] })).unwrap();
+    let before = valid(spec(serde_json::json!({ "name": "sales", "owner": "etl" })));
+    let after = resource(spec(serde_json::json!({ "name": "other", "owner": "sales" })));
+    let groups = validate(&after, &config(), before.upgrade_record).unwrap().settings.groups;
+    assert_eq!(groups["sales"], ["other"]);
+    assert_eq!(groups["hdfs"], ["hdfs", "sales"]);
+}

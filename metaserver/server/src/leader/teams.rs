@@ -80,6 +80,13 @@ impl Teams {
             Ok(Some(inode)) if !inode.is_directory() => {
                 return Ok(Some(format!("{path} is a file: move it, or choose another path")));
             }
+            Ok(Some(inode)) if may_be_planted(member, settings, team, &inode) => {
+                return Ok(Some(format!(
+                    "{path} belongs to {}, and others than superusers can write above it: check \
+                     its ACLs, and give it to {} with chown",
+                    &*inode.owner, team.owner
+                )));
+            }
             Ok(found) => corrections(team, found.as_deref()),
             Err(Failure::Fs(error)) => return Ok(Some(error.message)),
             Err(error) => return Err(error.into()),
@@ -106,6 +113,18 @@ impl Teams {
         tracing::info!(path, "gave the directory of a team its owner, mode and quotas");
         Ok(None)
     }
+}
+
+/// Whether a stranger can have put this directory in the team's place, with an ACL that would stay.
+fn may_be_planted(member: &Member, settings: &Settings, team: &Team, found: &Inode) -> bool {
+    let superuser = settings.caller(&settings.superuser);
+    let is_trusted = |inode: &Inode| settings.caller(&inode.owner).superuser;
+    let is_closed = |path: &str| {
+        let parent = member.node.view(|view| view.find(&superuser, path));
+        matches!(parent, Ok(Ok(Some(own))) if is_trusted(&own) && own.permission & 0o022 == 0)
+    };
+    let mut parents = team.path.match_indices('/').map(|(end, _)| &team.path[..end.max(1)]);
+    *found.owner != *team.owner && !is_trusted(found) && !parents.all(is_closed)
 }
 
 /// The home directory to create for a user. With a trash, `hadoop fs -rm` fails without one. It
