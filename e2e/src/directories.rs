@@ -89,6 +89,7 @@ impl Builder {
             type_quotas: Default::default(),
             types_below: Default::default(),
             counts_by_type: false,
+            snapshots: Default::default(),
             body: Body::Directory(DirectoryBody {
                 children: u32::try_from(children).unwrap_or(u32::MAX),
                 below: Usage { directories: below, ..Usage::default() },

@@ -132,6 +132,7 @@ impl Tree {
             type_quotas: Default::default(),
             types_below: Default::default(),
             counts_by_type: false,
+            snapshots: Default::default(),
             body,
         })
     }

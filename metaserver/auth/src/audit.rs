@@ -204,6 +204,8 @@ mod tests {
             children: 0,
             has_acl: false,
             under_construction: false,
+            is_snapshottable: false,
+            snapshot: None,
             storage_policy: 0,
         }
     }

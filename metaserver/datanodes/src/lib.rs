@@ -139,6 +139,8 @@ pub struct RecoveryCommand {
     pub stamp: u64,
     /// Whether the replicas are cut to the block's length. Otherwise they determine the length.
     pub truncates: bool,
+    /// Set if the replicas stay as they are, and their beginning is copied to this block.
+    pub copy: Option<Block>,
     pub participants: Vec<Location>,
 }
 

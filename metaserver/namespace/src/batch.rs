@@ -4,15 +4,18 @@
 //! then changes the overlay. So a command that fails changes nothing. The one exception is that of
 //! HDFS: a client that gets a RecoveryInProgressException may have started this recovery.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use metafs_format::{Form, Format};
 
 use crate::backup;
-use crate::blocks::BlockChanges;
+use crate::blocks::{BlockChanges, FileBlock};
 use crate::caller::{CallId, Caller};
 use crate::command::{Command, Mutation, Op};
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::events::Event;
 use crate::features::{EMPTY_TRASH, RESERVED_PATHS};
 use crate::hidden_names::conceal_quota;
 use crate::inode::{Dentry, Inode};
@@ -46,6 +49,10 @@ pub struct Batch<'a, R: Rows + ?Sized> {
     /// Set if a command recorded how far the backup is complete.
     pub(crate) backed_up_index: Option<u64>,
     pub(crate) block_changes: BlockChanges,
+    /// The blocks that the current command has removed, and that snapshots may need.
+    pub(crate) removed_blocks: BTreeMap<u64, FileBlock>,
+    /// Those of the current command.
+    pub(crate) events: Vec<Event>,
 }
 
 /// How a command checks the permissions below a directory that it removes; see [`crate::subtree`].
@@ -97,6 +104,14 @@ impl<R: Rows + ?Sized> Tree for Batch<'_, R> {
         self.overlay.children(parent, after, limit)
     }
 
+    fn first_row(
+        &mut self,
+        prefix: &[u8],
+        from: &[u8],
+    ) -> Result<Option<(Vec<u8>, Bytes)>, RowsError> {
+        Ok(self.overlay.scan_raw_from(prefix, from, 1)?.pop())
+    }
+
     fn dentry(&mut self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
         self.overlay.dentry(parent, name)
     }
@@ -124,6 +139,8 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             in_format_1: false,
             backed_up_index: None,
             block_changes: BlockChanges::default(),
+            removed_blocks: BTreeMap::new(),
+            events: Vec::new(),
         })
     }
 
@@ -150,6 +167,11 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         self.settings.as_ref()
     }
 
+    /// See [`State::state_id_base`].
+    pub fn state_id_base(&self) -> u64 {
+        self.state.state_id_base
+    }
+
     /// Applies a command. If it fails, it changes at most replicated time.
     ///
     /// # Errors
@@ -158,8 +180,12 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
     pub fn apply(&mut self, command: &Command) -> Result<Result<Reply, FsError>, RowsError> {
         let before_ms = self.state.time_ms;
         self.state.time_ms = before_ms.max(command.time_ms);
+        self.events.clear();
         if let Err(error) = self.state.format.require(command.op.needs()) {
             return Ok(Err(error.into()));
+        }
+        if !command.op.is_bulk_load() {
+            self.watch_for_snapshots()?;
         }
         let result = match &command.op {
             Op::Client(caller, mutation) => self.apply_mutation(caller, mutation),
@@ -202,7 +228,13 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             }
             Op::ExpireKept => self.housekeeping(Self::expire_kept),
             Op::CloseKept { files } => self.housekeeping(|batch| batch.close_kept(files)),
+            Op::MergeSnapshots { max_rows } => {
+                self.housekeeping(|batch| batch.merge_snapshots(*max_rows))
+            }
         };
+        if !matches!(result, Err(Failure::Rows(_))) {
+            self.save_for_snapshots()?;
+        }
         match result {
             Ok(reply) => Ok(Ok(reply)),
             Err(Failure::Fs(error)) => Ok(Err(error)),
@@ -373,6 +405,10 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         let former = self.settings.replace(Arc::new(settings.clone()));
         self.settings_changed = true;
         self.settle_settings()?;
+        if settings.events.is_some() && former.as_ref().is_none_or(|it| it.events.is_none()) {
+            // So a reader of another cluster finds a gap.
+            self.raise_state_id();
+        }
         // Clients could not renew leases if the namespace was read-only until now. Besides, a
         // shorter limit must not end leases at once.
         self.state.leases_restarted_ms = self.state.time_ms;

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use crate::block_backup::Mark;
 use crate::error::{ErrorKind, FsError};
 use crate::layout::Layout;
+use crate::snapshots::Sharing;
 use crate::storage_policy::StoragePolicy;
 
 /// The limit of blocks of one file (`dfs.namenode.fs-limits.max-blocks-per-file`).
@@ -81,23 +82,20 @@ pub struct FileBlock {
     /// The storage policy of its file. It follows a change of that within a short time.
     #[serde(skip)]
     pub tier: StoragePolicy,
+    #[serde(skip)]
+    pub sharing: Sharing,
 }
 
 impl FileBlock {
     /// Returns a block whose length is final.
     pub fn committed(block: Block) -> Self {
-        Self { block, pipeline: None, recovery: None, mark: None, tier: StoragePolicy::Hot }
+        let (tier, sharing) = Default::default();
+        Self { block, pipeline: None, recovery: None, mark: None, tier, sharing }
     }
 
     /// Returns a block that a client writes.
     pub fn written(block: Block, pipeline: Vec<Target>) -> Self {
-        Self {
-            block,
-            pipeline: Some(pipeline),
-            recovery: None,
-            mark: None,
-            tier: StoragePolicy::Hot,
-        }
+        Self { pipeline: Some(pipeline), ..Self::committed(block) }
     }
 
     pub fn is_being_written(&self) -> bool {
@@ -202,7 +200,8 @@ pub struct FileBlocks {
     /// Length of the file without a block that is being written.
     pub length: u64,
     pub under_construction: bool,
-    /// With the offset of each.
+    /// With the offset of each. In a snapshot, the last one may be longer than the file, and even
+    /// be written.
     pub blocks: Vec<(u64, FileBlock)>,
     /// The last block of the file, if it has blocks.
     pub last: Option<(u64, FileBlock)>,

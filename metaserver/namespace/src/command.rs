@@ -21,6 +21,7 @@ use crate::differences::SurveyStep;
 use crate::error::{ErrorKind, FsError};
 use crate::principal::check_name;
 use crate::settings::{DatanodeSettings, DeclaredRole, MAX_XATTR_SIZE, Settings};
+use crate::snapshots::SnapshotOp;
 use crate::storage_type::StorageType;
 use crate::tokens::TokenOp;
 use crate::undelete::{Release, Undelete};
@@ -114,6 +115,12 @@ pub enum Op {
         /// The time from which the leader has jumped to its wall clock. All leases then restart.
         jumped_from_ms: Option<i64>,
     },
+    /// Removes rows of deleted snapshots. The leader proposes it while
+    /// [`crate::snapshots::SnapshotCounts::merging`] is not 0.
+    MergeSnapshots {
+        /// Limit of rows that this step removes.
+        max_rows: u32,
+    },
 }
 
 /// An operation with which the leader, a DataNode or an administrator manages blocks.
@@ -153,7 +160,8 @@ impl Op {
     pub fn uses_block_counters(&self) -> bool {
         match self {
             Self::Client(_, mutation) | Self::AtMostOnce(_, _, mutation) => {
-                matches!(mutation, Mutation::AddBlock { .. } | Mutation::NewGenerationStamp { .. })
+                use Mutation::{AddBlock, NewGenerationStamp, Truncate};
+                matches!(mutation, AddBlock { .. } | NewGenerationStamp { .. } | Truncate { .. })
             }
             other => matches!(other, Self::Blocks(BlockOp::StartRecovery(_) | BlockOp::GiveUp(_))),
         }
@@ -453,6 +461,7 @@ pub enum Mutation {
         path: String,
         holder: String,
     },
+    Snapshot(SnapshotOp),
 }
 
 /// Gives an inline file the blocks of a temporary file with the same bytes, and removes that one.
@@ -529,6 +538,7 @@ impl Mutation {
             }
             Self::RemoveXAttr { path: _, name } => xattr::check_size(name, 0, MAX_XATTR_SIZE),
             Self::Undelete(request) => request.normal_paths().map(drop),
+            Self::Snapshot(op) => op.check(),
             _ => Ok(()),
         }
     }

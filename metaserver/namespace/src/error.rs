@@ -41,6 +41,9 @@ pub enum ErrorKind {
     StartAfterNotFound,
     /// A token has expired, was cancelled, or is forged. The client gives up.
     InvalidToken,
+    Snapshot,
+    /// A change below `.snapshot`.
+    SnapshotAccessControl,
 }
 
 impl ErrorKind {
@@ -77,6 +80,10 @@ impl ErrorKind {
             LeaseExpired => "org.apache.hadoop.hdfs.server.namenode.LeaseExpiredException",
             Acl => "org.apache.hadoop.hdfs.protocol.AclException",
             InvalidToken => "org.apache.hadoop.security.token.SecretManager$InvalidToken",
+            Snapshot => "org.apache.hadoop.hdfs.protocol.SnapshotException",
+            SnapshotAccessControl => {
+                "org.apache.hadoop.hdfs.protocol.SnapshotAccessControlException"
+            }
             Io => "java.io.IOException",
             Standby => "org.apache.hadoop.ipc.StandbyException",
             Retriable => "org.apache.hadoop.ipc.RetriableException",

@@ -117,3 +117,12 @@ pub const BLOCK_BACKUP: Feature = Feature { format: Format::V5, name: "backup.bl
 
 /// The rows and rules of [`crate::tiers`].
 pub const TIERS: Feature = Feature { format: Format::V5, name: "The storage policy WARM or COLD" };
+
+/// The rows and operations of [`crate::snapshots`].
+pub const SNAPSHOTS: Feature = Feature { format: Format::V5, name: "A directory snapshot" };
+
+/// [`crate::Settings::snapshot_schedules`].
+pub const SNAPSHOT_SCHEDULES: Feature = Feature { format: Format::V5, name: "snapshotSchedules" };
+
+/// [`crate::Settings::events`].
+pub const EVENTS: Feature = Feature { format: Format::V5, name: "events" };

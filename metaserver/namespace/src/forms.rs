@@ -11,20 +11,23 @@ use crate::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::differences::Differences;
+use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ACCOUNT_USERS, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_BACKUP,
-    BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE, PROXY_USERS,
-    RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP, STORAGE_POLICY,
-    STORAGE_TYPES, TEAMS, TIERS, TOKENS, TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
-    USER_WEIGHTS,
+    BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH, EVENTS, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE,
+    PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP,
+    SNAPSHOT_SCHEDULES, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TEAMS, TIERS, TOKENS,
+    TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_WEIGHTS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
 use crate::reply::{FileStatus, Reply};
 use crate::settings::{
-    BackupSettings, BlockBackupSettings, BlockPlace, DatanodeSettings, ProxyUser, S3Location,
-    Settings, Team, UndeleteSettings,
+    BackupSettings, BlockBackupSettings, BlockPlace, DatanodeSettings, EventSettings, ProxyUser,
+    S3Location, Settings, SnapshotSchedule, Team, UndeleteSettings,
 };
+use crate::snapshots::saved::{Lost, Merge, Saved};
+use crate::snapshots::{Sharing, Snapshot, SnapshotFields, SnapshotRef};
 use crate::state::{Lease, State};
 use crate::storage_policy::StoragePolicy;
 use crate::storage_type::{StoredTypeCounts, StoredTypeQuotas};
@@ -46,6 +49,8 @@ form!(Settings {
     9 => user_weights since USER_WEIGHTS,
     10 => teams since TEAMS,
     14 => account_users since ACCOUNT_USERS,
+    15 => snapshot_schedules since SNAPSHOT_SCHEDULES,
+    16 => events since EVENTS,
 } from_format_1 heads::settings);
 form!(State {
     1 => format since Feature::FORMAT_VERSION,
@@ -60,8 +65,13 @@ form!(Inode {
     4 => type_quotas since TYPE_QUOTA,
     5 => types_below since STORAGE_TYPES,
     6 => counts_by_type since STORAGE_TYPES,
+    7 => snapshots since SNAPSHOTS,
 });
-form!(FileStatus { 1 => storage_policy since STORAGE_POLICY });
+form!(FileStatus {
+    1 => storage_policy since STORAGE_POLICY,
+    2 => is_snapshottable since SNAPSHOTS,
+    3 => snapshot since SNAPSHOTS,
+});
 form!(Command { 1 => op });
 form!(AclEntry);
 form!(BackupSettings { 1 => s3, 2 => blocks since BLOCK_BACKUP });
@@ -73,16 +83,30 @@ form!(DatanodeSettings);
 form!(Deletion);
 form!(Dentry);
 form!(Differences);
-form!(FileBlock { 1 => mark since BLOCK_BACKUP, 2 => tier since TIERS });
+form!(Event);
+form!(EventSettings);
+form!(FileBlock {
+    1 => mark since BLOCK_BACKUP,
+    2 => tier since TIERS,
+    3 => sharing since SNAPSHOTS,
+});
 form!(Era { 1 => place });
 form!(Jump);
 form!(KeptTotals);
 form!(Keys);
 form!(Lease);
+form!(Lost);
 form!(Mark);
+form!(Merge);
 form!(ProxyUser);
 form!(RestoreState);
 form!(S3Location { 1 => kms_key_id since KMS_KEY });
+form!(Saved);
+form!(Sharing);
+form!(Snapshot);
+form!(SnapshotFields);
+form!(SnapshotRef);
+form!(SnapshotSchedule);
 form!(StoredToken);
 form!(StoredTypeCounts);
 form!(StoredTypeQuotas);
@@ -122,6 +146,7 @@ macro_rules! with_content {
             | Op::ExpireKept
             | Op::RecordTime { .. }
             | Op::CloseKept { .. }
+            | Op::MergeSnapshots { .. }
             | Op::Blocks(
                 BlockOp::StartRecovery(_)
                 | BlockOp::CommitRecovery(_)
@@ -166,6 +191,7 @@ impl Form for Op {
             Op::RecordAccess { .. } => Some(ACCESS_TIMES),
             Op::RecordTime { .. } => Some(RUNNING_TIME),
             Op::Tokens(_) => Some(TOKENS),
+            Op::MergeSnapshots { .. } => Some(SNAPSHOTS),
             Op::ExpireKept | Op::CloseKept { .. } => Some(UNDELETE),
             _ => with_content!(self, content => content.needs(), None),
         }
@@ -186,6 +212,7 @@ impl Form for Mutation {
             }
             Self::SetStoragePolicy { .. } => Some(STORAGE_POLICY),
             Self::AppendNewBlock { .. } => Some(APPEND_NEW_BLOCK),
+            Self::Snapshot(_) => Some(SNAPSHOTS),
             Self::SetTypeQuota { .. } => Some(TYPE_QUOTA),
             Self::SetRollingUpgrade { .. } => Some(ROLLING_UPGRADE),
             Self::Undelete(_) | Self::Release(_) => Some(UNDELETE),

@@ -10,6 +10,7 @@ use crate::acl::AclEntry;
 use crate::acl::row::StoredAcl;
 use crate::blocks::{Blocks, MAX_BLOCKS};
 use crate::settings::{MAX_INLINE_LIMIT, Settings};
+use crate::snapshots::SnapshotFields;
 use crate::storage_type::{StoredTypeCounts, StoredTypeQuotas};
 
 /// The inode id of the root directory, as in HDFS.
@@ -77,6 +78,8 @@ pub struct Inode {
     /// storage policy. They lack those of a policy that was set at format 4.
     #[serde(skip)]
     pub counts_by_type: bool,
+    #[serde(skip)]
+    pub snapshots: SnapshotFields,
 }
 
 /// Attributes that only files or only directories have.
@@ -154,6 +157,7 @@ impl Inode {
             type_quotas: Default::default(),
             types_below: Default::default(),
             counts_by_type: false,
+            snapshots: Default::default(),
             body: Body::Directory(DirectoryBody {
                 children: 0,
                 below: Usage::default(),
@@ -241,6 +245,7 @@ impl Inode {
             + owner.len()
             + group.len()
             + holder
+            + self.snapshots.size()
             + entries.iter().map(AclEntry::size).sum::<usize>()
     }
 
@@ -262,6 +267,7 @@ impl Inode {
         };
         body && (self.reserved == 0 || self.block_count() > 0)
             && self.types_below.is_plausible()
+            && self.snapshots.is_plausible()
             && [self.id, self.parent, self.disk_below].iter().all(|number| *number < MAX_NUMBER)
     }
 

@@ -13,6 +13,7 @@
 //! - [`block_backup`] says which blocks have a copy in an object store.
 //! - [`tokens`] has the delegation tokens, and [`token_keys`] the keys that sign tokens.
 //! - [`undelete`] has the records of deleted trees that can be brought back.
+//! - [`snapshots`] has the snapshots of directories, and [`events`] the stream of changes.
 //! - [`format_1`] reads what the first release stored.
 
 pub mod access;
@@ -28,12 +29,14 @@ mod checksum;
 pub mod command;
 pub mod differences;
 pub mod error;
+pub mod events;
 pub mod export;
 pub mod features;
 pub mod format_1;
 mod forms;
 mod hidden_names;
 pub mod inode;
+mod journal;
 mod kept_trees;
 pub mod keys;
 mod layout;
@@ -51,6 +54,7 @@ mod row_changes;
 mod row_map;
 pub mod rows;
 pub mod settings;
+pub mod snapshots;
 pub mod state;
 pub mod storage_policy;
 pub mod storage_type;

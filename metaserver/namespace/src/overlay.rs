@@ -14,6 +14,7 @@ use crate::blocks::Blocks;
 use crate::checksum::{ChecksumChange, RowEncoder, append_raw};
 use crate::error::RowsError;
 use crate::inode::{Body, Dentry, DirectoryBody, EntryName, FileBody, Inode};
+use crate::journal::Journal;
 use crate::keys::{self, is_covered, table};
 use crate::row_map::RowMap;
 use crate::rows::{Changes, Rows, follow};
@@ -124,6 +125,7 @@ pub(crate) struct Overlay<'a, R: ?Sized> {
     size: usize,
     /// Memory for [`dentry_key`].
     key: Vec<u8>,
+    journal: Option<Journal>,
 }
 
 impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
@@ -140,7 +142,21 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             loaded: None,
             size: 0,
             key: Vec::new(),
+            journal: None,
         }
+    }
+
+    /// Records the former values of all rows of the tree that are written from now on.
+    pub fn start_journal(&mut self) {
+        self.journal = Some(Journal::default());
+    }
+
+    pub fn has_journal(&self) -> bool {
+        self.journal.is_some()
+    }
+
+    pub fn take_journal(&mut self) -> Option<Journal> {
+        self.journal.take()
     }
 
     /// Allocates the memory that so many usual commands need.
@@ -240,6 +256,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             // Its copy shares the ACL, which is written only if it changes.
             self.size += size_of::<Inode>();
         }
+        self.journal.iter_mut().for_each(|journal| journal.inode(id, &slot.now));
         Ok(slot.write())
     }
 
@@ -254,6 +271,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     /// Adds an inode with a new id.
     pub fn new_inode(&mut self, inode: Arc<Inode>) {
         self.size += inode.size();
+        self.journal.iter_mut().for_each(|journal| journal.inode(inode.id, &None));
         self.inodes.insert(inode.id, Slot::written(None, Some(inode)));
     }
 
@@ -274,7 +292,8 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         name: &[u8],
         entry: Option<Dentry>,
     ) -> Result<(), RowsError> {
-        *self.dentry_slot(parent, name)?.write() = entry;
+        let before = std::mem::replace(self.dentry_slot(parent, name)?.write(), entry);
+        self.journal.iter_mut().for_each(|journal| journal.dentry(parent, name, before));
         Ok(())
     }
 
@@ -284,6 +303,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             .dentries
             .get_or_insert(dentry_key(parent, name, &mut self.key), || Slot::unchanged(None));
         *slot = Slot::written(None, Some(entry));
+        self.journal.iter_mut().for_each(|journal| journal.dentry(parent, name, None));
     }
 
     /// Reads up to `limit` entries of a directory, sorted by name, after the name `after`. An empty
@@ -337,7 +357,9 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     /// Puts (`Some`) or deletes a raw row.
     pub fn set_raw(&mut self, key: &[u8], value: Option<Bytes>) -> Result<(), RowsError> {
         let read = || committed_row(self.rows, self.deleted_all, key).map(Slot::unchanged);
-        self.size += key.len() + self.raw.get_or_try_insert(key, read)?.replace(value);
+        let slot = self.raw.get_or_try_insert(key, read)?;
+        self.journal.iter_mut().for_each(|journal| journal.raw(key, &slot.now));
+        self.size += key.len() + slot.replace(value);
         Ok(())
     }
 
@@ -345,12 +367,14 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     /// a read.
     pub fn set_known_raw(&mut self, key: &[u8], before: Option<Bytes>, value: Option<Bytes>) {
         let slot = self.raw.get_or_insert(key, || Slot::unchanged(before));
+        self.journal.iter_mut().for_each(|journal| journal.raw(key, &slot.now));
         self.size += key.len() + slot.replace(value);
     }
 
     /// Adds a raw row that does not exist.
     pub fn new_raw(&mut self, key: &[u8], value: Bytes) {
         self.size += key.len() + value.len();
+        self.journal.iter_mut().for_each(|journal| journal.raw(key, &None));
         *self.raw.get_or_insert(key, || Slot::unchanged(None)) = Slot::written(None, Some(value));
     }
 

@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 use crate::acl::AclEntry;
 use crate::blocks::{AddedBlock, FileBlock};
 use crate::error::{ErrorKind, FsError};
-use crate::inode::{FileBody, Inode, Kind};
+use crate::inode::{FileBody, Inode, Kind, Usage};
 use crate::layout::Layout;
+use crate::snapshots::{FileRef, SnapshotRef};
 use crate::storage_type::{StorageType, TypeQuotas};
 use crate::xattr::XAttr;
 
@@ -41,6 +42,8 @@ pub enum Reply {
     BlockAdded(Box<AddedBlock>),
     /// A new generation stamp.
     GenerationStamp(u64),
+    /// The path of a new snapshot.
+    Path(String),
 }
 
 impl Reply {
@@ -86,6 +89,12 @@ pub struct FileStatus {
     /// HDFS's id of the storage policy, its own or an inherited one; 0: none is set.
     #[serde(skip)]
     pub storage_policy: u8,
+    /// Whether it is a directory that allows snapshots.
+    #[serde(skip)]
+    pub is_snapshottable: bool,
+    /// The snapshot that it was read from.
+    #[serde(skip)]
+    pub snapshot: Option<SnapshotRef>,
 }
 
 impl FileStatus {
@@ -107,7 +116,13 @@ impl FileStatus {
             has_acl: inode.acl.is_some(),
             under_construction: file.is_some_and(|f| f.lease.is_some()),
             storage_policy: inode.storage_policy,
+            is_snapshottable: inode.is_snapshottable(),
+            snapshot: inode.snapshot(),
         }
+    }
+
+    pub fn file_ref(&self) -> FileRef {
+        FileRef { inode: self.inode, snapshot: self.snapshot }
     }
 }
 
@@ -134,7 +149,7 @@ pub struct Listing {
     pub remaining: u32,
 }
 
-/// Counts of a tree; for a file those of the file.
+/// Counts of a tree; for a file those of the file. They include what only snapshots keep.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ContentSummary {
     /// Directories, with the one of the request.
@@ -150,6 +165,8 @@ pub struct ContentSummary {
     pub type_quotas: TypeQuotas,
     /// The space that counts for each of [`StorageType::ALL`].
     pub consumed_by_type: [u64; 5],
+    /// The part of the counts that has been deleted or moved, and that snapshots keep.
+    pub in_snapshots: Usage,
 }
 
 impl ContentSummary {

@@ -1,7 +1,9 @@
 //! Resolves paths, from the root on, in committed rows or in the changes of a batch.
 
+use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use metafs_format::Form;
 use smallvec::SmallVec;
 
@@ -13,6 +15,7 @@ use crate::keys;
 use crate::path;
 use crate::permission::{self, Checks, PathChain};
 use crate::rows::{Rows, read_entries, read_row};
+use crate::snapshots::DOT_SNAPSHOT;
 
 /// A path with fewer components is resolved without an allocation.
 pub(crate) const USUAL_DEPTH: usize = 8;
@@ -38,6 +41,13 @@ pub(crate) trait Tree {
 
     /// Reads a row that is neither an inode nor a directory entry.
     fn row<T: Form>(&mut self, key: &[u8]) -> Result<Option<T>, RowsError>;
+
+    /// Reads the first such row with `prefix`, from the key `from` on.
+    fn first_row(
+        &mut self,
+        prefix: &[u8],
+        from: &[u8],
+    ) -> Result<Option<(Vec<u8>, Bytes)>, RowsError>;
 
     /// Reads the mark of an inode; see [`crate::differences`].
     fn differences_below(&mut self, inode: &Inode) -> Result<Differences, RowsError> {
@@ -75,6 +85,19 @@ impl<R: Rows + ?Sized> Tree for Committed<'_, R> {
 
     fn row<T: Form>(&mut self, key: &[u8]) -> Result<Option<T>, RowsError> {
         read_row(self.0, key)
+    }
+
+    fn first_row(
+        &mut self,
+        prefix: &[u8],
+        from: &[u8],
+    ) -> Result<Option<(Vec<u8>, Bytes)>, RowsError> {
+        let mut first = None;
+        self.0.scan(prefix, Bound::Included(from), &mut |key, value| {
+            first = Some((key.to_vec(), Bytes::copy_from_slice(value)));
+            ControlFlow::Break(())
+        })?;
+        Ok(first)
     }
 }
 
@@ -144,6 +167,31 @@ impl<'p> ResolvedPath<'p> {
     /// The path's file (`INodeFile.valueOf`).
     pub fn file(&self) -> Result<&Arc<Inode>, FsError> {
         expect_file(self.path, self.target())
+    }
+
+    /// The path's directory (`INodeDirectory.valueOf`).
+    pub fn directory(&self) -> Result<&Arc<Inode>, FsError> {
+        let inode = self.target().ok_or_else(|| not_found("Directory", self.path))?;
+        if inode.is_directory() {
+            return Ok(inode);
+        }
+        let message = format!("`{}': Is not a directory", self.path);
+        Err(FsError::new(ErrorKind::PathIsNotDirectory, message))
+    }
+
+    /// The path's directory, which must allow snapshots.
+    pub fn snapshottable(&self) -> Result<&Arc<Inode>, FsError> {
+        Some(self.directory()?).filter(|inode| inode.is_snapshottable()).ok_or_else(|| {
+            let message = format!("Directory is not a snapshottable directory: {}", self.path);
+            FsError::new(ErrorKind::Snapshot, message)
+        })
+    }
+
+    /// Whether the live inodes end at the `.snapshot` of a snapshottable directory.
+    #[inline]
+    pub fn leads_to_snapshots(&self) -> bool {
+        self.names.get(self.inodes.len() - 1).is_some_and(|next| *next == DOT_SNAPSHOT)
+            && self.inodes.last().is_some_and(|last| last.is_snapshottable())
     }
 
     /// The path's inode (`FSDirectory.resolveLastINode`).
@@ -217,7 +265,8 @@ pub(crate) fn lookup_path<'p>(
     Ok(ResolvedPath { path, names, inodes })
 }
 
-/// Resolves a normal path, and checks that the caller may traverse it (`FSDirectory.resolvePath`).
+/// Resolves a normal path for a change, and checks that the caller may traverse it
+/// (`FSDirectory.resolvePath`).
 ///
 /// `create`: the operation creates the path (`DirOp.CREATE`).
 pub(crate) fn resolve_path<'p>(
@@ -228,6 +277,10 @@ pub(crate) fn resolve_path<'p>(
 ) -> Result<ResolvedPath<'p>, Failure> {
     let resolved = lookup_path(tree, path)?;
     permission::traverse(caller, &resolved.chain(), create)?;
+    if resolved.leads_to_snapshots() {
+        let message = "Modification on a read-only snapshot is disallowed";
+        return Err(FsError::new(ErrorKind::SnapshotAccessControl, message).into());
+    }
     Ok(resolved)
 }
 

@@ -85,6 +85,13 @@ pub(crate) struct TypeCounts {
 }
 
 impl TypeCounts {
+    pub const NONE: Self = Self { length: 0, ssd: 0, archive: 0, nvdimm: 0 };
+
+    pub fn is_plausible(self) -> bool {
+        let Self { length, ssd, archive, nvdimm } = self;
+        [length, ssd, archive, nvdimm].iter().all(|count| count.unsigned_abs() < MAX_NUMBER)
+    }
+
     pub fn of(storage_type: StorageType, space: i64) -> Self {
         match storage_type {
             StorageType::Ssd => Self { ssd: space, ..Self::default() },
@@ -144,7 +151,6 @@ impl StoredTypeCounts {
     }
 
     pub(crate) fn is_plausible(&self) -> bool {
-        let TypeCounts { length, ssd, archive, nvdimm } = self.get();
-        [length, ssd, archive, nvdimm].iter().all(|count| count.unsigned_abs() < MAX_NUMBER)
+        self.get().is_plausible()
     }
 }

@@ -39,6 +39,7 @@ fn inode(permission: u16, body: Body) -> Inode {
         type_quotas: Default::default(),
         types_below: Default::default(),
         counts_by_type: false,
+        snapshots: Default::default(),
         body,
     }
 }

@@ -49,7 +49,8 @@ pub(crate) fn inherits(inode: &Inode) -> bool {
 impl FileBlock {
     /// The replicas that the block keeps with tiering; `None`: as many as its file asks for.
     pub fn tiered_replicas(&self) -> Option<u16> {
-        self.tier.tiered_replicas().filter(|_| self.is_finished() && self.backed_up().is_some())
+        let is_at_rest = || self.is_finished() && self.copied_to().is_none();
+        self.tier.tiered_replicas().filter(|_| is_at_rest() && self.backed_up().is_some())
     }
 }
 

@@ -5,13 +5,15 @@
 
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::error::{ErrorKind, FsError};
 use crate::inode::{DirectoryBody, Inode, MAX_NUMBER, Usage};
 use crate::storage_policy::StoragePolicy;
 use crate::storage_type::{StorageType, TypeCounts};
 
 /// A change of recursive counts.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Delta {
     pub directories: i64,
     pub files: i64,
@@ -21,9 +23,41 @@ pub(crate) struct Delta {
     pub disk: i64,
     /// The change of [`Inode::types_below`].
     pub types: TypeCounts,
+    /// Directories that allow snapshots.
+    pub roots: i64,
 }
 
 impl Delta {
+    pub const NONE: Self = Self {
+        directories: 0,
+        files: 0,
+        length: 0,
+        space: 0,
+        disk: 0,
+        types: TypeCounts::NONE,
+        roots: 0,
+    };
+
+    /// The counts that it adds.
+    pub fn usage(self) -> Usage {
+        let counts = [self.directories, self.files, self.length, self.space];
+        let [directories, files, length, space] = counts.map(|count| count.max(0).unsigned_abs());
+        Usage { directories, files, length, space }
+    }
+
+    /// See [`Inode::is_plausible`].
+    pub fn is_plausible(self) -> bool {
+        let Self { directories, files, length, space, disk, types, roots } = self;
+        let counts = [directories, files, length, space, disk, roots];
+        types.is_plausible() && counts.iter().all(|count| count.unsigned_abs() < MAX_NUMBER)
+    }
+
+    /// What only snapshots keep of the tree at `inode`, as a change for its parent.
+    #[inline]
+    pub fn held_by(inode: &Inode) -> Self {
+        inode.snapshots.get().held.all.above(inode)
+    }
+
     /// The inodes that a namespace quota counts.
     pub fn inodes(self) -> i64 {
         self.directories + self.files
@@ -33,10 +67,11 @@ impl Delta {
         Self {
             directories: self.directories + other.directories,
             files: self.files + other.files,
-            length: self.length + other.length,
+            length: self.length.saturating_add(other.length),
             space: self.space.saturating_add(other.space),
             disk: self.disk.saturating_add(other.disk),
             types: self.types.plus(other.types),
+            roots: self.roots + other.roots,
         }
     }
 
@@ -48,6 +83,7 @@ impl Delta {
             space: -self.space,
             disk: -self.disk,
             types: self.types.negated(),
+            roots: -self.roots,
         }
     }
 
@@ -55,7 +91,8 @@ impl Delta {
     #[inline]
     pub fn of(inode: &Inode) -> Self {
         let (disk, types) = (signed(inode.disk_below), inode.types_below.get());
-        Self { disk, types, ..inode.usage().delta() }.above(inode)
+        let roots = signed(inode.snapshots.roots());
+        Self { disk, types, roots, ..inode.usage().delta() }.above(inode)
     }
 
     /// Converts a change at or below `inode` to the change for its parent.
@@ -142,7 +179,9 @@ pub(crate) fn verify_quota(
         let Some(directory) = inode.directory() else {
             continue;
         };
-        verify_one(directory, delta, || path_of(&ancestors[..=index]))?;
+        verify_one(directory, &inode.snapshots.get().held.all, delta, || {
+            path_of(&ancestors[..=index])
+        })?;
         if !inode.type_quotas.is_empty() {
             verify_types(&ancestors[..=index], inode, delta)?;
         }
@@ -154,7 +193,8 @@ pub(crate) fn verify_quota(
 /// The space of each of [`StorageType::ALL`] in the tree of the last inode. The chain starts at the
 /// root.
 pub(crate) fn consumed_by_type(chain: &[Arc<Inode>]) -> [u64; 5] {
-    let tree = chain.last().map(|inode| Delta::of(inode)).unwrap_or_default();
+    let tree =
+        chain.last().map_or(Delta::NONE, |inode| Delta::of(inode).plus(Delta::held_by(inode)));
     tree.by_type(chain).map(|space| u64::try_from(space).unwrap_or(0))
 }
 
@@ -205,10 +245,11 @@ fn path_of(chain: &[Arc<Inode>]) -> String {
 
 fn verify_one(
     directory: &DirectoryBody,
+    held: &Delta,
     delta: Delta,
     path: impl Fn() -> String,
 ) -> Result<(), FsError> {
-    let count = signed(directory.below.inodes()) + 1 + delta.inodes();
+    let count = signed(directory.below.inodes()) + 1 + held.inodes() + delta.inodes();
     if let Some(quota) = violated(directory.quota, count, delta.inodes()) {
         return Err(FsError::new(
             ErrorKind::NsQuotaExceeded,
@@ -219,7 +260,8 @@ fn verify_one(
             ),
         ));
     }
-    let space = signed(directory.below.space).saturating_add(delta.space);
+    let space =
+        signed(directory.below.space).saturating_add(held.space).saturating_add(delta.space);
     if let Some(quota) = violated(directory.space_quota, space, delta.space) {
         return Err(FsError::new(
             ErrorKind::DsQuotaExceeded,

@@ -91,6 +91,8 @@ impl SettingsSpec<'_> {
             proxy_users: proxy_rules(proxy_users)?,
             teams: BTreeMap::new(),
             account_users: None,
+            snapshot_schedules: BTreeMap::new(),
+            events: None,
             user_weights,
             permissions_enabled: enabled,
             inline_limit: inline_limit_bytes,

@@ -41,7 +41,7 @@ impl Tally {
         for id in self.blocks.from(self.next).take(STEP) {
             if let Some(stored) = view.block_by_id(id)?
                 && !self.files.contains(stored.file)
-                && view.path_of(stored.file)?.is_some()
+                && view.visible_path(stored.file)?.is_some()
             {
                 self.files.insert(stored.file);
             }

@@ -75,7 +75,11 @@ impl Recoveries {
         holders: &[Holder],
     ) -> bool {
         let (block, now) = (stored.block, round.now);
-        let participants = participants(state, round, stored, holders);
+        let source = stored.copy_of().map(FileBlock::committed);
+        let participants = match &source {
+            Some(source) => participants(state, round, source, &state.holders_of(source, now)),
+            None => participants(state, round, stored, holders),
+        };
         let has_room = self.blocks.len() < MAX_RECOVERIES || self.blocks.contains_key(&block.id);
         let is_deserted = holders.is_empty() && is_deserted(state, round, stored);
         let mut pipeline = stored.pipeline.iter().flatten();
@@ -102,7 +106,9 @@ impl Recoveries {
             *tracked = found;
         }
         let timeout = match (tracked.phase, stamp) {
-            (Phase::Found(index), _) if truncates && !round.progress.is_backed_up(index) => {
+            (Phase::Found(index), _)
+                if truncates && source.is_none() && !round.progress.is_backed_up(index) =>
+            {
                 BACKUP_TIMEOUT
             }
             (Phase::Proposed(before), Some(stamp)) if before != Some(stamp) => {
@@ -113,7 +119,10 @@ impl Recoveries {
                     let empty = Block { generation_stamp: stamp, ..block };
                     self.proposals.push(BlockOp::CommitRecovery(empty));
                 } else if let Some(leadership) = &mut state.leadership {
-                    let command = RecoveryCommand { block, stamp, truncates, participants };
+                    let copy = source.is_some().then_some(block);
+                    let recovered = source.map_or(block, |source| source.block);
+                    let command =
+                        RecoveryCommand { block: recovered, stamp, truncates, copy, participants };
                     leadership.recoveries.insert(block.id, command);
                 }
                 return true;

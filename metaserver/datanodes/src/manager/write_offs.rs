@@ -42,7 +42,8 @@ impl WriteOffs {
         ids.sort_unstable();
         self.next = ids.get(STEP).copied().unwrap_or(0);
         for id in ids.into_iter().take(STEP) {
-            let path = view.block_by_id(id)?.map(|stored| view.path_of(stored.file)).transpose()?;
+            let path =
+                view.block_by_id(id)?.map(|stored| view.visible_path(stored.file)).transpose()?;
             let is_deleted = path == Some(None);
             if self.blocks.contains(id) != is_deleted {
                 self.blocks.set(id, is_deleted);

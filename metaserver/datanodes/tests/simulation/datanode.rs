@@ -229,7 +229,7 @@ impl Cluster {
     }
 
     fn recover(&mut self, command: RecoveryCommand, succeeds: bool) {
-        let RecoveryCommand { block, stamp, truncates, participants } = command;
+        let RecoveryCommand { block, stamp, truncates, copy, participants } = command;
         let found = |number: usize| {
             let datanode = &self.datanodes[number];
             let replica = *datanode.disk.get(&block.id).filter(|_| !datanode.is_down)?;
@@ -238,9 +238,12 @@ impl Cluster {
         };
         let found: Vec<_> = participants.iter().map(number).filter_map(found).collect();
         let Some(shortest) = found.iter().map(|(_, length)| *length).min() else { return };
-        let length = if truncates { block.length } else { shortest };
-        let recovered = Block { generation_stamp: stamp, length, ..block };
+        let result = copy.unwrap_or(block);
+        let length = if truncates { result.length } else { shortest };
+        let recovered = Block { generation_stamp: stamp, length, ..result };
         for (number, _) in found {
+            let contents = &mut self.datanodes[number].contents;
+            contents.extend(contents.get(&block.id).cloned().map(|content| (result.id, content)));
             self.datanodes[number].store(replica(recovered, ReplicaState::Finalized));
             if !succeeds {
                 return;

@@ -105,7 +105,7 @@ fn stored(inode: &Inode) -> (&[AclEntry], &[AclEntry]) {
 
 /// The complete ACL of an inode, sorted, with the entries from the mode bits
 /// (`readINodeLogicalAcl`).
-fn complete(inode: &Inode) -> Vec<AclEntry> {
+pub(crate) fn complete(inode: &Inode) -> Vec<AclEntry> {
     let (access, defaults) = stored(inode);
     let mode = inode.permission;
     let base = |kind, shift| AclEntry {

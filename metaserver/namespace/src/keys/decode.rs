@@ -11,6 +11,9 @@ use super::kinds::{Kind, Scope};
 use crate::blocks::FileBlock;
 use crate::error::RowsError;
 use crate::inode::{Dentry, Inode};
+use crate::snapshots::Snapshot;
+use crate::snapshots::keys::{self as snapshot_keys, Section as Part};
+use crate::snapshots::saved::{Lost, Merge, Saved};
 use crate::tiers::{Section, TierTotals};
 use crate::{keys, undelete};
 
@@ -157,5 +160,35 @@ pub(super) fn tier(row: &Input<'_>) -> Decoded {
 
 pub(super) fn cut_back(row: &Input<'_>) -> Decoded {
     row.id()?;
+    mark(row)
+}
+
+pub(super) fn snapshot(row: &Input<'_>) -> Decoded {
+    match (Part::of(row.key), row.rest.len()) {
+        (Some(Part::Roots), 16) => mark(row),
+        (Some(Part::ById), 20) => by_name::<Snapshot>(row),
+        (Some(Part::ByName), 17..) => by_name::<u32>(row),
+        (Some(Part::Deleted), 16) => by_name::<Merge>(row),
+        (Some(Part::Lost), 24) => {
+            let Lost { held, counted } = row.form()?.unwrap_or_default();
+            let is_plausible = held.is_plausible() && counted.is_plausible();
+            row.ensure(is_plausible, "a number that is too large").map(|()| Row::Raw)
+        }
+        _ => Err(keys::corrupt(row.key, "unknown section".into())),
+    }
+}
+
+/// The saved value must be valid for its own key.
+pub(super) fn saved(row: &Input<'_>) -> Decoded {
+    let parts = snapshot_keys::old_parts(row.key);
+    let key = parts.map(|(key, _)| key).filter(|key| snapshot_keys::inode_of(key).is_some());
+    let key = key.ok_or_else(|| keys::corrupt(row.key, "no row".into()))?;
+    let value = row.form::<Saved>()?.and_then(|saved| saved.value);
+    Row::decode(row.origin, row.format, &key, value.as_ref()).map(|_| Row::Raw)
+}
+
+pub(super) fn changed(row: &Input<'_>) -> Decoded {
+    let key = snapshot_keys::changed_parts(row.key).and_then(|(_, at)| snapshot_keys::row_at(at));
+    row.ensure(key.is_some(), "no row")?;
     mark(row)
 }

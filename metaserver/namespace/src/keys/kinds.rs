@@ -12,7 +12,8 @@ use crate::block_backup::Era;
 use crate::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool};
 use crate::features::{
-    BLOCK_BACKUP, BLOCK_FLOOR, CUT_BACK, ROLLING_UPGRADE, SETTINGS_IN_BACKUP, TIERS, UNDELETE,
+    BLOCK_BACKUP, BLOCK_FLOOR, CUT_BACK, ROLLING_UPGRADE, SETTINGS_IN_BACKUP, SNAPSHOTS, TIERS,
+    UNDELETE,
 };
 use crate::settings::Settings;
 use crate::state::Lease;
@@ -87,6 +88,12 @@ kinds! {
         KEPT = 0x0C, "kept", Backup(decode::kept), since UNDELETE;
         /// (section, id) -> see [`crate::tiers`].
         TIER = 0x0D, "tier", Backup(decode::tier), since TIERS;
+        /// (section, ...) -> snapshots, their roots and their counts; see [`crate::snapshots`].
+        SNAPSHOT = 0x0E, "snapshot", Backup(decode::snapshot), since SNAPSHOTS;
+        /// (root, key, snapshot) -> what that row was before its first change after the snapshot.
+        OLD = 0x0F, "saved row", Backup(decode::saved), since SNAPSHOTS;
+        /// (root, snapshot, key) -> nothing: the rows of [`OLD`] by snapshot.
+        CHANGED = 0x10, "changed row", Backup(decode::changed), since SNAPSHOTS;
     }
     meta {
         /// Key of [`crate::state::State`].

@@ -35,6 +35,7 @@ fn file() -> Inode {
         type_quotas: Default::default(),
         types_below: Default::default(),
         counts_by_type: false,
+        snapshots: Default::default(),
         body: Body::File(FileBody {
             length: 300,
             replication: 3,

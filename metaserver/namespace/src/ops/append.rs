@@ -10,6 +10,7 @@ use crate::batch::{Actor, Batch};
 use crate::blocks::on_datanodes;
 use crate::command::CreateOptions;
 use crate::error::{ErrorKind, Failure};
+use crate::events::Event;
 use crate::permission::Checks;
 use crate::reply::{FileStatus, Reply};
 use crate::resolve::{check_access, not_found, resolve_path};
@@ -65,6 +66,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.close_file(&former, inode.id)?;
         }
         self.open_file(holder, inode.id, true)?;
+        self.emit(|_| Event::Append { path: path.into(), new_block: start == Start::InNewBlock });
         if let Some((index, block)) = unfinished {
             self.reopen_block(inode.id, index, block)?;
             self.reserve_space(&ids(resolved.ancestors()), inode.id, reserved)?;
@@ -112,6 +114,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let Some(inode) = self.overlay.inode(id)? else {
             return Err(not_found("File", path).into());
         };
+        self.emit_for(id, |path, _, time_ms| Event::Unlink { path, time_ms })?;
         self.unlink(&ids(&ancestors), &inode)?;
         self.discard(&inode)?;
         Ok(Reply::Done)

@@ -6,6 +6,7 @@ use crate::access::Access;
 use crate::acl::storage;
 use crate::batch::{Actor, Batch};
 use crate::error::{ErrorKind, Failure, RowsError};
+use crate::events::Event;
 use crate::features::STORAGE_TYPES;
 use crate::inode::Inode;
 use crate::path;
@@ -28,6 +29,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         check_access(actor.effective, &resolved, owner)?;
         let inode = resolved.existing()?;
         let (mode, entries) = storage::with_permission(inode, mode);
+        if mode != inode.permission {
+            self.emit(|_| Event::Permission { path: path.into(), permission: mode });
+        }
         let inode = self.overlay.edit(inode.id)?;
         inode.permission = mode;
         inode.acl = entries;
@@ -49,6 +53,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         check_access(actor.effective, &resolved, must_own)?;
         let inode = resolved.existing()?;
         permission::check_set_owner(actor.effective, owner, group)?;
+        if owner.is_some_and(|it| inode.owner != it) || group.is_some_and(|it| inode.group != it) {
+            self.emit(|_| Event::Owner {
+                path: path.into(),
+                owner: owner.map(Into::into),
+                group: group.map(Into::into),
+            });
+        }
         let inode = self.overlay.edit(inode.id)?;
         if let Some(owner) = owner {
             inode.owner = owner.into();
@@ -77,11 +88,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         };
         let inode = self.overlay.edit(inode.id)?;
         // HDFS's protocol uses -1 for a time that does not change.
-        if let Some(mtime) = mtime.filter(|time| *time >= 0) {
-            inode.mtime = mtime;
-        }
-        if let Some(atime) = atime.filter(|time| *time >= 0) {
-            inode.atime = atime;
+        let [mtime, atime] = [mtime, atime].map(|time| time.filter(|time| *time >= 0));
+        (inode.mtime, inode.atime) = (mtime.unwrap_or(inode.mtime), atime.unwrap_or(inode.atime));
+        if mtime.or(atime).is_some() {
+            self.emit(|_| Event::Times { path: path.into(), mtime, atime });
         }
         Ok(Reply::Done)
     }
@@ -94,6 +104,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             && !self.is_in_safe_mode()?
         {
             self.overlay.edit(id)?.atime = now;
+            self.emit_for(id, |path, _, _| Event::Times { path, mtime: None, atime: Some(now) })?;
         }
         Ok(Reply::Done)
     }
@@ -156,6 +167,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if wanted != layout && !layout.is_inline() {
             self.block_changes.files.push(inode.id);
         }
+        self.emit(|_| Event::Replication { path: path.into(), replication });
         Ok(Reply::Bool(true))
     }
 }

@@ -189,7 +189,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Running DataNodes follow only a leader whose state id exceeds any that they have seen.
-    fn raise_state_id(&mut self) {
+    pub(crate) fn raise_state_id(&mut self) {
         self.state.state_id_base = self.state.state_id_base.max(self.state_id_floor());
     }
 

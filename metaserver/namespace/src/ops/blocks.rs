@@ -117,7 +117,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
     }
 
-    /// Replaces an existing block. It keeps its tier, and its mark unless `block` has one.
+    /// Replaces an existing block. It keeps its tier and its holds, and its mark unless `block` has
+    /// one.
     pub(super) fn set_block(
         &mut self,
         id: u64,
@@ -125,12 +126,21 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         block: &FileBlock,
     ) -> Result<(), RowsError> {
         self.block_changes.blocks.push(block.block.id);
-        let FileBlock { mark, tier, .. } = self.block(id, index)?;
+        let FileBlock { mark, tier, sharing, .. } = self.block(id, index)?;
         // An append or a truncation leaves the bytes before it as they are, so the object has those.
         let cut = |mark: Mark| Mark { valid: mark.valid.min(block.block.length), ..mark };
         let value = match block.mark.or(mark).map(cut) {
-            mark if (mark, tier) == (block.mark, block.tier) => keys::encode(block)?,
-            mark => keys::encode(&FileBlock { mark, tier, ..block.clone() })?,
+            mark if (mark, tier) == (block.mark, block.tier)
+                && sharing.is_empty()
+                && block.sharing.is_empty() =>
+            {
+                keys::encode(block)?
+            }
+            mark => {
+                let mut block = FileBlock { mark, tier, sharing, ..block.clone() };
+                self.follow_copy(&mut block)?;
+                keys::encode(&block)?
+            }
         };
         self.overlay.set_raw(&keys::block(id, index), Some(value))
     }
@@ -524,18 +534,23 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let rows = self.overlay.scan_raw_from(&prefix, &from, limit as usize)?;
         for (index, (key, value)) in (first..).zip(rows) {
             let owner = keys::encode(&BlockOwner { file: inode.id, index })?;
-            let FileBlock { block, .. } = keys::decode(&key, &value)?;
+            let stored: FileBlock = keys::decode(&key, &value)?;
             self.overlay.set_known_raw(&key, Some(value), None);
-            self.overlay.set_known_raw(&keys::block_owner(block.id), Some(owner), None);
-            let cut = keys::cut_back(block.id);
-            if self.state.format.has(CUT_BACK)
-                && let Some(record) = self.overlay.peek_raw(&cut)?
-            {
-                self.overlay.set_known_raw(&cut, Some(record), None);
-            }
-            self.block_changes.blocks.push(block.id);
+            self.overlay.set_known_raw(&keys::block_owner(stored.block.id), Some(owner), None);
+            self.block_removed(stored)?;
         }
         Ok(limit)
+    }
+
+    /// Removes the record that a block was cut back, if there is one.
+    pub(super) fn forget_cut(&mut self, block: u64) -> Result<(), RowsError> {
+        let cut = keys::cut_back(block);
+        if self.state.format.has(CUT_BACK)
+            && let Some(record) = self.overlay.peek_raw(&cut)?
+        {
+            self.overlay.set_known_raw(&cut, Some(record), None);
+        }
+        Ok(())
     }
 
     /// Moves the blocks of `source` to the file `target`, where the first one gets the index

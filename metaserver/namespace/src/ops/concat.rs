@@ -10,6 +10,7 @@ use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::blocks::MAX_BLOCKS;
 use crate::error::{ErrorKind, Failure, FsError};
+use crate::events::Event;
 use crate::inode::{FileBody, Inode};
 use crate::path;
 use crate::permission::{Checks, check_inode_access, check_sticky};
@@ -43,6 +44,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let mut parts: Vec<Arc<Inode>> = Vec::with_capacity(sources.len());
         for path in sources {
             let source = self.concat_source(actor, &to, path)?;
+            if let Some(file) =
+                source.as_ref().filter(|it| !it.is_directory() && it.parent == inode.parent)
+                && self.is_in_snapshot(file.id)?
+            {
+                let message = format!("Concat: the source file {path} is in snapshot");
+                return fail(ErrorKind::Snapshot, message);
+            }
             parts.push(verify_source(path, source.as_ref(), target, inode, body)?);
         }
         let unique: HashSet<u64> = parts.iter().map(|part| part.id).collect();
@@ -89,6 +97,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.replace_content(&above, inode, &content)?;
         }
         self.overlay.edit(inode.id)?.mtime = now;
+        self.emit(|_| Event::Append { path: target.into(), new_block: false });
+        for path in sources {
+            self.emit(|time_ms| Event::Unlink { path: path.clone(), time_ms });
+        }
+        self.emit(|time_ms| Event::Close { path: target.into(), length: None, time_ms });
         Ok(Reply::Done)
     }
 

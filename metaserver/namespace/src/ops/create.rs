@@ -3,6 +3,7 @@
 
 use bytes::Bytes;
 
+use super::events::created;
 use super::leases::{OpenAttempt, check_holder};
 use super::mkdirs::{Leaf, verify_insert, with_implicit_uwx};
 use super::{fail, ids, verify_inline};
@@ -10,6 +11,7 @@ use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::command::{CreateOptions, IfExists};
 use crate::error::{ErrorKind, Failure, FsError};
+use crate::events::Event;
 use crate::inode::{FileBody, OpenFile};
 use crate::keys;
 use crate::layout::Layout;
@@ -103,7 +105,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 let space = signed(Layout::of_new(&file).space(file.length));
                 let added =
                     Delta { files: 1, length: signed(file.length), space, ..Delta::default() };
-                let delta = added.plus(Delta::of(inode).negated());
+                let delta = added.plus(self.freed_by(inode)?);
                 verify_quota(resolved.ancestors(), 0, delta)?;
                 self.unlink(&ids(resolved.ancestors()), inode)?;
                 self.keep_or_discard(actor, inode, path, DeletionCause::Overwritten)?;
@@ -122,8 +124,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if !content.is_empty() {
             self.overlay.new_raw(&keys::content(inode.id), keys::encode_raw(content));
         }
-        if let Some(holder) = holder {
-            self.open_lease(holder, inode.id)?;
+        self.emit(|time_ms| created(path.into(), &inode, time_ms, overwrite));
+        let length = Some(content.len() as u64);
+        match holder {
+            Some(holder) => self.open_lease(holder, inode.id)?,
+            None => self.emit(|time_ms| Event::Close { path: path.into(), length, time_ms }),
         }
         Ok(Reply::Opened(Box::new(FileStatus { storage_policy, ..FileStatus::of(&inode, "") })))
     }

@@ -6,6 +6,7 @@ use super::fail;
 use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::error::{ErrorKind, Failure};
+use crate::events::Event;
 use crate::path;
 use crate::permission::Checks;
 use crate::reply::Reply;
@@ -41,6 +42,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if resolved.is_root() {
             return Ok(Reply::Bool(false));
         }
+        self.verify_no_snapshots(&inode, path)?;
+        self.emit(|time_ms| Event::Unlink { path: path.into(), time_ms });
         self.unlink(&resolved.into_ancestor_ids(), &inode)?;
         self.keep_or_discard(actor, &inode, path, DeletionCause::Deleted)?;
         Ok(Reply::Bool(true))

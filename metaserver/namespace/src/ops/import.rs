@@ -20,6 +20,7 @@ use crate::keys::{self, Origin, Row, row_hash, table};
 use crate::reply::Reply;
 use crate::resolve::not_formed;
 use crate::rows::Rows;
+use crate::snapshots::is_holder;
 use crate::state::ImportProgress;
 
 fn needs(row: &Row) -> Option<Feature> {
@@ -98,7 +99,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         self.start_survey()?;
         self.record_time_jump(since_ms)?;
+        if self.settings.as_ref().is_some_and(|settings| settings.events.is_some()) {
+            // So a reader of the former cluster finds a gap.
+            self.raise_state_id();
+        }
         if self.state.format.has(INODE_FLOOR) {
+            // Snapshots may have inodes with higher ids than any live one.
+            self.state.next_inode = self.state.next_inode.max(self.snapshot_counters()?.horizon);
             self.skip_inodes();
         }
         self.skip_blocks(since_ms)?;
@@ -124,7 +131,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     fn import_row(&mut self, row: Row, key: &Bytes, value: &Bytes) -> Result<(), RowsError> {
         match row {
             Row::Inode(id, inode) => {
-                self.state.next_inode = self.state.next_inode.max(id + 1);
+                if !is_holder(id) {
+                    self.state.next_inode = self.state.next_inode.max(id + 1);
+                }
                 return self.overlay.set_inode(id, inode);
             }
             Row::Dentry(parent, entry) => {

@@ -11,6 +11,7 @@ use crate::batch::{Actor, Batch};
 use crate::blocks::RECOVERY_HOLDER;
 use crate::command::MAX_HOLDER;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::events::Event;
 use crate::inode::{Inode, OpenFile, ROOT};
 use crate::keys;
 use crate::path::MAX_PATH_DEPTH;
@@ -106,7 +107,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let inode = self.overlay.edit(id)?;
         inode.mtime = now;
         inode.file_mut()?.lease = None;
-        Ok(())
+        self.emit_for(id, |path, inode, time_ms| Event::Close {
+            path,
+            length: Some(inode.usage().length),
+            time_ms,
+        })
     }
 
     /// Opens a closed file for the holder.

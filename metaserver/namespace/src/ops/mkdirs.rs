@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use smallvec::SmallVec;
 
+use super::events::created;
 use super::{fail, verify_entry};
 use crate::access::Access;
 use crate::acl::storage;
@@ -162,6 +163,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let existing = resolved.inodes.len().min(resolved.names.len());
         let names = SmallVec::<[&str; 2]>::from_slice(&resolved.names[existing - 1..]);
         let mut parent = resolved.inodes[existing - 1].clone();
+        let path = resolved.path;
+        let mut end = path.len().saturating_sub(names.iter().map(|name| 1 + name.len()).sum());
         let above = resolved.into_ancestor_ids();
         let mut added = leaf.usage();
         added.directories += names.len() as u64 - 1;
@@ -215,11 +218,18 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 type_quotas: Default::default(),
                 types_below: Default::default(),
                 counts_by_type: false,
+                snapshots: Default::default(),
                 body,
             });
             self.link(&inode)?;
             self.overlay.new_inode(inode.clone());
             self.mark(parent.id, Differences::between(&parent, &inode))?;
+            end += 1 + name.len();
+            if directory {
+                self.emit(|time_ms| {
+                    created(path.get(..end).unwrap_or(path).into(), &inode, time_ms, false)
+                });
+            }
             first.get_or_insert(inode.id);
             parent = inode;
         }

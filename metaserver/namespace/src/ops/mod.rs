@@ -17,6 +17,7 @@ mod cost;
 mod create;
 mod delete;
 mod differences;
+mod events;
 mod import;
 mod keep;
 mod leases;
@@ -29,6 +30,7 @@ mod reserved;
 mod restore;
 mod roles;
 mod safe_mode;
+mod snapshots;
 mod subtree_checks;
 mod tiers;
 mod tokens;
@@ -52,6 +54,7 @@ use crate::reply::Reply;
 use crate::resolve::USUAL_DEPTH;
 use crate::rows::Rows;
 use crate::settings::Settings;
+use crate::snapshots::keys::Section;
 use crate::usage::Delta;
 
 fn ids(inodes: &[Arc<Inode>]) -> SmallVec<[u64; USUAL_DEPTH]> {
@@ -164,6 +167,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             Mutation::SetRollingUpgrade { in_progress } => {
                 self.set_rolling_upgrade(actor, *in_progress)
             }
+            Mutation::Snapshot(op) => self.change_snapshots(actor, op),
             Mutation::Undelete(request) => self.undelete(actor, request),
             Mutation::Release(which) => self.release(actor, *which),
             Mutation::ModifyAcl { path, change } => self.modify_acl(actor, path, change),
@@ -217,6 +221,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             inode.disk_below =
                 inode.disk_below.checked_add_signed(delta.disk).ok_or_else(negative)?;
             inode.types_below.add(delta.types);
+            if delta.roots != 0 {
+                inode.snapshots.edit(|fields| {
+                    fields.roots_below = fields.roots_below.saturating_add_signed(delta.roots);
+                });
+            }
             let below = &mut inode.directory_mut()?.below;
             *below = below.after(delta).ok_or_else(negative)?;
             let lost_all_directories = delta.directories < 0 && below.directories == 0;
@@ -306,6 +315,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
         }
         self.list_tree(inode, 0)?;
+        if inode.is_snapshottable() {
+            self.overlay.set_raw(&Section::Roots.key(inode.id), None)?;
+        }
         self.overlay.set_inode(inode.id, None)?;
         Ok(bytes)
     }

@@ -10,7 +10,7 @@ use crate::features::RESERVED_SPACE;
 use crate::inode::{FileBody, ROOT};
 use crate::permission;
 use crate::reply::Reply;
-use crate::resolve::{not_found, resolve_path};
+use crate::resolve::resolve_path;
 use crate::rows::Rows;
 use crate::storage_type::StorageType;
 use crate::usage::Delta;
@@ -75,11 +75,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 return fail(ErrorKind::IllegalArgument, message);
             }
         }
-        match resolved.target() {
-            None => Err(not_found("Directory", path).into()),
-            Some(inode) if inode.is_directory() => Ok(inode.id),
-            Some(_) => fail(ErrorKind::PathIsNotDirectory, format!("`{path}': Is not a directory")),
-        }
+        Ok(resolved.directory()?.id)
     }
 
     /// The bytes to reserve for a block that is being written, of which its file counts `length`.

@@ -13,6 +13,7 @@ use crate::error::{ErrorKind, Failure, RowsError};
 use crate::features::{CUT_BACK, LENGTH_AFTER_CUT};
 use crate::reply::Reply;
 use crate::rows::Rows;
+use crate::snapshots::is_holder;
 use crate::usage::Delta;
 use crate::{kept_trees, keys};
 
@@ -70,7 +71,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Finds the file `id` of a block. Also returns whether it is in a kept tree.
     fn recovered_file(&mut self, id: u64, block: Block) -> Result<(WrittenFile, bool), Failure> {
-        let (ancestors, is_kept) = if let Some(ancestors) = self.find_ancestors(id)? {
+        let (ancestors, is_kept) = if is_holder(id) {
+            (Vec::new(), false)
+        } else if let Some(ancestors) = self.find_ancestors(id)? {
             (ancestors, false)
         } else if let Some(part) = kept_trees::find_by_id(self, id)? {
             (part.above, true)
@@ -79,6 +82,23 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return fail(ErrorKind::FileNotFound, format!("The file of {block} was deleted"));
         };
         Ok((self.read_written(ancestors, id)?, is_kept))
+    }
+
+    /// Removes a last block that has no data any more, which leaves the file with `length` bytes.
+    ///
+    /// A snapshot that has recorded bytes of it keeps it as a finished block, which is missing.
+    fn drop_last_block(
+        &mut self,
+        file: &WrittenFile,
+        block: Block,
+        length: u64,
+    ) -> Result<(), RowsError> {
+        let (id, index) = (file.inode.id, file.inode.block_count().saturating_sub(1));
+        self.set_block(id, index, &FileBlock::committed(block))?;
+        if is_holder(id) {
+            return Ok(());
+        }
+        self.keep_blocks(&ids(&file.ancestors), &file.inode, index, length)
     }
 
     pub(super) fn give_up_block(&mut self, block: Block) -> Result<Reply, Failure> {
@@ -104,7 +124,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let mut pool = self.block_pool()?;
             pool.gaps.push(block.id..=block.id);
             self.set_block_pool(&pool)?;
-            self.keep_blocks(&above, &file.inode, index, length)?;
+            self.drop_last_block(&file, block, length)?;
         }
         if let Some(open) = &file.body.lease {
             self.close_file(&open.holder, id)?;
@@ -152,7 +172,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         } else if block.length > 0 {
             self.replace_last(&file, &FileBlock::committed(block))?;
         } else {
-            self.keep_blocks(&ids(&file.ancestors), &file.inode, index, file.length_with(0))?;
+            self.drop_last_block(&file, stored.block, file.length_with(0))?;
         }
         if let Some(open) = file.body.lease.filter(|_| stored.is_being_written()) {
             self.close_file(&open.holder, id)?;

@@ -8,6 +8,7 @@ use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::command::RenameMode;
 use crate::error::{ErrorKind, Failure, FsError};
+use crate::events::Event;
 use crate::inode::Inode;
 use crate::path;
 use crate::permission::Checks;
@@ -68,6 +69,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let Ok(source) = source(from) else {
             return Ok(Reply::Bool(false));
         };
+        self.verify_no_snapshots(source, from.path)?;
         if from.path == to.path {
             return Ok(Reply::Bool(true));
         }
@@ -88,6 +90,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ) -> Result<Reply, Failure> {
         let (src, dst) = (from.path, to.path);
         let source = source(from)?;
+        self.verify_no_snapshots(source, src)?;
         if src == dst {
             return fail(
                 ErrorKind::FileAlreadyExists,
@@ -114,6 +117,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 let message = format!("rename destination directory is not empty: {dst}");
                 return fail(ErrorKind::Io, message);
             }
+            self.verify_no_snapshots(target, dst)?;
         }
         if to.parent().is_none() {
             let message = format!("rename destination parent {dst} not found.");
@@ -135,6 +139,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let Some(parent) = to.parent() else {
             return Err(not_found("Parent", to.path).into());
         };
+        Self::verify_not_nested(source, above_to, ("rename", from.path, to.path))?;
         let same_directory = source.parent == parent.id;
         // A directory does not grow if the source is in it already.
         let growing = (!same_directory).then_some(&**parent);
@@ -143,10 +148,15 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let common = above_from.iter().zip(above_to).take_while(|(a, b)| a.id == b.id).count();
         let added = Delta::of(source);
         let replaced = to.target().cloned();
-        let removed = replaced.as_ref().map_or(Delta::default(), |i| Delta::of(i).negated());
-        verify_quota(above_to, common, added.plus(removed))?;
+        let freed = replaced.as_ref().map_or(Ok(Delta::NONE), |inode| self.freed_by(inode))?;
+        verify_quota(above_to, common, added.plus(freed))?;
 
         let now = self.now();
+        self.emit(|time_ms| Event::Rename {
+            path: from.path.into(),
+            destination: to.path.into(),
+            time_ms,
+        });
         if let Some(replaced) = &replaced {
             self.unlink(&ids(above_to), replaced)?;
             self.keep_or_discard(actor, replaced, to.path, DeletionCause::Overwritten)?;

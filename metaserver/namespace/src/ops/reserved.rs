@@ -10,6 +10,7 @@ use crate::permission::check_superuser;
 use crate::reply::Reply;
 use crate::reserved::{is_raw, real_path};
 use crate::rows::Rows;
+use crate::snapshots::SnapshotOp;
 
 /// Iterates over the paths that are translated, for both kinds of reference to a mutation.
 macro_rules! paths {
@@ -34,6 +35,14 @@ macro_rules! paths {
             | Mutation::ModifyAcl { path, .. }
             | Mutation::SetXAttr { path, .. }
             | Mutation::RemoveXAttr { path, .. } => [Some(path), None],
+            Mutation::Snapshot(
+                SnapshotOp::Allow { path }
+                | SnapshotOp::Disallow { path }
+                | SnapshotOp::Create { path, .. }
+                | SnapshotOp::Rename { path, .. }
+                | SnapshotOp::Delete { path, .. }
+                | SnapshotOp::Expire { path, .. },
+            ) => [Some(path), None],
             // Concat rejects such paths, and the leader adopts blocks at real ones.
             Mutation::Concat { .. } | Mutation::AdoptBlocks(_) => [None, None],
             // Nothing is kept at such paths, or can get one.

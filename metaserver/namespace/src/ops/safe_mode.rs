@@ -7,6 +7,7 @@ use crate::command::Mutation;
 use crate::error::{ErrorKind, Failure, RowsError};
 use crate::keys;
 use crate::rows::Rows;
+use crate::snapshots::SnapshotOp;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn is_in_safe_mode(&mut self) -> Result<bool, RowsError> {
@@ -73,6 +74,15 @@ fn rejected_action(mutation: &Mutation) -> Option<(&'static str, &str)> {
         NewGenerationStamp { .. } | UpdatePipeline { .. } => ("update the pipeline", ""),
         SetRollingUpgrade { in_progress: true } => ("start rolling upgrade", ""),
         SetRollingUpgrade { in_progress: false } => ("finalize rolling upgrade", ""),
+        Snapshot(op) => match op {
+            SnapshotOp::Allow { path } => ("allow snapshot for ", path),
+            SnapshotOp::Disallow { path } => ("disallow snapshot for ", path),
+            SnapshotOp::Create { path, .. } => ("create snapshot for ", path),
+            SnapshotOp::Rename { path, .. } => ("rename snapshot for ", path),
+            SnapshotOp::Delete { path, .. } | SnapshotOp::Expire { path, .. } => {
+                ("delete snapshot for ", path)
+            }
+        },
         Undelete(_) => ("undelete", ""),
         Release(_) => ("release deleted files", ""),
     })

@@ -1,6 +1,7 @@
 //! Truncates files, with the rules of `FSDirTruncateOp`.
 //!
-//! If the new end is inside a block, the file stays open until DataNodes have cut its replicas.
+//! If the new end is inside a block, the file stays open until DataNodes have cut its replicas. If a
+//! snapshot has that block, they copy it instead.
 
 use super::leases::OpenAttempt;
 use super::{fail, ids};
@@ -8,6 +9,7 @@ use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::blocks::FileBlock;
 use crate::error::{ErrorKind, Failure};
+use crate::events::Event;
 use crate::features::{LENGTH_AFTER_CUT, TRUNCATE_QUOTA};
 use crate::layout::Layout;
 use crate::permission::Checks;
@@ -51,14 +53,17 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             None | Some(Layout::Inline { .. }) => None,
             Some(Layout::Replicated { .. }) => Some(self.blocks_before(inode, length)?),
         };
-        let mut reserved = 0;
+        let (mut reserved, mut is_copied) = (0, false);
         if self.state.format.has(TRUNCATE_QUOTA)
             && let (Some((count, excess @ 1..)), Some(file)) = (kept_blocks, inode.file())
         {
             // The block that is cut counts as a full one (`computeQuotaDeltaForTruncate`).
             let cut = self.block(inode.id, count - 1)?.block.length;
             let full = (length + excess - cut).saturating_add(file.block_size);
-            verify_quota(resolved.ancestors(), 0, Delta::resize(inode, full))?;
+            is_copied = self.is_shared(inode.id, count - 1)?;
+            // A snapshot keeps the former block beside its copy.
+            let needed = if is_copied { present.saturating_add(file.block_size) } else { full };
+            verify_quota(resolved.ancestors(), 0, Delta::resize(inode, needed))?;
             verify_total(resolved.ancestors(), Delta::resize(inode, full))?;
             reserved = self.rest_of_block(file, cut);
         }
@@ -71,6 +76,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 // Clients take the new length for the sign that the replicas are cut.
                 let shown = if waits { length + excess } else { length };
                 self.keep_blocks(&above, inode, count, shown)?;
+                if is_copied {
+                    self.start_copy(inode.id, count - 1)?;
+                }
                 if excess > 0 {
                     self.truncate_block(inode.id, count - 1, excess)?;
                     self.reserve_space(&above, inode.id, reserved)?;
@@ -83,6 +91,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             let now = self.now();
             self.overlay.edit(inode.id)?.mtime = now;
+            self.emit(|time_ms| Event::Truncate { path: path.into(), length, time_ms });
         }
         Ok(Reply::Bool(kept_blocks.is_none_or(|(_, excess)| excess == 0)))
     }

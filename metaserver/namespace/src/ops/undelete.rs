@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::events::created;
 use super::mkdirs::{Leaf, Mode, verify_insert};
 use super::{fail, ids};
 use crate::batch::{Actor, Batch};
@@ -64,6 +65,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let target = target.as_ref().unwrap_or(former);
         let to = resolve_path(self, actor.caller, target, true)?;
         let missing = verify_target(actor, &to, &inode, request.create_parents)?;
+        Self::verify_not_nested(&inode, to.ancestors(), ("undelete", former, target))?;
 
         if above.is_empty() {
             self.forget_deletion(id, &inode)?;
@@ -115,6 +117,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let moved = self.link_at(inode.id, parent.id, to.name())?;
         self.mark_moved(parent, &moved)?;
         self.queue_tiers(moved.id)?;
+        self.emit(|time_ms| created(path.into(), &moved, time_ms, false));
         self.entry_added(&above, moved.id, &[])
     }
 }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 
 use crate::batch::{Actor, Batch};
 use crate::error::{Failure, RowsError};
+use crate::events::Event;
 use crate::inode::Inode;
 use crate::keys;
 use crate::permission::Checks;
@@ -34,6 +35,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let count = self.count_xattrs(&inode)?;
         xattr::check_set(scope, name, value.len(), exists, create, replace, count, actor.settings)?;
         self.overlay.set_raw(&key, Some(keys::encode_raw(value)))?;
+        self.emit(|_| Event::XAttr {
+            path: path.into(),
+            name: name.clone(),
+            value: Some(value.clone()),
+        });
         if !exists {
             let inode = self.overlay.edit(inode.id)?;
             inode.xattrs = inode.xattrs.saturating_add(1);
@@ -55,6 +61,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let exists = self.overlay.raw(&key)?.is_some();
         xattr::check_remove(scope, name, exists)?;
         self.overlay.set_raw(&key, None)?;
+        self.emit(|_| Event::XAttr { path: path.into(), name: name.clone(), value: None });
         let inode = self.overlay.edit(inode.id)?;
         inode.xattrs = inode.xattrs.saturating_sub(1);
         Ok(Reply::Done)

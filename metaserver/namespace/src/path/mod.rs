@@ -11,6 +11,7 @@
 mod tests;
 
 use crate::error::{ErrorKind, FsError};
+use crate::snapshots::DOT_SNAPSHOT;
 
 /// Limit of a path's length in UTF-16 units, as Java counts characters (`MAX_PATH_LENGTH`).
 pub const MAX_PATH_LENGTH: usize = 8000;
@@ -23,9 +24,6 @@ pub const MAX_COMPONENT_LENGTH: usize = 255;
 
 /// A name that HDFS reserves in the root directory.
 const RESERVED: &str = ".reserved";
-
-/// The name under which HDFS shows snapshots; reserved in each directory.
-const SNAPSHOT: &str = ".snapshot";
 
 /// Returns the normal form of a client's path: one `/` before each component and none at the end.
 /// The root is `/`.
@@ -173,13 +171,24 @@ pub fn check_component(parent_path: &str, name: &str) -> Result<(), FsError> {
             ),
         ));
     }
-    if name == SNAPSHOT {
+    if name == DOT_SNAPSHOT {
         return Err(FsError::new(
             ErrorKind::HadoopIllegalArgument,
             format!("\"{name}\" is a reserved name."),
         ));
     }
     Ok(())
+}
+
+/// Checks the name of a snapshot of the directory at `root`.
+///
+/// # Errors
+/// InvalidPath; those of [`check_component`].
+pub fn check_snapshot_name(root: &str, name: &str) -> Result<(), FsError> {
+    if matches!(name, "" | "." | "..") || name.contains([':', '/', '\0']) {
+        return Err(invalid(&format!("Invalid snapshot name: {name}")));
+    }
+    check_component(root, name)
 }
 
 /// Whether a normal path is `/.reserved` or lies below it.

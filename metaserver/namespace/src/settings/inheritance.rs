@@ -40,6 +40,8 @@ settings! {
         undelete "undelete",
         user_weights "userWeights",
         teams "teams",
+        snapshot_schedules "snapshotSchedules",
+        events "events",
     }
     // These name members, the store, a mode or a request of one cluster.
     own {

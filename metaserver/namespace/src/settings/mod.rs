@@ -6,10 +6,12 @@
 mod backup;
 mod block_backup;
 mod datanodes;
+mod events;
 mod hours;
 mod inheritance;
 mod location;
 mod proxy_user;
+mod schedules;
 mod tablestore;
 mod teams;
 #[cfg(test)]
@@ -30,12 +32,14 @@ use crate::principal::check_name;
 pub use backup::{BackupMode, BackupSettings};
 pub use block_backup::{BlockBackupSettings, BlockPlace, MIN_BANDWIDTH};
 pub use datanodes::{BALANCER_USER, DatanodeSettings, HostSettings, Service};
+pub use events::{EventSettings, MIN_EVENT_BYTES};
 pub use hours::Hours;
 pub use location::{
     AzureLocation, DirectoryLocation, GcsLocation, Identity, Location, S3Location,
     TablestoreLocation,
 };
 pub use proxy_user::ProxyUser;
+pub use schedules::SnapshotSchedule;
 pub use tablestore::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
 pub use teams::{MAX_TEAMS, Team, check_account};
 
@@ -154,6 +158,12 @@ pub struct Settings {
     /// Replaces `security.serviceAccounts.users` of the servers' configuration files.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
     pub account_users: Option<BTreeMap<String, String>>,
+    /// The schedules of snapshots, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "in_text_only")]
+    pub snapshot_schedules: BTreeMap<String, SnapshotSchedule>,
+    /// `None`: no events are kept for inotify.
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
+    pub events: Option<EventSettings>,
 }
 
 impl Default for Settings {
@@ -191,6 +201,8 @@ impl Default for Settings {
             user_weights: BTreeMap::new(),
             teams: BTreeMap::new(),
             account_users: None,
+            snapshot_schedules: BTreeMap::new(),
+            events: None,
         }
     }
 }
@@ -233,6 +245,7 @@ impl Settings {
         Self::check_weights(&self.user_weights)
             .or_else(|error| invalid(format!("userWeights is invalid: {error}")))?;
         self.check_teams().or_else(|(field, why)| invalid(format!("{field} is invalid: {why}")))?;
+        self.events.iter().try_for_each(EventSettings::check).or_else(invalid)?;
         let is_unknown = |name: &&String| Self::backed_up_names().all(|known| known != *name);
         if let Some(name) = self.inherit.iter().find(is_unknown) {
             return invalid(format!("inherit has {name:?}, which is no setting of a backup"));

@@ -56,7 +56,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
                 return Ok(false);
             };
             while let Some(stored) = blocks.get_mut(done).filter(|next| next.file == id) {
-                stored.replication = file.replication;
+                stored.replication = stored.block.replication(file.replication);
                 stored.is_recent = file.lease.is_some() && count.saturating_sub(indexes[done]) <= 2;
                 (done, skipped) = (done + 1, 0);
             }
@@ -72,22 +72,28 @@ impl<R: Rows + ?Sized> View<'_, R> {
         &self,
         prefix: &[u8],
         start: &[u8],
-        mut visit: impl FnMut(&[u8], &[u8]) -> Result<bool, RowsError>,
+        visit: impl FnMut(&[u8], &[u8]) -> Result<bool, RowsError>,
     ) -> Result<(), RowsError> {
-        let mut result = Ok(());
-        self.rows.scan(
-            prefix,
-            Bound::Included(start),
-            &mut |key, value| match visit(key, value) {
-                Ok(true) => ControlFlow::Continue(()),
-                last => {
-                    result = last.map(|_| ());
-                    ControlFlow::Break(())
-                }
-            },
-        )?;
-        result
+        scan_while(self.rows, prefix, start, visit)
     }
+}
+
+/// Visits the rows with `prefix` from `start` on, as long as `visit` returns true.
+pub(super) fn scan_while<R: Rows + ?Sized>(
+    rows: &R,
+    prefix: &[u8],
+    start: &[u8],
+    mut visit: impl FnMut(&[u8], &[u8]) -> Result<bool, RowsError>,
+) -> Result<(), RowsError> {
+    let mut result = Ok(());
+    rows.scan(prefix, Bound::Included(start), &mut |key, value| match visit(key, value) {
+        Ok(true) => ControlFlow::Continue(()),
+        last => {
+            result = last.map(|_| ());
+            ControlFlow::Break(())
+        }
+    })?;
+    result
 }
 
 /// Decodes an inode without copying its names. The head of a form never changes.

@@ -17,6 +17,7 @@ use crate::keys;
 use crate::reply::FileEnd;
 use crate::rows::{Rows, read_block, read_row};
 use crate::settings::DatanodeSettings;
+use crate::snapshots::FileRef;
 use crate::undelete::KEPT_PARENT;
 
 /// The blocks of a file with at most so many are read one by one, which a cache can answer.
@@ -138,7 +139,8 @@ impl<R: Rows + ?Sized> View<'_, R> {
             return Err(keys::corrupt(&key, "its file does not have the block".into()));
         };
         let is_recent = body.lease.is_some() && count.saturating_sub(index) <= 2;
-        Ok(Some(StoredBlock { file, replication: body.replication, block, is_recent }))
+        let replication = block.replication(body.replication);
+        Ok(Some(StoredBlock { file, replication, block, is_recent }))
     }
 
     /// Lists up to `limit` ids of blocks in order, after the id `after`.
@@ -205,11 +207,11 @@ impl<R: Rows + ?Sized> View<'_, R> {
     /// If rows cannot be read.
     pub fn inode_blocks(
         &self,
-        inode: u64,
+        file: impl Into<FileRef>,
         offset: u64,
         length: u64,
     ) -> Result<Option<FileBlocks>, RowsError> {
-        match self.rows.inode(inode)?.filter(|inode| !inode.is_directory()) {
+        match self.inode(file)?.filter(|inode| !inode.is_directory()) {
             Some(inode) => self.blocks_of(&inode, offset, length).map(Some),
             None => Ok(None),
         }
@@ -221,8 +223,8 @@ impl<R: Rows + ?Sized> View<'_, R> {
     ///
     /// # Errors
     /// If rows cannot be read.
-    pub fn file_end(&self, inode: u64) -> Result<Option<FileEnd>, RowsError> {
-        let Some(inode) = self.rows.inode(inode)? else { return Ok(None) };
+    pub fn file_end(&self, file: impl Into<FileRef>) -> Result<Option<FileEnd>, RowsError> {
+        let Some(inode) = self.inode(file)? else { return Ok(None) };
         let Some((file, layout)) =
             inode.file().zip(inode.layout()).filter(|_| inode.parent != KEPT_PARENT)
         else {
@@ -230,7 +232,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         };
         let from_end = |distance| {
             let index = layout.block_count().checked_sub(distance);
-            index.map(|index| read_block(self.rows, inode.id, index)).transpose()
+            index.map(|index| read_block(&self.rows_of(&inode), inode.id, index)).transpose()
         };
         Ok(Some(FileEnd {
             file: file.clone(),
@@ -265,6 +267,9 @@ impl<R: Rows + ?Sized> View<'_, R> {
             return Ok(found);
         }
         let end = offset.saturating_add(length);
+        if inode.snapshot().is_some() {
+            return self.add_snapshot_blocks(inode, (offset, end), &mut found).map(|()| found);
+        }
         let (mut position, mut failed) = (0_u64, None);
         let mut add = |block: FileBlock| {
             let start = position;

@@ -9,6 +9,7 @@ use crate::error::{Failure, RowsError};
 use crate::inode::Inode;
 use crate::resolve::Committed;
 use crate::rows::Rows;
+use crate::snapshots::FileRef;
 use crate::{keys, reserved};
 
 impl<R: Rows + ?Sized> View<'_, R> {
@@ -16,8 +17,8 @@ impl<R: Rows + ?Sized> View<'_, R> {
     ///
     /// # Errors
     /// If rows cannot be read.
-    pub fn inline_content(&self, inode: u64) -> Result<Option<Bytes>, RowsError> {
-        let inode = self.rows.inode(inode)?;
+    pub fn inline_content(&self, file: impl Into<FileRef>) -> Result<Option<Bytes>, RowsError> {
+        let inode = self.inode(file)?;
         let inline = inode.filter(|inode| inode.is_inline());
         inline.map(|inode| self.content_of(&inode)).transpose()
     }
@@ -27,7 +28,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
             return Ok(Bytes::new());
         }
         let key = keys::content(inode.id);
-        match self.rows.get(&key)? {
+        match self.rows_of(inode).get(&key)? {
             Some(value) => keys::decode_raw(&key, &value),
             None => Err(keys::corrupt(&key, "missing".into())),
         }
@@ -37,8 +38,12 @@ impl<R: Rows + ?Sized> View<'_, R> {
     ///
     /// # Errors
     /// If rows cannot be read.
-    pub fn path_of(&self, id: u64) -> Result<Option<String>, RowsError> {
-        reserved::path_within(&mut Committed(self.rows), id, usize::MAX)
+    pub fn path_of(&self, file: impl Into<FileRef>) -> Result<Option<String>, RowsError> {
+        let FileRef { inode, snapshot } = file.into();
+        match snapshot {
+            Some(snapshot) => self.path_in(snapshot, inode),
+            None => reserved::path_within(&mut Committed(self.rows), inode, usize::MAX),
+        }
     }
 
     /// Translates a normal path below `/.reserved/raw` or `/.reserved/.inodes`. Others stay.

@@ -9,6 +9,8 @@ use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::inode::{Inode, Kind};
 use crate::resolve::{Committed, Tree as _};
 use crate::rows::{Rows, read_entries};
+use crate::snapshots::SnapshotRef;
+use crate::snapshots::versions::Version;
 use crate::{path, permission, survey};
 
 use super::View;
@@ -23,6 +25,8 @@ const MAX_DEPTH: usize = 1000;
 pub struct ListCheck {
     /// The directories from the top to the present one.
     levels: Vec<Level>,
+    /// That of the top.
+    snapshot: Option<SnapshotRef>,
     /// That of the namespace in the last step.
     checksum: u128,
     /// Number of entries that were read.
@@ -67,15 +71,17 @@ impl<R: Rows + ?Sized> View<'_, R> {
             return Ok(true);
         };
         permission::check_inode_access(caller, &top, Access::READ_EXECUTE, path)?;
-        if check.levels.first().is_some_and(|level| level.directory == top.id) {
+        if check.levels.first().is_some_and(|level| level.directory == top.id)
+            && check.snapshot == top.snapshot()
+        {
             // New directories must not make the check end early.
-            let has_changed = check.checksum != self.state.checksum;
+            let has_changed = check.checksum != self.state.checksum && check.snapshot.is_none();
             let unsure = check.levels.iter_mut().filter(|level| has_changed && level.unseen > 0);
             unsure.for_each(|level| level.unseen = u64::MAX);
         } else {
             check.levels = Vec::from_iter(self.level_for(caller, &top)?);
         }
-        check.checksum = self.state.checksum;
+        (check.checksum, check.snapshot) = (self.state.checksum, top.snapshot());
         let limit = check.cost.saturating_add(budget);
         while !check.levels.is_empty() && check.cost < limit {
             self.check_page(caller, path, check)?;
@@ -89,10 +95,11 @@ impl<R: Rows + ?Sized> View<'_, R> {
 
     /// Enters the next subdirectory that needs a visit, or checks the next entries.
     fn check_page(&self, caller: &Caller, top: &str, check: &mut ListCheck) -> Result<(), Failure> {
+        let rows = Version { rows: self.rows, snapshot: check.snapshot };
         let Some(level) = check.levels.last_mut() else { return Ok(()) };
         if let Some(id) = level.pending.pop() {
             check.cost += 1;
-            if let Some(child) = self.rows.inode(id)? {
+            if let Some(child) = rows.inode(id)? {
                 if !permission::has_access(caller, &child, Access::READ_EXECUTE) {
                     let path = check.path(top, &child.name);
                     permission::check_inode_access(caller, &child, Access::READ_EXECUTE, &path)?;
@@ -105,7 +112,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
             check.levels.pop();
             return Ok(());
         }
-        let entries = read_entries(self.rows, level.directory, &level.last, PAGE)?;
+        let entries = read_entries(&rows, level.directory, &level.last, PAGE)?;
         check.cost += entries.len().max(1);
         if entries.len() < PAGE {
             level.unseen = 0;
@@ -113,7 +120,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         for (name, entry) in entries {
             level.last = name;
             if entry.kind == Kind::Directory
-                && let Some(child) = self.rows.inode_of(level.directory, &level.last, entry)?
+                && let Some(child) = rows.inode_of(level.directory, &level.last, entry)?
             {
                 level.unseen = level.unseen.saturating_sub(child.usage().directories);
                 if child.has_subdirectories()
@@ -132,9 +139,14 @@ impl<R: Rows + ?Sized> View<'_, R> {
         let (unseen, tree) =
             (directory.usage().directories.saturating_sub(1), &mut Committed(self.rows));
         // A mark that allows a removal proves that no directory grants less than the top.
-        let is_proven = unseen == 0
-            || survey::position(tree)?.is_none()
-                && tree.differences_below(directory)?.allow_removal(caller, directory);
+        let mut mark = || match directory.snapshot() {
+            // The mark of its top includes all that were below.
+            Some(at) => Ok(self.snapshot(at)?.and_then(|snapshot| snapshot.differences)),
+            None if survey::position(tree)?.is_some() => Ok(None),
+            None => tree.differences_below(directory).map(Some),
+        };
+        let is_proven =
+            unseen == 0 || mark()?.is_some_and(|mark| mark.allow_removal(caller, directory));
         Ok((!is_proven).then(|| Level {
             directory: directory.id,
             name: directory.name.to_string(),

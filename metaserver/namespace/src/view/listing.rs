@@ -107,12 +107,18 @@ impl<R: Rows + ?Sized> View<'_, R> {
         self.check_target(caller, resolved, Access::READ_EXECUTE)?;
         let named = start_after.map(|after| self.name_by_id(caller, after)).transpose()?.flatten();
         let start_after = named.as_deref().or(start_after);
-        let mut children = if directory.children <= SMALL {
-            self.rows.children(inode.id)?
+        let (after, rows) = (start_after.unwrap_or_default(), self.rows_of(inode));
+        let (mut count, wanted) = (directory.children, limit.saturating_add(1));
+        let mut children = if inode.is_dot_snapshot() {
+            count = resolved.parent().map_or(0, |root| root.snapshots.get().snapshots);
+            let snapshots = self.snapshots_of(inode.parent, after, wanted)?;
+            Children::new(snapshots.into_iter().map(|(_, top)| top).collect())
+        } else if count <= SMALL {
+            rows.children(inode.id)?
         } else {
-            self.rows.page(inode.id, start_after.unwrap_or_default(), limit.saturating_add(1))?
+            rows.page(inode.id, after, wanted)?
         };
-        if policy != 0 {
+        if policy != 0 && !inode.is_dot_snapshot() {
             let inodes = children.inodes.iter().map(|child| child.inheriting(policy));
             children = Children::new(inodes.collect());
         }
@@ -121,7 +127,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
             .map_or(0, |after| inodes.partition_point(|child| child.name.as_bytes() <= after));
         let range = start..inodes.len().min(start.saturating_add(limit));
         let remaining = match start_after {
-            None => directory.children.saturating_sub(range.len() as u32),
+            None => count.saturating_sub(range.len() as u32),
             Some(_) => u32::from(range.end < inodes.len()),
         };
         Ok(Some(Page { children, range, is_file: false, remaining, format: self.format() }))

@@ -4,10 +4,12 @@
 
 mod block_scan;
 mod blocks;
+mod diff;
 mod inodes;
 mod kept;
 mod listable;
 mod listing;
+mod snapshots;
 mod tiers;
 
 use std::borrow::Cow;
@@ -17,6 +19,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use metafs_format::Format;
 
+use self::block_scan::scan_while;
 use crate::access::Access;
 use crate::admission::Admission;
 use crate::backup::{self, BackupTotals, RestoreState};
@@ -30,11 +33,11 @@ use crate::layout::Layout;
 use crate::permission::{self, Checks};
 use crate::reply::{AclStatus, Content, ContentSummary, FileStatus, Totals, XAttrs};
 use crate::reserved;
-use crate::resolve::{Committed, ResolvedPath, check_access, not_formed, not_found, resolve_path};
+use crate::resolve::{Committed, ResolvedPath, check_access, lookup_path, not_formed, not_found};
 use crate::rows::Rows;
 use crate::settings::{Settings, TablestoreMode};
 use crate::state::State;
-use crate::usage::consumed_by_type;
+use crate::usage::{Delta, consumed_by_type};
 use crate::xattr::{self, RequestedXAttrs, Scope, XAttr, XAttrName};
 
 pub use listable::ListCheck;
@@ -257,8 +260,14 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     ) -> Result<T, Failure> {
         let (real, tree) = (self.real_path(path)?, &mut Committed(self.rows));
         let effective = self.effective_caller(caller)?;
-        resolve_path(tree, &effective, &real, false)
-            .and_then(|resolved| query(&resolved))
+        lookup_path(tree, &real)
+            .and_then(|mut resolved| {
+                if resolved.leads_to_snapshots() {
+                    self.enter_snapshot(&mut resolved)?;
+                }
+                permission::traverse(&effective, &resolved.chain(), false)?;
+                query(&resolved)
+            })
             .map_err(|failure| conceal(tree, &effective, path, failure))
     }
 
@@ -337,13 +346,13 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// FileNotFound; AccessControl.
     pub fn content_summary(&self, caller: &Caller, path: &str) -> Result<ContentSummary, Failure> {
         self.at(caller, path, |resolved| {
-            let Some(inode) = resolved.target() else {
+            let Some(inode) = resolved.target().filter(|inode| !inode.is_dot_snapshot()) else {
                 return Err(not_found("File", path).into());
             };
             if inode.is_directory() {
                 self.check_target(caller, resolved, Access::READ_EXECUTE)?;
             }
-            let usage = inode.usage();
+            let usage = inode.usage().delta().plus(Delta::held_by(inode)).usage();
             let directory = inode.directory();
             Ok(ContentSummary {
                 directories: usage.directories,
@@ -354,6 +363,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
                 space_quota: directory.and_then(|d| d.space_quota),
                 type_quotas: inode.type_quotas.all(),
                 consumed_by_type: consumed_by_type(&resolved.inodes),
+                in_snapshots: inode.snapshots.get().held.of_entries(),
             })
         })
     }
@@ -409,7 +419,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
             .iter()
             .map(|name| {
                 let key = keys::xattr(inode.id, name);
-                match self.rows.get(&key)? {
+                match self.rows_of(inode).get(&key)? {
                     Some(value) => {
                         Ok(XAttr { name: name.clone(), value: keys::decode_raw(&key, &value)? })
                     }
@@ -444,7 +454,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         }
         let mut failed = None;
         let prefix = keys::xattr_prefix(inode.id);
-        self.rows.scan(&prefix, Bound::Unbounded, &mut |key, value| {
+        self.rows_of(inode).scan(&prefix, Bound::Unbounded, &mut |key, value| {
             match (keys::xattr_name(key), keys::raw_body(key, value)) {
                 (Some(name), Ok(value)) => {
                     if xattr::is_visible(scope, &name) {
@@ -508,7 +518,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
             self.check_target(caller, resolved, Access::READ)?;
             if caller.superuser && inode.xattrs > 0 {
                 let key = keys::xattr(inode.id, &XAttrName::unreadable_by_superuser());
-                xattr::check_content(caller, self.rows.get(&key)?.is_some())?;
+                xattr::check_content(caller, self.rows_of(&inode).get(&key)?.is_some())?;
             }
             Ok(inode)
         })

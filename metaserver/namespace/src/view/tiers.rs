@@ -6,6 +6,7 @@ use crate::inode::ROOT;
 use crate::keys;
 use crate::path::MAX_PATH_DEPTH;
 use crate::rows::{Rows, read_row};
+use crate::snapshots::FileRef;
 use crate::storage_policy::StoragePolicy;
 use crate::tiers::{Section, TierTotals};
 
@@ -14,11 +15,15 @@ impl<R: Rows + ?Sized> View<'_, R> {
     ///
     /// # Errors
     /// If rows cannot be read.
-    pub fn policy_of(&self, mut id: u64) -> Result<StoragePolicy, RowsError> {
+    pub fn policy_of(&self, file: impl Into<FileRef>) -> Result<StoragePolicy, RowsError> {
+        let mut file = file.into();
         // Renames can make a deeper tree, in which no file can be written.
         for _ in 0..=MAX_PATH_DEPTH {
-            match self.rows.inode(id)? {
-                Some(inode) if inode.storage_policy == 0 && id != ROOT => id = inode.parent,
+            match self.inode(file)? {
+                Some(inode) if inode.storage_policy == 0 && inode.id != ROOT => {
+                    let snapshot = file.snapshot.filter(|at| at.root != inode.id);
+                    file = FileRef { inode: inode.parent, snapshot };
+                }
                 found => return Ok(StoragePolicy::of(found.map_or(0, |own| own.storage_policy))),
             }
         }

@@ -59,6 +59,7 @@ pub fn to_model(reply: &Result<Reply, FsError>, node: Option<u64>) -> ModelResul
         Ok(Reply::BlockAdded(added)) => Ok(Outcome::Added((**added).clone())),
         Ok(Reply::GenerationStamp(stamp)) => Ok(Outcome::Stamp(*stamp)),
         Ok(reply @ Reply::SubtreeCheckRequired { .. }) => panic!("{reply:?} for a small tree"),
+        Ok(Reply::Path(path)) => panic!("the model has no snapshot {path}"),
         Err(error) => Err(error.kind),
     }
 }

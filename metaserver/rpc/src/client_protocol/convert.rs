@@ -56,6 +56,8 @@ pub(super) fn status(status: FileStatus) -> HdfsFileStatusProto {
         children,
         has_acl,
         under_construction: _,
+        is_snapshottable: _,
+        snapshot: _,
         storage_policy,
     } = status;
     let kind = match kind {

@@ -62,11 +62,12 @@ pub(super) fn to_protos(
 }
 
 fn recovering_block(recovery: RecoveryCommand, pool: &str) -> RecoveringBlockProto {
-    let RecoveryCommand { block, stamp, truncates, participants } = recovery;
+    let RecoveryCommand { block, stamp, truncates, copy, participants } = recovery;
     RecoveringBlockProto {
         new_gen_stamp: stamp,
         block: located_block(pool, 0, block, participants),
-        truncate_block: truncates.then(|| BlockProto { gen_stamp: stamp, ..block_to_proto(block) }),
+        truncate_block: truncates
+            .then(|| BlockProto { gen_stamp: stamp, ..block_to_proto(copy.unwrap_or(block)) }),
         ..RecoveringBlockProto::default()
     }
 }

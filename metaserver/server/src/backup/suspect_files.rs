@@ -20,7 +20,7 @@ pub fn has_suspect_files<R: Rows + ?Sized>(view: &View<'_, R>) -> Result<bool, R
     }
     for block in blocks {
         if let Some(stored) = view.block_by_id(block)?
-            && view.path_of(stored.file)?.is_some()
+            && view.visible_path(stored.file)?.is_some()
         {
             return Ok(true);
         }

@@ -1,5 +1,5 @@
-//! The leader's periodic work: removes deleted trees, at once or after their retention, and closes
-//! files whose writers cannot.
+//! The leader's periodic work: removes deleted snapshots and deleted trees, the latter at once or
+//! after their retention, and closes files whose writers cannot.
 //!
 //! [`next_task`] decides and is pure. On every member, the task also synchronises the clock with
 //! the cluster time.
@@ -16,6 +16,8 @@ use crate::state::ServerState;
 
 /// Maximum number of inodes that one command removes. A client's command never waits long for it.
 const REAP_BATCH: u32 = 512;
+/// Maximum number of rows of deleted snapshots that one command removes.
+const MERGE_BATCH: u32 = 256;
 /// Maximum number of files that one command closes.
 const LEASE_BATCH: u32 = 256;
 /// An idle cluster records its time at this interval. After a stop of all servers, only the time
@@ -28,6 +30,8 @@ struct Observed {
     standing: Standing,
     /// Deleted trees are not removed yet.
     reap_pending: bool,
+    /// Deleted snapshots still have rows.
+    merge_pending: bool,
     /// A lease has passed the hard limit.
     leases_expired: bool,
     /// A kept tree has passed its retention.
@@ -38,7 +42,8 @@ struct Observed {
 
 /// Returns the next command to propose. Leases come first, as clients may wait for them.
 fn next_task(observed: Observed) -> Option<Op> {
-    let Observed { standing, reap_pending, leases_expired, kept_expired, is_idle } = observed;
+    let Observed { standing, reap_pending, merge_pending, leases_expired, kept_expired, is_idle } =
+        observed;
     if standing.is_read_only {
         None
     } else if leases_expired {
@@ -47,6 +52,8 @@ fn next_task(observed: Observed) -> Option<Op> {
         Some(Op::Reap { max_inodes: REAP_BATCH })
     } else if kept_expired && standing.may_destroy() {
         Some(Op::ExpireKept)
+    } else if merge_pending {
+        Some(Op::MergeSnapshots { max_rows: MERGE_BATCH })
     } else {
         is_idle.then_some(Op::RecordTime { jumped_from_ms: None })
     }
@@ -86,6 +93,7 @@ fn observe(member @ Member { server, node }: &Member) -> Result<Observed, RowsEr
         Ok(Observed {
             standing,
             reap_pending: view.pending_reap(),
+            merge_pending: view.snapshot_counts()?.merging > 0,
             leases_expired: view.leases_expired(now_ms)?,
             kept_expired: view.next_kept_expiry_ms()?.is_some_and(|due_ms| due_ms <= now_ms),
             is_idle: view.format().has(RUNNING_TIME) && now_ms - view.time_ms() > RECORD_TIME_MS,
@@ -155,6 +163,7 @@ mod tests {
         let all = Observed {
             standing: Standing::default(),
             reap_pending: true,
+            merge_pending: false,
             leases_expired: true,
             kept_expired: true,
             is_idle: false,
@@ -165,6 +174,8 @@ mod tests {
         let only_kept = Observed { reap_pending: false, ..no_leases };
         assert_eq!(next_task(only_kept), Some(Op::ExpireKept));
         assert_eq!(next_task(Observed { kept_expired: false, ..only_kept }), None);
+        let merging = Observed { merge_pending: true, ..Observed::default() };
+        assert!(matches!(next_task(merging), Some(Op::MergeSnapshots { .. })));
         let idle = Observed { is_idle: true, ..Observed::default() };
         assert_eq!(next_task(idle), Some(Op::RecordTime { jumped_from_ms: None }));
         let standing = Standing { is_behind: true, ..all.standing };

@@ -21,6 +21,7 @@ pub fn test_file(id: u64, parent: u64, name: &str, owner: &str) -> Inode {
         type_quotas: Default::default(),
         types_below: Default::default(),
         counts_by_type: false,
+        snapshots: Default::default(),
         body: Body::File(body),
     }
 }

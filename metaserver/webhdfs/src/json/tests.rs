@@ -25,6 +25,8 @@ fn status() -> FileStatus {
         children: 0,
         has_acl: false,
         under_construction: false,
+        is_snapshottable: false,
+        snapshot: None,
         storage_policy: 0,
     }
 }

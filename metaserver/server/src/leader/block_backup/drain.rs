@@ -102,7 +102,7 @@ fn is_written_off(
     file: u64,
 ) -> Result<bool, RowsError> {
     let now = Instant::now();
-    if view.path_of(file)?.is_some() || datanodes.awaits_reports(now) {
+    if view.visible_path(file)?.is_some() || datanodes.awaits_reports(now) {
         return Ok(false);
     }
     let last = view.inode_blocks(file, 0, 0)?.and_then(|blocks| blocks.last);

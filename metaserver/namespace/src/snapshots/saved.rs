@@ -1,0 +1,84 @@
+//! The values of the rows that snapshots add.
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use super::fields::Held;
+use super::{SnapshotRef, keys as snapshot_keys};
+use crate::blocks::{Block, FileBlock};
+use crate::error::RowsError;
+use crate::keys::{self, table};
+use crate::resolve::Tree;
+use crate::usage::Delta;
+
+/// What a row was before its first change after a snapshot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Saved {
+    /// `None`: the row did not exist.
+    pub value: Option<Bytes>,
+    /// No snapshot with a lower id has the row's inode.
+    pub from: u32,
+    /// Of a block or a content: that of its file.
+    pub replication: u16,
+    /// Of a block or a content: what has become of it until the next snapshot.
+    pub fate: Fate,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Fate {
+    /// The file still has it, with this replication.
+    Shared(u16),
+    /// The file was truncated, when the block had this length.
+    Cut(u64),
+    /// The file was deleted, when the block had this length.
+    Deleted(u64),
+}
+
+impl Saved {
+    /// The bytes that it keeps: a block, or a content as a block with the id 0.
+    pub fn data(&self, row: &[u8]) -> Result<Option<Block>, RowsError> {
+        Ok(data(row, self.value.as_ref())?.filter(|block| block.length > 0))
+    }
+}
+
+/// Like [`Saved::data`] for any value of a row, also for an empty block.
+pub(crate) fn data(row: &[u8], value: Option<&Bytes>) -> Result<Option<Block>, RowsError> {
+    Ok(match (row.first(), value) {
+        (Some(&table::BLOCK), Some(value)) => Some(keys::decode::<FileBlock>(row, value)?.block),
+        (Some(&table::CONTENT), Some(value)) => {
+            Some(Block { length: keys::raw_body(row, value)?.len() as u64, ..Block::default() })
+        }
+        _ => None,
+    })
+}
+
+/// Finds the first version of a row that was saved for this snapshot or a later one, and that id.
+pub(crate) fn first_version(
+    tree: &mut impl Tree,
+    snapshot: SnapshotRef,
+    row: &[u8],
+) -> Result<Option<(u32, Saved)>, RowsError> {
+    let from = snapshot_keys::old(snapshot, row);
+    let Some((key, value)) = tree.first_row(&from[..from.len() - size_of::<u32>()], &from)? else {
+        return Ok(None);
+    };
+    let id = key.last_chunk().map_or(0, |id| u32::from_be_bytes(*id));
+    Ok(Some((id, keys::decode(&key, &value)?)))
+}
+
+/// What a snapshot has below an inode, and the next one or the live tree has lost.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Lost {
+    /// The inode's [`Held`] is the sum of these over all snapshots.
+    pub held: Held,
+    /// The part of `held` that is in the counts of the snapshot. The rest was appended later.
+    pub counted: Delta,
+}
+
+/// A deleted snapshot that still has rows.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Merge {
+    pub root: u64,
+    /// The key that was removed last. So a step need not pass the removed rows.
+    pub last: Bytes,
+}

@@ -1,0 +1,107 @@
+//! What a block records about the snapshots that have it.
+//!
+//! When its file gives it up, such a block moves to a *holder*: a file without a path, with this
+//! one block. So it keeps its rows, and replication, recovery and backup treat it like any other.
+
+use serde::{Deserialize, Serialize};
+
+use crate::blocks::{Block, FileBlock};
+use crate::inode::{Body, FileBody, Inode};
+use crate::settings::Settings;
+
+/// The id of a holder is this plus that of its block. It is above every horizon.
+const FIRST_HOLDER: u64 = 1 << 59;
+
+/// Whether an inode id is that of a file which only holds a block for snapshots.
+pub fn is_holder(inode: u64) -> bool {
+    inode >= FIRST_HOLDER
+}
+
+/// Returns the holder for a block.
+pub(crate) fn holder(block: &Block) -> Inode {
+    let file = FileBody { length: block.length, replication: 1, block_size: 1, lease: None };
+    Inode {
+        id: FIRST_HOLDER | block.id,
+        owner: "".into(),
+        group: "".into(),
+        permission: 0,
+        body: Body::BlockFile(file, crate::blocks::Blocks { count: 1 }),
+        ..Inode::root(&Settings::default(), 0)
+    }
+}
+
+/// Few blocks record anything, so the others spend one pointer.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sharing(Option<Box<Shares>>);
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Shares {
+    /// With the number of saved rows for each.
+    pub holds: Vec<(Hold, u32)>,
+    /// A truncation makes this block from the beginning of that one.
+    pub copy_of: Option<Block>,
+    /// The id of the block whose `copy_of` is this one.
+    pub copied_to: Option<u64>,
+}
+
+/// A reason to keep a block: a snapshot of `root` has it in `file`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Hold {
+    pub root: u64,
+    pub file: u64,
+    pub replication: u16,
+}
+
+impl Sharing {
+    pub(crate) fn edit(&mut self, edit: impl FnOnce(&mut Shares)) {
+        let mut shares = self.0.take().unwrap_or_default();
+        edit(&mut shares);
+        self.0 = (*shares != Shares::default()).then_some(shares);
+    }
+
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_none()
+    }
+}
+
+impl Shares {
+    /// Adds `rows` to the count of a hold.
+    pub fn count(&mut self, hold: Hold, rows: i32) {
+        if self.holds.iter().all(|(known, _)| *known != hold) {
+            self.holds.push((hold, 0));
+        }
+        self.holds.retain_mut(|(known, count)| {
+            *count = count.saturating_add_signed(if *known == hold { rows } else { 0 });
+            *count > 0
+        });
+    }
+}
+
+impl FileBlock {
+    /// The block of whose beginning DataNodes are making this one, during a truncation.
+    pub fn copy_of(&self) -> Option<Block> {
+        self.sharing.0.as_ref()?.copy_of
+    }
+
+    /// The id of the block whose [`Self::copy_of`] is this one.
+    pub fn copied_to(&self) -> Option<u64> {
+        self.sharing.0.as_ref()?.copied_to
+    }
+
+    #[inline]
+    pub(crate) fn holds(&self) -> impl Iterator<Item = Hold> {
+        self.sharing.0.iter().flat_map(|shares| &shares.holds).map(|(hold, _)| *hold)
+    }
+
+    /// Whether it must stay when its file gives it up.
+    pub(crate) fn is_held(&self) -> bool {
+        self.holds().next().is_some() || self.copied_to().is_some()
+    }
+
+    /// The largest replication that the block has in its file or in a snapshot.
+    #[inline]
+    pub(crate) fn replication(&self, of_file: u16) -> u16 {
+        self.holds().map(|hold| hold.replication).fold(of_file, u16::max)
+    }
+}

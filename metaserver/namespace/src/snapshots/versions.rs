@@ -1,0 +1,219 @@
+//! Reads the rows of a snapshot: each is its first saved version, or else the live row.
+//!
+//! Only the rows of inodes that the snapshot contains have a meaning.
+
+use std::collections::BTreeMap;
+use std::ops::{Bound, ControlFlow};
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::keys::{by_id, by_name, old, old_parts, old_prefix};
+use super::saved::{Saved, first_version};
+use super::{Snapshot, SnapshotFields, SnapshotRef};
+use crate::blocks::{FileBlock, RECOVERY_HOLDER};
+use crate::error::RowsError;
+use crate::inode::{Dentry, Inode};
+use crate::keys;
+use crate::path::MAX_PATH_DEPTH;
+use crate::resolve::{Committed, Tree};
+use crate::rows::{
+    Children, Rows, read_block, read_child, read_dentry, read_inode, read_page, read_row,
+};
+
+/// A scan reads so many rows of each table at first, and then more and more.
+const FIRST_CHUNK: usize = 32;
+const MAX_CHUNK: usize = 1024;
+
+pub(crate) fn find_snapshot(
+    tree: &mut impl Tree,
+    root: u64,
+    name: &str,
+) -> Result<Option<Snapshot>, RowsError> {
+    match tree.row(&by_name(root, name.as_bytes()))? {
+        Some(id) => tree.row(&by_id(SnapshotRef { root, id })),
+        None => Ok(None),
+    }
+}
+
+/// The rows of a snapshot, or the live ones.
+pub(crate) struct Version<'a, R: ?Sized> {
+    pub rows: &'a R,
+    pub snapshot: Option<SnapshotRef>,
+}
+
+type Chunk = BTreeMap<Vec<u8>, Option<Bytes>>;
+
+impl<R: Rows + ?Sized> Version<'_, R> {
+    /// The path of an inode relative to the directory `top`, which the version must contain.
+    /// `None`: the inode is not at or below it.
+    pub fn path_below(&self, top: u64, mut id: u64) -> Result<Option<String>, RowsError> {
+        let mut names = Vec::new();
+        while id != top {
+            let inode = self.inode(id)?.filter(|_| names.len() < MAX_PATH_DEPTH);
+            let Some(inode) = inode else { return Ok(None) };
+            let entry = self.dentry(inode.parent, inode.name.as_bytes())?;
+            if entry.is_none_or(|entry| entry.child != id) {
+                return Ok(None);
+            }
+            names.push(inode.name.clone());
+            id = inode.parent;
+        }
+        names.reverse();
+        Ok(Some(names.join("/")))
+    }
+
+    /// Turns a stored inode into what clients see in a snapshot, where every file is closed.
+    fn show(&self, snapshot: SnapshotRef, mut inode: Inode) -> Result<Inode, RowsError> {
+        (inode.snapshots, inode.reserved) = (SnapshotFields::shown_in(snapshot), 0);
+        let Some(file) = inode.file() else { return Ok(inode) };
+        let (mut length, count) = (file.length, inode.block_count());
+        if file.lease.as_ref().is_some_and(|open| open.holder == RECOVERY_HOLDER) {
+            // During a truncation, the file counts more bytes than its blocks have.
+            length = (0..count).try_fold(0_u64, |sum, index| {
+                read_block(self, inode.id, index).map(|row| sum.saturating_add(row.block.length))
+            })?;
+        }
+        inode.file_mut()?.lease = None;
+        inode.set_blocks(if length == 0 { 0 } else { count }, length)?;
+        Ok(inode)
+    }
+
+    /// Reads the next rows after `from`. Also returns the last one that is known, if more follow.
+    fn chunk(
+        &self,
+        snapshot: SnapshotRef,
+        (prefix, from): (&[u8], Bound<&[u8]>),
+        limit: usize,
+    ) -> Result<(Chunk, Option<Vec<u8>>), RowsError> {
+        let (mut found, mut end) = (Chunk::new(), None);
+        self.rows.scan(prefix, from, &mut |key, value| {
+            found.insert(key.to_vec(), Some(Bytes::copy_from_slice(value)));
+            end = (found.len() == limit).then(|| key.to_vec());
+            if end.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        let start = match from {
+            Bound::Included(row) => Bound::Included(old(snapshot, row)),
+            Bound::Excluded(row) => Bound::Excluded(old(SnapshotRef { id: !0, ..snapshot }, row)),
+            Bound::Unbounded => Bound::Unbounded,
+        };
+        let (mut last, mut count, mut failed) = (Vec::new(), 0, None);
+        let mut add = |key: &[u8], value: &[u8]| {
+            let (row, id) = old_parts(key).ok_or_else(|| keys::corrupt(key, "no row".into()))?;
+            if end.as_ref().is_some_and(|end| row > *end) {
+                return Ok(false);
+            }
+            if id >= snapshot.id && row != last {
+                found.insert(row.clone(), keys::decode::<Saved>(key, value)?.value);
+                (last, count) = (row, count + 1);
+            }
+            if count == limit {
+                end = Some(last.clone());
+            }
+            Ok(count < limit)
+        };
+        let (old_prefix, start) = (old_prefix(snapshot.root, prefix), start.as_ref());
+        self.rows.scan(&old_prefix, start.map(Vec::as_slice), &mut |key, value| match add(
+            key, value,
+        )
+        .map_err(|error| failed = Some(error))
+        {
+            Ok(true) => ControlFlow::Continue(()),
+            Ok(false) | Err(()) => ControlFlow::Break(()),
+        })?;
+        found.retain(|row, _| end.as_ref().is_none_or(|end| row <= end));
+        failed.map_or(Ok((found, end)), Err)
+    }
+}
+
+/// Without a snapshot, each method uses the caches of the live rows.
+impl<R: Rows + ?Sized> Rows for Version<'_, R> {
+    #[inline]
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
+        match self.snapshot.map(|at| first_version(&mut Committed(self.rows), at, key)) {
+            Some(Ok(Some((_, saved)))) => Ok(saved.value),
+            Some(Err(error)) => Err(error),
+            None | Some(Ok(None)) => self.rows.get(key),
+        }
+    }
+
+    fn scan(
+        &self,
+        prefix: &[u8],
+        from: Bound<&[u8]>,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<(), RowsError> {
+        let Some(snapshot) = self.snapshot else { return self.rows.scan(prefix, from, visit) };
+        let (mut after, mut limit) = (None::<Vec<u8>>, FIRST_CHUNK);
+        loop {
+            let from = after.as_deref().map_or(from, Bound::Excluded);
+            let (chunk, end) = self.chunk(snapshot, (prefix, from), limit)?;
+            let mut present = chunk.iter().filter_map(|(key, value)| Some((key, value.as_ref()?)));
+            if present.try_for_each(|(key, value)| visit(key, value)).is_break() || end.is_none() {
+                return Ok(());
+            }
+            (after, limit) = (end, MAX_CHUNK.min(4 * limit));
+        }
+    }
+
+    fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
+        let Some(snapshot) = self.snapshot else { return self.rows.inode(id) };
+        let stored = read_inode(self, id)?.map(Arc::unwrap_or_clone);
+        stored.map(|inode| self.show(snapshot, inode).map(Arc::new)).transpose()
+    }
+
+    fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
+        match self.snapshot {
+            Some(_) => read_dentry(self, parent, name),
+            None => self.rows.dentry(parent, name),
+        }
+    }
+
+    fn inode_of(
+        &self,
+        parent: u64,
+        name: &[u8],
+        entry: Dentry,
+    ) -> Result<Option<Arc<Inode>>, RowsError> {
+        match self.snapshot {
+            Some(_) => self.inode(entry.child),
+            None => self.rows.inode_of(parent, name, entry),
+        }
+    }
+
+    fn child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
+        match self.snapshot {
+            Some(_) => read_child(self, parent, name),
+            None => self.rows.child(parent, name),
+        }
+    }
+
+    #[inline]
+    fn children(&self, directory: u64) -> Result<Arc<Children>, RowsError> {
+        match self.snapshot {
+            Some(_) => self.page(directory, b"", usize::MAX),
+            None => self.rows.children(directory),
+        }
+    }
+
+    #[inline]
+    fn page(&self, directory: u64, after: &[u8], limit: usize) -> Result<Arc<Children>, RowsError> {
+        if self.snapshot.is_none() {
+            return self.rows.page(directory, after, limit);
+        }
+        // After its last entry, the directory may have gained very many.
+        match self.inode(directory)?.as_deref().and_then(Inode::directory) {
+            Some(body) if body.children > 0 => {
+                read_page(self, directory, after, limit.min(body.children as usize))
+            }
+            _ => Ok(Children::new(Vec::new())),
+        }
+    }
+
+    fn block(&self, file: u64, index: u32) -> Result<Option<FileBlock>, RowsError> {
+        match self.snapshot {
+            Some(_) => read_row(self, &keys::block(file, index)),
+            None => self.rows.block(file, index),
+        }
+    }
+}
