@@ -6,6 +6,7 @@ use async_trait::async_trait;
 use futures::future::BoxFuture;
 use metafs_datanodes::Datanodes;
 use metafs_namespace::blocks::{Block, BlockPool};
+use metafs_namespace::events::log::EventPage;
 use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
     CallId, Caller, ErrorKind, Failure, FsError, Mutation, Reply, Rows, RowsError, Settings, View,
@@ -102,6 +103,15 @@ pub trait Backend: HaService + 'static {
     ///
     /// Earlier responses never show a later state.
     fn state_id(&self) -> u64;
+
+    /// Returns the applied events from the txid `from` on. The caller catches up first.
+    ///
+    /// The page ends with the command that reaches `limit` events, or earlier if they are large.
+    /// With a limit of 0, it only tells the newest txid.
+    ///
+    /// # Errors
+    /// Unsupported while the setting `events` is off; Retriable if the storage fails.
+    fn events(&self, from: u64, limit: usize) -> Result<EventPage, FsError>;
 
     /// Returns what this server knows about DataNodes.
     fn datanodes(&self) -> &Datanodes;

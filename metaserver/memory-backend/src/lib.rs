@@ -18,6 +18,7 @@ use metafs_frontend::{
 };
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::events::log::{EventPage, PageReader, Recorder, Tail};
 use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
     Batch, CallId, Caller, Command, ErrorKind, Failure, Format, FsError, MemoryRows, Mutation, Op,
@@ -29,9 +30,12 @@ use parking_lot::RwLock;
 #[derive(Default)]
 pub struct MemoryBackend {
     rows: RwLock<MemoryRows>,
+    /// The whole event log. It changes under the write lock of `rows`.
+    events: RwLock<Tail>,
     /// `None`: [`Role::Active`].
     state: RwLock<Option<Role>>,
     applied: AtomicU64,
+    state_id_base: AtomicU64,
     queries: AtomicU64,
     /// Locked for writing while queries are paused.
     query_pause: tokio::sync::RwLock<()>,
@@ -99,12 +103,17 @@ impl MemoryBackend {
     pub fn apply(&self, op: Op) -> Result<Reply, FsError> {
         let time_ms = self.time_ms();
         let mut rows = self.rows.write();
+        let mut events = Recorder::new(&self.events.read());
+        let (index, is_load) = (self.applied.load(Ordering::SeqCst) + 1, op.is_bulk_load());
         let (result, changes) = {
             let mut batch = Batch::new(&*rows).map_err(storage_error)?;
             let result = batch.apply(&Command { time_ms, op }).map_err(storage_error)?;
+            events.record(&mut batch, index, is_load && result.is_ok()).map_err(storage_error)?;
+            self.state_id_base.store(batch.state_id_base(), Ordering::SeqCst);
             (result, batch.finish().map_err(storage_error)?)
         };
         rows.apply(changes);
+        self.events.write().add(&events);
         self.applied.fetch_add(1, Ordering::SeqCst);
         result
     }
@@ -195,7 +204,14 @@ impl Backend for MemoryBackend {
     }
 
     fn state_id(&self) -> u64 {
-        self.applied.load(Ordering::SeqCst)
+        self.state_id_base.load(Ordering::SeqCst) + self.applied.load(Ordering::SeqCst)
+    }
+
+    fn events(&self, from: u64, limit: usize) -> Result<EventPage, FsError> {
+        let (_rows, log) = (self.rows.read(), self.events.read());
+        let mut page = PageReader::new(log.extent(), self.state_id(), from, limit)?;
+        log.rows(0).try_for_each(|row| page.read(&row.records)).map_err(storage_error)?;
+        Ok(page.finish())
     }
 
     fn datanodes(&self) -> &Datanodes {

@@ -13,7 +13,8 @@ use metafs_consensus::{
 };
 use metafs_format::Form as _;
 use metafs_namespace::blocks::BlockChanges;
-use metafs_namespace::{Command, ErrorKind, FsError, Rows, RowsError, Settings, View};
+use metafs_namespace::events::log::EventPage;
+use metafs_namespace::{Command, ErrorKind, Failure, FsError, Rows, RowsError, Settings, View};
 use metafs_store::command::{self, CommandResult};
 use metafs_store::{CacheSizes, SnapshotRows, Store, StoreMetrics, convert_old_log};
 use prometheus_client::registry::Registry;
@@ -137,6 +138,11 @@ impl Replica {
     /// The state id of log index 0.
     pub fn state_id_base(&self) -> u64 {
         self.store.state_id_base()
+    }
+
+    /// Returns the applied events from the txid `from` on: see [`Store::events`].
+    pub fn events(&self, from: u64, limit: usize) -> Result<EventPage, Failure> {
+        self.store.events(from, limit)
     }
 
     /// The replicated settings; `None` before the cluster is formed.

@@ -5,6 +5,7 @@ use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
 use metafs_consensus::types::{LogId, SnapshotMeta, StoredMembership};
+use metafs_namespace::events::log::Recorder;
 use metafs_namespace::state::State;
 use metafs_namespace::{Changes, Rows, RowsError, Settings, keys, read_settings, read_state};
 use rocksdb::WriteBatch;
@@ -12,6 +13,7 @@ use rocksdb::WriteBatch;
 use crate::change_log::{self, Extent, PendingKeys};
 use crate::damage::Damage;
 use crate::database::{self, Database};
+use crate::event_log::EventLog;
 use crate::ingest::{self, Files};
 use crate::name_filter::NameFilter;
 use crate::options;
@@ -45,6 +47,7 @@ pub(crate) struct Current {
     /// The last applied entry and membership.
     pub meta: SnapshotMeta,
     pub pending: PendingRows,
+    pub events: EventLog,
     names: NameFilter,
     replies: ReplyPacks,
     changed_keys: PendingKeys,
@@ -93,6 +96,7 @@ impl Current {
             settings: read_settings(&rows)?,
             counters,
             pending,
+            events: EventLog::load(database.db())?,
             replies,
             names: NameFilter::new(empty_from),
             changed_keys: PendingKeys::after(index(&meta)),
@@ -111,19 +115,22 @@ impl Current {
     pub fn add(
         &mut self,
         mut changes: Changes,
+        events: &Recorder,
         last: LogId,
         membership: Option<StoredMembership>,
     ) -> Result<(), RowsError> {
         self.changed_keys.add(&changes, last.index)?;
+        self.events.add(events);
         self.replies.pack(&mut changes)?;
         for row in changes.rows.iter().filter(|row| row.value.is_some()) {
             self.names.insert(row.key);
         }
         let is_load = self.is_loading || is_sorted_load(&changes);
         self.pending.add(changes.cleared, &changes.rows);
-        // Neither deleted ranges nor the change log are ingested.
+        // Neither deleted ranges, nor the change log, nor events are ingested.
         self.is_loading = is_load
             && self.pending.cleared().is_empty()
+            && self.events.changes_no_rows()
             && !changes.log_for_backup
             && self.written.change_log.is_none();
         if let Some(settings) = changes.settings {
@@ -144,7 +151,7 @@ impl Current {
         if self.is_loading {
             return self.pending.bytes() >= MAX_LOADED_BYTES;
         }
-        self.pending.is_full() || self.changed_keys.is_full()
+        self.pending.is_full() || self.changed_keys.is_full() || self.events.is_full()
     }
 
     /// Writes the pending changes to the database, atomically. `None`: there are none. Blocks.
@@ -159,6 +166,7 @@ impl Current {
         let membership = Some(&self.meta.last_membership).filter(|m| **m != before.last_membership);
         if self.is_loading && ingest::has_room(db) {
             let mut meta = WriteBatch::default();
+            self.events.write(&mut meta).map_err(io::Error::other)?;
             database::put_meta(&mut meta, last, membership)?;
             match Files::write(db, self.pending.changes(), &meta, pause) {
                 Ok(files) => {
@@ -188,6 +196,7 @@ impl Current {
         let change_log = change_log::update(db, &mut write, *change_log, &self.changed_keys)
             .inspect_err(|e| self.damage.check_read(db, e))
             .map_err(io::Error::other)?;
+        self.events.write(&mut write).map_err(io::Error::other)?;
         database::put_meta(&mut write, last, membership)?;
         db.write_opt(write, &options::write())
             .inspect_err(|e| self.damage.check_write(db, e))
@@ -200,5 +209,6 @@ impl Current {
         self.changed_keys = PendingKeys::after(index(&written.meta));
         (self.written, self.is_loading) = (written, false);
         self.pending.clear();
+        self.events.set_written();
     }
 }

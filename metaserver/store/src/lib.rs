@@ -9,6 +9,7 @@
 //! - `current`, `pending`: the changes that RocksDB does not have yet.
 //! - `database`, `options`, `metrics`: RocksDB.
 //! - `change_log`, `reply_packs`: the changed keys for the backup; the rows of the retry cache.
+//! - `event_log`: the recent events, for inotify and `metactl events`.
 //! - `verify`, `damage`: find damaged rows, and remember them.
 //! - `old_log`: converts the Raft log of formats 1 and 2, which is in RocksDB too.
 
@@ -18,6 +19,7 @@ pub mod command;
 mod current;
 mod damage;
 mod database;
+mod event_log;
 mod ingest;
 mod metrics;
 mod name_filter;

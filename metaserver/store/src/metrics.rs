@@ -1,4 +1,4 @@
-//! Gauges of RocksDB, which are read when Prometheus scrapes them.
+//! Gauges of RocksDB and of the event log, which are read when Prometheus scrapes them.
 
 use std::fmt;
 use std::sync::Arc;
@@ -44,6 +44,11 @@ impl Collector for StoreMetrics {
             let gauge = ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));
             let name = format!("metafs_rocksdb_{name}");
             gauge.encode(encoder.encode_descriptor(&name, help, None, gauge.metric_type())?)?;
+        }
+        if let Some(bytes) = self.0.event_bytes() {
+            let gauge = ConstGauge::new(i64::try_from(bytes).unwrap_or(i64::MAX));
+            let (name, help) = ("metafs_event_log_bytes", "Bytes of the events that are kept");
+            gauge.encode(encoder.encode_descriptor(name, help, None, gauge.metric_type())?)?;
         }
         Ok(())
     }

@@ -1,6 +1,8 @@
 //! The changes that readers of HDFS's inotify see. Commands emit them while
 //! [`crate::Settings::events`] is set; see [`crate::Batch::take_events`].
 
+pub mod log;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 

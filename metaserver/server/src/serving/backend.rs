@@ -13,10 +13,13 @@ use metafs_datanodes::Datanodes;
 use metafs_frontend::block_store::BlockStore;
 use metafs_frontend::groups::GroupSource;
 use metafs_frontend::security::Security;
-use metafs_frontend::{Backend, CommittedView, Freshness, HaError, Role, SafeMode, Space};
+use metafs_frontend::{
+    Backend, CommittedView, Freshness, HaError, Role, SafeMode, Space, client_error,
+};
 use metafs_load::WritePermit;
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::events::log::EventPage;
 use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
     CallId, Caller, ErrorKind, FsError, Mutation, Op, Reply, RowsError, Settings,
@@ -324,6 +327,15 @@ impl Backend for RaftBackend {
     fn state_id(&self) -> u64 {
         // Clients and DataNodes would expect the ids of the temporary log from later servers.
         if self.is_salvage { 0 } else { self.node.state_id() }
+    }
+
+    fn events(&self, from: u64, limit: usize) -> Result<EventPage, FsError> {
+        if self.is_salvage {
+            // A reader must not move on to the txids of the temporary log.
+            let message = "The volume of this server is damaged, so it serves no events";
+            return Err(FsError::new(ErrorKind::Standby, message));
+        }
+        self.node.events(from, limit).map_err(client_error)
     }
 
     fn datanodes(&self) -> &Datanodes {

@@ -8,6 +8,7 @@
 //! The database has no write-ahead log, because the Raft log serves as one: rows are durable only
 //! after a flush, and log entries are kept until then.
 
+mod events;
 mod integrity;
 #[cfg(test)]
 mod tests;
@@ -21,6 +22,7 @@ use metafs_consensus::identity::Identity;
 use metafs_consensus::types::{Entry, LogId, Outcome, SnapshotMeta, StoredMembership};
 use metafs_consensus::{FatalReason, Observers, OnProgress, Pace, StateMachine, Verdict, Volume};
 use metafs_namespace::blocks::BlockChanges;
+use metafs_namespace::events::log::Recorder;
 use metafs_namespace::settings::DeclaredRole;
 use metafs_namespace::state::State;
 use metafs_namespace::{Batch, Rows, RowsError, Settings};
@@ -34,6 +36,7 @@ use crate::command::{self, CommandResult};
 use crate::current::{Current, index};
 use crate::damage::Damage;
 use crate::database::{self, Database};
+use crate::event_log::Reclaimer;
 use crate::options::{self, CacheSizes};
 use crate::rows::{CurrentRows, SnapshotRows};
 use crate::verify;
@@ -54,6 +57,7 @@ pub struct Store {
     summary: RwLock<Summary>,
     block_changes: Mutex<BlockChanges>,
     damage: Arc<Damage>,
+    reclaimer: Reclaimer,
     /// See [`Store::stall`].
     stalled: OnceLock<String>,
     /// Stays locked for as long as the database is open.
@@ -128,6 +132,7 @@ impl Store {
             applied: RwLock::new(Applied { current, cache }),
             block_changes: Mutex::default(),
             damage,
+            reclaimer: Reclaimer::default(),
             stalled: OnceLock::new(),
             volume,
         })
@@ -189,7 +194,7 @@ impl Store {
     /// Applies as many entries as fit into one batch of the namespace.
     fn apply_batch(
         &self,
-        _writer: &Writer<'_>,
+        writer: &Writer<'_>,
         entries: &[Entry],
         time_limit: Option<Duration>,
         pause: &dyn Fn(),
@@ -201,10 +206,15 @@ impl Store {
         batch.reserve(entries.len());
         let mut outcomes: Vec<Outcome> = Vec::with_capacity(entries.len());
         let (mut last, mut membership) = (None, None);
+        let mut events = Recorder::new(applied.current.events.tail());
         for entry in entries {
-            if batch.is_full() || time_limit.is_some_and(|limit| started.elapsed() > limit) {
+            let is_late = time_limit.is_some_and(|limit| started.elapsed() > limit);
+            if batch.is_full() || events.is_full() || is_late {
                 break;
             }
+            // A survivor skips the indexes that the lost members may have used.
+            let before = last.or(applied.current.meta.last_log_id);
+            let mut is_gap = before.is_some_and(|id: LogId| id.index + 1 != entry.log_id.index);
             outcomes.push(match &entry.payload {
                 EntryPayload::Blank => None,
                 EntryPayload::Membership(m) => {
@@ -228,9 +238,11 @@ impl Store {
                         batch.apply(&command)
                     };
                     let reply: CommandResult = applied.map_err(|e| at(&e))?;
+                    is_gap |= command.op.is_bulk_load() && reply.is_ok();
                     Some(crate::reply::pack(reply))
                 }
             });
+            events.record(&mut batch, entry.log_id.index, is_gap).map_err(io::Error::other)?;
             last = Some(entry.log_id);
             if outcomes.len().is_multiple_of(ENTRIES_PER_STEP) {
                 pause();
@@ -248,11 +260,15 @@ impl Store {
         let mut applied = self.applied.write();
         let Applied { current, cache } = &mut *applied;
         cache.publish(&changes);
-        current.add(changes, last, membership).map_err(io::Error::other)?;
+        current.add(changes, &events, last, membership).map_err(io::Error::other)?;
         self.summary.write().update(current);
+        let frees_space = current.events.frees_space();
         drop(applied);
 
         self.block_changes.lock().extend(blocks);
+        if frees_space && time_limit.is_none() {
+            self.write_pending(writer, pause)?;
+        }
         self.volume.metrics.apply_seconds.observe(started.elapsed().as_secs_f64());
         Ok(outcomes)
     }
@@ -276,7 +292,15 @@ impl Store {
     ) -> io::Result<(Arc<Database>, SnapshotMeta)> {
         let written = self.applied.read().current.write(pause).inspect_err(|e| self.fail(e))?;
         if let Some(written) = written {
-            self.applied.write().current.set_written(written);
+            let mut applied = self.applied.write();
+            applied.current.set_written(written);
+            let garbage = applied.current.events.take_garbage();
+            let database = applied.current.database.clone();
+            drop(applied);
+            // A compaction that meets damage makes RocksDB refuse all writes.
+            if let Some(range) = garbage.filter(|_| self.damage().is_none()) {
+                self.reclaimer.compact(database, range);
+            }
         }
         let current = &self.applied.read().current;
         Ok((current.database.clone(), current.meta.clone()))
@@ -333,6 +357,7 @@ impl StateMachine for Store {
     fn close(&self) {
         let database = self.applied.read().current.database.clone();
         database.db().cancel_all_background_work(true);
+        self.reclaimer.finish();
     }
 
     fn checkpoint(&self, target: &Path) -> io::Result<()> {

@@ -2,7 +2,9 @@
 
 use metafs_namespace::Format;
 use metafs_namespace::command::{RestoreAction, RestoreStep};
-use metafs_namespace::settings::{BackupMode, BackupSettings, DirectoryLocation, Location};
+use metafs_namespace::settings::{
+    BackupMode, BackupSettings, DirectoryLocation, EventSettings, Location,
+};
 
 use super::*;
 
@@ -24,14 +26,18 @@ struct Load {
 
 impl Load {
     fn begin() -> Self {
+        Self::begin_with(Format::V4, None)
+    }
+
+    fn begin_with(format: Format, events: Option<EventSettings>) -> Self {
         let location = Location::Directory(DirectoryLocation { path: "/backup".into() });
         let backup = Some(BackupSettings::new(BackupMode::Recovery, location, "demo".into()));
         let dir = TempDir::new().unwrap();
         let mut load =
             Self { store: open(dir.path()), model: MemoryRows::default(), index: 0, _dir: dir };
         load.write([
-            Op::RaiseFormat(Format::V4),
-            Op::SetSettings(Box::new(Settings { backup, ..Settings::default() })),
+            Op::RaiseFormat(format),
+            Op::SetSettings(Box::new(Settings { backup, events, ..Settings::default() })),
             step(0, RestoreAction::Begin { afresh: false }),
         ]);
         load
@@ -98,4 +104,14 @@ fn a_link_that_a_crash_has_left_does_not_damage_its_table_file() {
     std::fs::hard_link(load.path().join(name), load.path().join("ingest-0")).unwrap();
     load.write([step(2, contents(5000..10_000))]);
     load.assert_durable(5, &load.model);
+}
+
+#[test]
+fn a_sorted_load_is_a_durable_gap_in_the_event_log() {
+    let mut load = Load::begin_with(Format::NEWEST, Some(EventSettings { max_bytes: 1 << 16 }));
+    load.write([step(1, contents(0..5000))]);
+    load.assert_durable(4, &load.model);
+    let db = rocksdb::DB::open_for_read_only(&load.store.options, load.path(), false).unwrap();
+    let stored = crate::event_log::EventLog::load(&db).unwrap();
+    assert_eq!(stored.tail().extent().unwrap().start(), load.store.state_id());
 }

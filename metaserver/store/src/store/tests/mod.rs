@@ -2,6 +2,7 @@
 
 mod cached_reads;
 mod damage;
+mod events;
 mod loads;
 
 use std::collections::{BTreeMap, BTreeSet};
