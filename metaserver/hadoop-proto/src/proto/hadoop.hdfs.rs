@@ -798,6 +798,93 @@ pub struct BlockTokenSecretProto {
     #[prost(bytes = "vec", optional, tag = "9")]
     pub handshake_secret: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
 }
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SnapshottableDirectoryStatusProto {
+    #[prost(message, required, tag = "1")]
+    pub dir_status: HdfsFileStatusProto,
+    #[prost(uint32, required, tag = "2")]
+    pub snapshot_quota: u32,
+    #[prost(uint32, required, tag = "3")]
+    pub snapshot_number: u32,
+    #[prost(bytes = "vec", required, tag = "4")]
+    pub parent_fullpath: ::prost::alloc::vec::Vec<u8>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SnapshottableDirectoryListingProto {
+    #[prost(message, repeated, tag = "1")]
+    pub snapshottable_dir_listing: ::prost::alloc::vec::Vec<
+        SnapshottableDirectoryStatusProto,
+    >,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SnapshotStatusProto {
+    #[prost(message, required, tag = "1")]
+    pub dir_status: HdfsFileStatusProto,
+    #[prost(uint32, required, tag = "2")]
+    pub snapshot_id: u32,
+    #[prost(bytes = "vec", required, tag = "3")]
+    pub parent_fullpath: ::prost::alloc::vec::Vec<u8>,
+    #[prost(bool, required, tag = "4")]
+    pub is_deleted: bool,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SnapshotListingProto {
+    #[prost(message, repeated, tag = "1")]
+    pub snapshot_listing: ::prost::alloc::vec::Vec<SnapshotStatusProto>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SnapshotDiffReportEntryProto {
+    #[prost(bytes = "vec", required, tag = "1")]
+    pub fullpath: ::prost::alloc::vec::Vec<u8>,
+    #[prost(string, required, tag = "2")]
+    pub modification_label: ::prost::alloc::string::String,
+    #[prost(bytes = "vec", optional, tag = "3")]
+    pub target_path: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SnapshotDiffReportProto {
+    #[prost(string, required, tag = "1")]
+    pub snapshot_root: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "2")]
+    pub from_snapshot: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "3")]
+    pub to_snapshot: ::prost::alloc::string::String,
+    #[prost(message, repeated, tag = "4")]
+    pub diff_report_entries: ::prost::alloc::vec::Vec<SnapshotDiffReportEntryProto>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SnapshotDiffReportListingEntryProto {
+    #[prost(bytes = "vec", required, tag = "1")]
+    pub fullpath: ::prost::alloc::vec::Vec<u8>,
+    #[prost(uint64, required, tag = "2")]
+    pub dir_id: u64,
+    #[prost(bool, required, tag = "3")]
+    pub is_reference: bool,
+    #[prost(bytes = "vec", optional, tag = "4")]
+    pub target_path: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
+    #[prost(uint64, optional, tag = "5")]
+    pub file_id: ::core::option::Option<u64>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SnapshotDiffReportCursorProto {
+    #[prost(bytes = "vec", required, tag = "1")]
+    pub start_path: ::prost::alloc::vec::Vec<u8>,
+    #[prost(int32, required, tag = "2")]
+    pub index: i32,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SnapshotDiffReportListingProto {
+    #[prost(message, repeated, tag = "1")]
+    pub modified_entries: ::prost::alloc::vec::Vec<SnapshotDiffReportListingEntryProto>,
+    #[prost(message, repeated, tag = "2")]
+    pub created_entries: ::prost::alloc::vec::Vec<SnapshotDiffReportListingEntryProto>,
+    #[prost(message, repeated, tag = "3")]
+    pub deleted_entries: ::prost::alloc::vec::Vec<SnapshotDiffReportListingEntryProto>,
+    #[prost(bool, required, tag = "4")]
+    pub is_from_earlier: bool,
+    #[prost(message, optional, tag = "5")]
+    pub cursor: ::core::option::Option<SnapshotDiffReportCursorProto>,
+}
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum StorageTypeProto {
@@ -1016,6 +1103,327 @@ pub struct GetReplicaVisibleLengthRequestProto {
 pub struct GetReplicaVisibleLengthResponseProto {
     #[prost(uint64, required, tag = "1")]
     pub length: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct XAttrProto {
+    #[prost(enumeration = "x_attr_proto::XAttrNamespaceProto", required, tag = "1")]
+    pub namespace: i32,
+    #[prost(string, required, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(bytes = "vec", optional, tag = "3")]
+    pub value: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
+}
+/// Nested message and enum types in `XAttrProto`.
+pub mod x_attr_proto {
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
+    #[repr(i32)]
+    pub enum XAttrNamespaceProto {
+        User = 0,
+        Trusted = 1,
+        Security = 2,
+        System = 3,
+        Raw = 4,
+    }
+    impl XAttrNamespaceProto {
+        /// String value of the enum field names used in the ProtoBuf definition.
+        ///
+        /// The values are not transformed in any way and thus are considered stable
+        /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+        pub fn as_str_name(&self) -> &'static str {
+            match self {
+                Self::User => "USER",
+                Self::Trusted => "TRUSTED",
+                Self::Security => "SECURITY",
+                Self::System => "SYSTEM",
+                Self::Raw => "RAW",
+            }
+        }
+        /// Creates an enum from field names used in the ProtoBuf definition.
+        pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+            match value {
+                "USER" => Some(Self::User),
+                "TRUSTED" => Some(Self::Trusted),
+                "SECURITY" => Some(Self::Security),
+                "SYSTEM" => Some(Self::System),
+                "RAW" => Some(Self::Raw),
+                _ => None,
+            }
+        }
+    }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SetXAttrRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub src: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "2")]
+    pub x_attr: ::core::option::Option<XAttrProto>,
+    #[prost(uint32, optional, tag = "3")]
+    pub flag: ::core::option::Option<u32>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetXAttrsRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub src: ::prost::alloc::string::String,
+    #[prost(message, repeated, tag = "2")]
+    pub x_attrs: ::prost::alloc::vec::Vec<XAttrProto>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetXAttrsResponseProto {
+    #[prost(message, repeated, tag = "1")]
+    pub x_attrs: ::prost::alloc::vec::Vec<XAttrProto>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListXAttrsRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub src: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListXAttrsResponseProto {
+    #[prost(message, repeated, tag = "1")]
+    pub x_attrs: ::prost::alloc::vec::Vec<XAttrProto>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RemoveXAttrRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub src: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "2")]
+    pub x_attr: ::core::option::Option<XAttrProto>,
+}
+/// The contents are the encoded message of the type.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EventProto {
+    #[prost(enumeration = "EventType", required, tag = "1")]
+    pub r#type: i32,
+    #[prost(bytes = "vec", required, tag = "2")]
+    pub contents: ::prost::alloc::vec::Vec<u8>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct EventBatchProto {
+    #[prost(int64, required, tag = "1")]
+    pub txid: i64,
+    #[prost(message, repeated, tag = "2")]
+    pub events: ::prost::alloc::vec::Vec<EventProto>,
+}
+/// Clients reject a list with field 1, which had the events before there were batches.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct EventsListProto {
+    #[prost(int64, required, tag = "2")]
+    pub first_txid: i64,
+    #[prost(int64, required, tag = "3")]
+    pub last_txid: i64,
+    #[prost(int64, required, tag = "4")]
+    pub sync_txid: i64,
+    #[prost(message, repeated, tag = "5")]
+    pub batch: ::prost::alloc::vec::Vec<EventBatchProto>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CreateEventProto {
+    #[prost(enumeration = "INodeType", required, tag = "1")]
+    pub r#type: i32,
+    #[prost(string, required, tag = "2")]
+    pub path: ::prost::alloc::string::String,
+    #[prost(int64, required, tag = "3")]
+    pub ctime: i64,
+    #[prost(string, required, tag = "4")]
+    pub owner_name: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "5")]
+    pub group_name: ::prost::alloc::string::String,
+    #[prost(message, required, tag = "6")]
+    pub perms: FsPermissionProto,
+    #[prost(int32, optional, tag = "7")]
+    pub replication: ::core::option::Option<i32>,
+    #[prost(string, optional, tag = "8")]
+    pub symlink_target: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(bool, optional, tag = "9")]
+    pub overwrite: ::core::option::Option<bool>,
+    #[prost(int64, optional, tag = "10")]
+    pub default_block_size: ::core::option::Option<i64>,
+    #[prost(bool, optional, tag = "11")]
+    pub erasure_coded: ::core::option::Option<bool>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CloseEventProto {
+    #[prost(string, required, tag = "1")]
+    pub path: ::prost::alloc::string::String,
+    #[prost(int64, required, tag = "2")]
+    pub file_size: i64,
+    #[prost(int64, required, tag = "3")]
+    pub timestamp: i64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AppendEventProto {
+    #[prost(string, required, tag = "1")]
+    pub path: ::prost::alloc::string::String,
+    #[prost(bool, optional, tag = "2")]
+    pub new_block: ::core::option::Option<bool>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RenameEventProto {
+    #[prost(string, required, tag = "1")]
+    pub src_path: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "2")]
+    pub dest_path: ::prost::alloc::string::String,
+    #[prost(int64, required, tag = "3")]
+    pub timestamp: i64,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct MetadataUpdateEventProto {
+    #[prost(string, required, tag = "1")]
+    pub path: ::prost::alloc::string::String,
+    #[prost(enumeration = "MetadataUpdateType", required, tag = "2")]
+    pub r#type: i32,
+    #[prost(int64, optional, tag = "3")]
+    pub mtime: ::core::option::Option<i64>,
+    #[prost(int64, optional, tag = "4")]
+    pub atime: ::core::option::Option<i64>,
+    #[prost(int32, optional, tag = "5")]
+    pub replication: ::core::option::Option<i32>,
+    #[prost(string, optional, tag = "6")]
+    pub owner_name: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(string, optional, tag = "7")]
+    pub group_name: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(message, optional, tag = "8")]
+    pub perms: ::core::option::Option<FsPermissionProto>,
+    #[prost(message, repeated, tag = "9")]
+    pub acls: ::prost::alloc::vec::Vec<AclEntryProto>,
+    #[prost(message, repeated, tag = "10")]
+    pub x_attrs: ::prost::alloc::vec::Vec<XAttrProto>,
+    #[prost(bool, optional, tag = "11")]
+    pub x_attrs_removed: ::core::option::Option<bool>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UnlinkEventProto {
+    #[prost(string, required, tag = "1")]
+    pub path: ::prost::alloc::string::String,
+    #[prost(int64, required, tag = "2")]
+    pub timestamp: i64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct TruncateEventProto {
+    #[prost(string, required, tag = "1")]
+    pub path: ::prost::alloc::string::String,
+    #[prost(int64, required, tag = "2")]
+    pub file_size: i64,
+    #[prost(int64, required, tag = "3")]
+    pub timestamp: i64,
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum EventType {
+    EventCreate = 0,
+    EventClose = 1,
+    EventAppend = 2,
+    EventRename = 3,
+    EventMetadata = 4,
+    EventUnlink = 5,
+    EventTruncate = 6,
+}
+impl EventType {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::EventCreate => "EVENT_CREATE",
+            Self::EventClose => "EVENT_CLOSE",
+            Self::EventAppend => "EVENT_APPEND",
+            Self::EventRename => "EVENT_RENAME",
+            Self::EventMetadata => "EVENT_METADATA",
+            Self::EventUnlink => "EVENT_UNLINK",
+            Self::EventTruncate => "EVENT_TRUNCATE",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "EVENT_CREATE" => Some(Self::EventCreate),
+            "EVENT_CLOSE" => Some(Self::EventClose),
+            "EVENT_APPEND" => Some(Self::EventAppend),
+            "EVENT_RENAME" => Some(Self::EventRename),
+            "EVENT_METADATA" => Some(Self::EventMetadata),
+            "EVENT_UNLINK" => Some(Self::EventUnlink),
+            "EVENT_TRUNCATE" => Some(Self::EventTruncate),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum INodeType {
+    ITypeFile = 0,
+    ITypeDirectory = 1,
+    ITypeSymlink = 2,
+}
+impl INodeType {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::ITypeFile => "I_TYPE_FILE",
+            Self::ITypeDirectory => "I_TYPE_DIRECTORY",
+            Self::ITypeSymlink => "I_TYPE_SYMLINK",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "I_TYPE_FILE" => Some(Self::ITypeFile),
+            "I_TYPE_DIRECTORY" => Some(Self::ITypeDirectory),
+            "I_TYPE_SYMLINK" => Some(Self::ITypeSymlink),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum MetadataUpdateType {
+    MetaTypeTimes = 0,
+    MetaTypeReplication = 1,
+    MetaTypeOwner = 2,
+    MetaTypePerms = 3,
+    MetaTypeAcls = 4,
+    MetaTypeXattrs = 5,
+}
+impl MetadataUpdateType {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::MetaTypeTimes => "META_TYPE_TIMES",
+            Self::MetaTypeReplication => "META_TYPE_REPLICATION",
+            Self::MetaTypeOwner => "META_TYPE_OWNER",
+            Self::MetaTypePerms => "META_TYPE_PERMS",
+            Self::MetaTypeAcls => "META_TYPE_ACLS",
+            Self::MetaTypeXattrs => "META_TYPE_XATTRS",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "META_TYPE_TIMES" => Some(Self::MetaTypeTimes),
+            "META_TYPE_REPLICATION" => Some(Self::MetaTypeReplication),
+            "META_TYPE_OWNER" => Some(Self::MetaTypeOwner),
+            "META_TYPE_PERMS" => Some(Self::MetaTypePerms),
+            "META_TYPE_ACLS" => Some(Self::MetaTypeAcls),
+            "META_TYPE_XATTRS" => Some(Self::MetaTypeXattrs),
+            _ => None,
+        }
+    }
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetBlockLocationsRequestProto {
@@ -1531,9 +1939,104 @@ pub struct RestoreFailedStorageResponseProto {
     pub result: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AllowSnapshotRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub snapshot_root: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DisallowSnapshotRequestProto {
     #[prost(string, required, tag = "1")]
     pub snapshot_root: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CreateSnapshotRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub snapshot_root: ::prost::alloc::string::String,
+    #[prost(string, optional, tag = "2")]
+    pub snapshot_name: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CreateSnapshotResponseProto {
+    #[prost(string, required, tag = "1")]
+    pub snapshot_path: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RenameSnapshotRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub snapshot_root: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "2")]
+    pub snapshot_old_name: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "3")]
+    pub snapshot_new_name: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DeleteSnapshotRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub snapshot_root: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "2")]
+    pub snapshot_name: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetSnapshottableDirListingResponseProto {
+    #[prost(message, optional, tag = "1")]
+    pub snapshottable_dir_list: ::core::option::Option<
+        SnapshottableDirectoryListingProto,
+    >,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetSnapshotListingRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub snapshot_root: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetSnapshotListingResponseProto {
+    #[prost(message, optional, tag = "1")]
+    pub snapshot_list: ::core::option::Option<SnapshotListingProto>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetSnapshotDiffReportRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub snapshot_root: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "2")]
+    pub from_snapshot: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "3")]
+    pub to_snapshot: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetSnapshotDiffReportResponseProto {
+    #[prost(message, required, tag = "1")]
+    pub diff_report: SnapshotDiffReportProto,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetSnapshotDiffReportListingRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub snapshot_root: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "2")]
+    pub from_snapshot: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "3")]
+    pub to_snapshot: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "4")]
+    pub cursor: ::core::option::Option<SnapshotDiffReportCursorProto>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetSnapshotDiffReportListingResponseProto {
+    #[prost(message, required, tag = "1")]
+    pub diff_report: SnapshotDiffReportListingProto,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetCurrentEditLogTxidResponseProto {
+    #[prost(int64, required, tag = "1")]
+    pub txid: i64,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GetEditsFromTxidRequestProto {
+    #[prost(int64, required, tag = "1")]
+    pub txid: i64,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetEditsFromTxidResponseProto {
+    #[prost(message, required, tag = "1")]
+    pub events_list: EventsListProto,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct UpgradeStatusResponseProto {
@@ -2680,99 +3183,4 @@ pub struct ListEncryptionZonesResponseProto {
 pub struct GetEzForPathRequestProto {
     #[prost(string, required, tag = "1")]
     pub src: ::prost::alloc::string::String,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct XAttrProto {
-    #[prost(enumeration = "x_attr_proto::XAttrNamespaceProto", required, tag = "1")]
-    pub namespace: i32,
-    #[prost(string, required, tag = "2")]
-    pub name: ::prost::alloc::string::String,
-    #[prost(bytes = "vec", optional, tag = "3")]
-    pub value: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
-}
-/// Nested message and enum types in `XAttrProto`.
-pub mod x_attr_proto {
-    #[derive(
-        Clone,
-        Copy,
-        Debug,
-        PartialEq,
-        Eq,
-        Hash,
-        PartialOrd,
-        Ord,
-        ::prost::Enumeration
-    )]
-    #[repr(i32)]
-    pub enum XAttrNamespaceProto {
-        User = 0,
-        Trusted = 1,
-        Security = 2,
-        System = 3,
-        Raw = 4,
-    }
-    impl XAttrNamespaceProto {
-        /// String value of the enum field names used in the ProtoBuf definition.
-        ///
-        /// The values are not transformed in any way and thus are considered stable
-        /// (if the ProtoBuf definition does not change) and safe for programmatic use.
-        pub fn as_str_name(&self) -> &'static str {
-            match self {
-                Self::User => "USER",
-                Self::Trusted => "TRUSTED",
-                Self::Security => "SECURITY",
-                Self::System => "SYSTEM",
-                Self::Raw => "RAW",
-            }
-        }
-        /// Creates an enum from field names used in the ProtoBuf definition.
-        pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
-            match value {
-                "USER" => Some(Self::User),
-                "TRUSTED" => Some(Self::Trusted),
-                "SECURITY" => Some(Self::Security),
-                "SYSTEM" => Some(Self::System),
-                "RAW" => Some(Self::Raw),
-                _ => None,
-            }
-        }
-    }
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct SetXAttrRequestProto {
-    #[prost(string, required, tag = "1")]
-    pub src: ::prost::alloc::string::String,
-    #[prost(message, optional, tag = "2")]
-    pub x_attr: ::core::option::Option<XAttrProto>,
-    #[prost(uint32, optional, tag = "3")]
-    pub flag: ::core::option::Option<u32>,
-}
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct GetXAttrsRequestProto {
-    #[prost(string, required, tag = "1")]
-    pub src: ::prost::alloc::string::String,
-    #[prost(message, repeated, tag = "2")]
-    pub x_attrs: ::prost::alloc::vec::Vec<XAttrProto>,
-}
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct GetXAttrsResponseProto {
-    #[prost(message, repeated, tag = "1")]
-    pub x_attrs: ::prost::alloc::vec::Vec<XAttrProto>,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ListXAttrsRequestProto {
-    #[prost(string, required, tag = "1")]
-    pub src: ::prost::alloc::string::String,
-}
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct ListXAttrsResponseProto {
-    #[prost(message, repeated, tag = "1")]
-    pub x_attrs: ::prost::alloc::vec::Vec<XAttrProto>,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct RemoveXAttrRequestProto {
-    #[prost(string, required, tag = "1")]
-    pub src: ::prost::alloc::string::String,
-    #[prost(message, optional, tag = "2")]
-    pub x_attr: ::core::option::Option<XAttrProto>,
 }
