@@ -117,7 +117,8 @@ fn location(worker: SocketAddr, alias: usize) -> Location {
 /// Lets an open file end with its stored bytes, if the DataNodes of its last block are gone.
 ///
 /// Clients read nothing of a file unless a DataNode tells the length of that block. This hides the
-/// loss from the reader, so it applies only while a restored cluster is read-only.
+/// loss from the reader, so it applies only while a restored cluster is read-only. A file in a
+/// snapshot keeps its length.
 ///
 /// # Errors
 /// If rows cannot be read.
@@ -126,6 +127,10 @@ pub fn hide_lost_end(
     datanodes: &Datanodes,
     file: &mut FileBlocks,
 ) -> Result<(), RowsError> {
+    if !file.under_construction {
+        crate::file_end::fall_back_to_object(datanodes, file);
+        return Ok(());
+    }
     let Some((start, last)) = file.last.as_ref().filter(|(_, last)| last.is_being_written()) else {
         return Ok(());
     };
@@ -209,7 +214,8 @@ pub async fn prepare_truncate(
 ) -> Result<(), FsError> {
     let cut = backend.peek(|view| {
         view.check_access(caller, path, Access::WRITE.bits())?;
-        let Some(inode) = view.find(caller, path)? else { return Ok(None) };
+        let found = view.find(caller, path)?.filter(|inode| inode.file_ref().snapshot.is_none());
+        let Some(inode) = found else { return Ok(None) };
         Ok(view.inode_blocks(inode.id, length, 1)?.and_then(|mut file| file.blocks.pop()))
     });
     match cut.flatten() {

@@ -99,6 +99,7 @@ fn check_directory(
     path: &str,
     error_for_file: &str,
 ) -> Result<(), Failure> {
+    crate::snapshots::check_changeable(path)?;
     view.check_access(caller, path, Access::WRITE.bits())?;
     if view.find(caller, path)?.is_some_and(|inode| inode.file().is_some()) {
         return Err(FsError::new(ErrorKind::Io, format!("{error_for_file} {path}")).into());

@@ -5,6 +5,8 @@
 //! - [`security`] and [`groups`]: the settings, keys and groups that a [`Backend`] provides.
 //! - [`counts`], [`erasure_coding`], [`safe_mode`], [`snapshots`], [`storage_policy`], [`walk`]:
 //!   rules that both protocols need.
+//! - [`file_end`]: what readers get of the last block of a file.
+//! - [`lost_blocks`]: lists the files that have lost a block.
 //! - [`new_file`]: the one way to create a file.
 //! - [`replicas`]: operations on the contents of files that are on DataNodes, or move there.
 //! - [`block_store`]: reads of the blocks that only an object store has.
@@ -17,9 +19,11 @@ pub mod counts;
 mod datanodes;
 pub mod erasure_coding;
 mod favored;
+pub mod file_end;
 pub mod groups;
 mod ha;
 mod host_names;
+pub mod lost_blocks;
 pub mod new_file;
 pub mod replicas;
 pub mod safe_mode;

@@ -40,6 +40,7 @@ pub fn mutation(
 }
 
 fn check_access(view: &CommittedView<'_>, caller: &Caller, path: &str) -> Result<(), Failure> {
+    crate::snapshots::check_changeable(path)?;
     view.check_access(caller, path, Access::WRITE.bits())
 }
 

@@ -9,9 +9,11 @@ use metafs_datanodes::Datanodes;
 use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::FileStatus;
+use metafs_namespace::snapshots::DOT_SNAPSHOT;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, path};
 
 use crate::backend::{Backend, CommittedView, Freshness};
+use crate::snapshots;
 
 /// A step ends when it has read about this many rows.
 const STEP_ROWS: usize = 2000;
@@ -32,10 +34,16 @@ pub struct Entry {
 }
 
 impl Entry {
+    pub fn is_in_snapshot(&self) -> bool {
+        self.status.file_ref().snapshot.is_some()
+    }
+
     /// Returns the blocks that have neither an object nor a good live replica, and expect none.
     pub fn lost_blocks<'a>(&'a self, datanodes: &'a Datanodes) -> impl Iterator<Item = Block> + 'a {
         let now = Instant::now();
-        let recent = if self.status.under_construction { 2 } else { 0 };
+        // A client may append to the last block of a file in a snapshot.
+        let is_appended_to = self.blocks.last().is_some_and(FileBlock::is_being_written);
+        let recent = if self.status.under_construction { 2 } else { is_appended_to.into() };
         let (settled, recent) = self.blocks.split_at(self.blocks.len().saturating_sub(recent));
         let settled = settled.iter().filter(move |stored| {
             let health = datanodes.health(&stored.block, self.status.replication, now);
@@ -51,6 +59,7 @@ impl Entry {
 pub struct Walk {
     top: String,
     position: Position,
+    has_snapshots: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -62,7 +71,16 @@ enum Position {
 
 impl Walk {
     pub fn new(top: &str) -> Self {
-        Self { top: top.to_owned(), position: Position::Start }
+        Self { top: top.to_owned(), position: Position::Start, has_snapshots: false }
+    }
+
+    /// Decides whether it visits the snapshots of a directory, which come before its entries.
+    pub fn with_snapshots(self, has_snapshots: bool) -> Self {
+        Self { has_snapshots, ..self }
+    }
+
+    pub fn top(&self) -> &str {
+        &self.top
     }
 
     /// Continues an earlier walk after the file `last`.
@@ -106,13 +124,17 @@ impl Walk {
             for (path, status) in page {
                 rows += cost(&path);
                 if status.kind == Kind::Directory {
-                    self.position = Position::Within { directory: path.clone(), after: None };
-                    entries.push(Entry { path, status, blocks: Vec::new() });
+                    self.enter(
+                        view,
+                        caller,
+                        Entry { path, status, blocks: Vec::new() },
+                        &mut entries,
+                    )?;
                     break;
                 }
                 self.leave(&path);
                 // A listing with locations shows the same blocks, so no more permission is needed.
-                let file = view.inode_blocks(status.inode, 0, u64::MAX)?;
+                let file = view.inode_blocks(status.file_ref(), 0, u64::MAX)?;
                 let blocks = file.into_iter().flat_map(|file| file.blocks);
                 let blocks: Vec<_> = blocks.map(|(_, block)| block).collect();
                 rows += blocks.len();
@@ -123,6 +145,27 @@ impl Walk {
             }
         }
         Ok(entries)
+    }
+
+    /// Visits a directory, and moves the position to the start of its snapshots or its entries.
+    fn enter(
+        &mut self,
+        view: &CommittedView<'_>,
+        caller: &Caller,
+        entry: Entry,
+        entries: &mut Vec<Entry>,
+    ) -> Result<(), Failure> {
+        let mut directory = entry.path.clone();
+        let has_snapshots =
+            self.has_snapshots && entry.status.is_snapshottable && !snapshots::is_below(&directory);
+        entries.push(entry);
+        if has_snapshots {
+            directory = path::join(&directory, DOT_SNAPSHOT);
+            let entry = |status| Entry { path: directory.clone(), status, blocks: Vec::new() };
+            entries.extend(view.file_status(caller, &directory)?.map(entry));
+        }
+        self.position = Position::Within { directory, after: None };
+        Ok(())
     }
 
     fn top_entry(
@@ -145,7 +188,8 @@ impl Walk {
     fn leave(&mut self, visited: &str) {
         self.position = match path::split(visited) {
             Some((parent, name)) if path::starts_with(parent, &self.top) => {
-                Position::Within { directory: parent.to_owned(), after: Some(name.to_owned()) }
+                let after = (name != DOT_SNAPSHOT).then(|| name.to_owned());
+                Position::Within { directory: parent.to_owned(), after }
             }
             _ => Position::End,
         };

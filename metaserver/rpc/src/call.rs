@@ -53,7 +53,7 @@ impl Method {
 pub(crate) struct AuditDetails {
     /// The path. `None`: the request was not decoded.
     pub(crate) src: Option<String>,
-    /// The target of a rename or a concat.
+    /// The target of a rename or a concat, or the second path of a call about snapshots.
     pub(crate) dst: Option<String>,
     pub(crate) options: Option<&'static str>,
     /// The path whose owner, group and permission are shown.
@@ -127,6 +127,11 @@ impl Call<'_> {
     pub(crate) fn set_audit_target(&mut self, path: &str) {
         self.set_audit_status(path);
         self.audit.dst = self.audit.status_of.clone();
+    }
+
+    /// Sets the second path that the audit log shows, without a status.
+    pub(crate) fn set_audit_destination(&mut self, path: &str) {
+        self.audit.dst = self.is_audited().then(|| path.to_owned());
     }
 
     /// Runs a query on a state that is at least as recent as the client's state id.

@@ -56,10 +56,15 @@ pub(crate) fn check(
         Subject::Block(id) => view.block_by_id(id)?.ok_or_else(missing)?.file,
     };
     // The owner may write a file that it has created without the permission to write.
-    if caller.superuser || view.rows().inode(inode)?.ok_or_else(missing)?.owner == caller.user {
+    if caller.superuser || view.rows().inode(inode)?.is_some_and(|file| file.owner == caller.user) {
         return Ok(());
     }
-    match view.check_access(caller, &view.path_of(inode)?.ok_or_else(missing)?, access.bits()) {
+    // A reader may have the block from a snapshot. Nobody writes to one.
+    let path = match subject {
+        Subject::Block(_) if access == Access::READ => view.visible_path(inode)?,
+        _ => view.path_of(inode)?,
+    };
+    match view.check_access(caller, &path.ok_or_else(missing)?, access.bits()) {
         // Its message has the path, which the caller may not know.
         Err(Failure::Fs(_)) => {
             let user = &caller.user;

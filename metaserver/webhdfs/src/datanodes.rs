@@ -16,7 +16,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::auth::routes::PREFIX;
 use crate::error::WebHdfsError;
-use crate::opened::path_for_datanode;
+use crate::opened::{OpenedFile, path_for_datanode};
 use crate::ops::Op;
 use crate::redirect;
 use crate::request::{Call, Outcome};
@@ -37,11 +37,11 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'
 
 /// Redirects to a DataNode with a replica of `block`, or to another one if all are excluded.
 ///
-/// `opened`: the inode id of the file that the client reads.
+/// `opened`: the file that the client reads.
 pub(crate) fn redirect_to_replica(
     call: &Call<'_>,
     block: &FileBlock,
-    opened: Option<u64>,
+    opened: Option<OpenedFile>,
 ) -> Result<Outcome, WebHdfsError> {
     let (path, name) = (&call.path, block.block);
     if call.backend().datanodes().is_read_from_store(block, Instant::now()) {
@@ -129,7 +129,7 @@ fn needs_relay(call: &Call<'_>, datanode: &Registration) -> bool {
 fn redirect_to(
     call: &Call<'_>,
     datanode: &Registration,
-    opened: Option<u64>,
+    opened: Option<OpenedFile>,
 ) -> Result<Outcome, WebHdfsError> {
     if needs_relay(call, datanode) {
         return redirect::to_relay(call, opened);

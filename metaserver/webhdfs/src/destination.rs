@@ -98,6 +98,8 @@ async fn file_to_append(call: &Call<'_>, data: Data) -> Result<Option<FileEnd>, 
     let Call { caller, path, .. } = call;
     call.backend()
         .query(call.data_freshness(), |view| match view.file_status(caller, path)? {
+            // The mutation refuses it. No block must be loaded or located for that.
+            Some(status) if status.file_ref().snapshot.is_some() => Ok(None),
             Some(status) => Ok(view.file_end(status.inode)?),
             None if data.is_sent => Ok(None),
             None => {

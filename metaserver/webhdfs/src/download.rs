@@ -10,6 +10,7 @@ use metafs_namespace::reply::Content;
 use metafs_namespace::{ErrorKind, Failure, FsError};
 
 use crate::error::WebHdfsError;
+use crate::opened::OpenedFile;
 use crate::request::{Answer, Call, Outcome};
 use crate::{datanodes, json, opened, redirect, relay};
 
@@ -17,10 +18,10 @@ use crate::{datanodes, json, opened, redirect, relay};
 enum Source {
     /// They are inline, and the client takes them now.
     Content(Content),
-    /// They are inline, and the client expects a redirect for this inode.
-    ThisServer(u64),
-    /// The inode, and its block at the requested offset.
-    Datanodes(u64, FileBlock),
+    /// They are inline, and the client expects a redirect for this file.
+    ThisServer(OpenedFile),
+    /// The file, and its block at the requested offset.
+    Datanodes(OpenedFile, FileBlock),
 }
 
 pub(crate) async fn open(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
@@ -66,28 +67,28 @@ async fn run(
         let last = file.last.clone();
         metafs_frontend::block_store::hide_lost_end(view, call.backend().datanodes(), &mut file)?;
         let block = file.blocks.into_iter().next().or(file.last).or(last);
-        Ok(block
-            .map_or(Source::ThisServer(inode.id), |(_, block)| Source::Datanodes(inode.id, block)))
+        let file = inode.file_ref().into();
+        Ok(block.map_or(Source::ThisServer(file), |(_, block)| Source::Datanodes(file, block)))
     };
-    let inode = params.long(opened::FILE_ID, 0, i64::MAX)?.map(i64::unsigned_abs);
+    let file = OpenedFile::of(call)?;
     let is_whole = opened::is_whole(call, offset, length);
     let find = |view: &CommittedView<'_>| {
-        let present = |inode| opened::present_path(view, caller, path, inode, is_whole);
-        let path = inode.map_or(path.into(), present);
+        let present = |file| opened::present_path(view, caller, path, file, is_whole);
+        let path = file.map_or(Ok(path.into()), present)?;
         Ok((find_at(view, &path)?, path))
     };
     let (source, path) = call.backend().query(call.data_freshness(), find).await?;
     let path = &*path;
     match source {
-        Source::Datanodes(inode, block) => {
+        Source::Datanodes(file, block) => {
             call.backend().record_access(&call.caller.user, path).await;
             // After a second redirect, Hadoop's client would open its path again.
             match call.is_relayed() || path != call.path {
-                true => Box::pin(relay::download(call, inode, offset, length)).await,
-                false => datanodes::redirect_to_replica(call, &block, Some(inode)),
+                true => Box::pin(relay::download(call, file, offset, length)).await,
+                false => datanodes::redirect_to_replica(call, &block, Some(file)),
             }
         }
-        Source::ThisServer(inode) => redirect::redirect(call, Some(inode)),
+        Source::ThisServer(file) => redirect::redirect(call, Some(file)),
         Source::Content(content) if offset > content.status.length => {
             Err(WebHdfsError::end_of_file())
         }

@@ -8,7 +8,8 @@
 //! - `gate`, `auth`: who sends a request, in a secure cluster.
 //! - `dispatch`: from a request to its response, with metrics and the audit log.
 //! - `ops`, `params`, `request`: the table of operations, and decoding of requests.
-//! - `read`, `listing`, `locations`, `write`, `download`, `upload`, `tokens`: the operations.
+//! - `read`, `listing`, `locations`, `write`, `download`, `upload`, `snapshots`, `tokens`: the
+//!   operations.
 //! - `destination`, `datanodes`, `redirect`: redirects to DataNodes and to this server.
 //! - `relay`: contents on DataNodes, for clients that cannot be redirected there.
 //! - `fsck`: the report of `hdfs fsck`.
@@ -43,6 +44,7 @@ mod redirect;
 mod relay;
 mod request;
 mod server;
+mod snapshots;
 mod tokens;
 mod transfers;
 mod upload;

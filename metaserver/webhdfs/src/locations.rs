@@ -8,8 +8,8 @@ use http::uri::Authority;
 use metafs_auth::Token;
 use metafs_datanodes::Location;
 use metafs_datanodes::placement::DEFAULT_RACK;
-use metafs_frontend::Freshness;
 use metafs_frontend::replicas::BlockAccess;
+use metafs_frontend::{Freshness, file_end};
 use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_proto::common::TokenProto;
 use metafs_namespace::blocks::{Block, FileBlock, INLINE_POOL};
@@ -30,14 +30,14 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
         .query(Freshness::Linearizable, |view| {
             let status = view.read(&call.caller, &call.path, 0, Some(0))?.status;
             let file = view.file_blocks(&call.caller, &call.path, offset, length)?;
-            let policy = view.policy_of(status.inode)?;
+            let policy = view.policy_of(status.file_ref())?;
             Ok((status, file, policy, view.block_pool()?))
         })
         .await?;
     call.backend().record_access(&call.caller.user, &call.path).await;
     let pool = pool.filter(|_| !file.layout.is_inline()).map(|pool| pool.pool_id);
     let is_last_block_complete = match &file.last {
-        Some((_, last)) => !last.is_being_written(),
+        Some(_) => file_end::is_last_block_complete(&file),
         None => file.length > 0 && !file.under_construction,
     };
     if file.has_inline_content() {
@@ -48,12 +48,12 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
     let access = pool.as_ref().filter(|_| call.op == Op::GetBlockLocations);
     let access = access.map(|_| BlockAccess::of(call.backend())).transpose()?;
-    let locate = |(offset, block): (u64, FileBlock)| {
+    let locate = |(offset, block): &(u64, FileBlock)| {
         let (hosts, is_corrupt) = match pool {
             Some(_) => {
-                let mut locations = metafs_frontend::locate(datanodes, &block, now);
+                let mut locations = metafs_frontend::locate(datanodes, block, now);
                 datanodes.sort_for(call.position(), &mut locations);
-                let is_corrupt = metafs_frontend::is_corrupt(&block, &locations);
+                let is_corrupt = metafs_frontend::is_corrupt(block, &locations);
                 (locations.into_iter().map(|own| host(call, own)).collect(), is_corrupt)
             }
             None => (vec![own_host(&server, policy)], false),
@@ -63,15 +63,21 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
         });
         let TokenProto { identifier, password, kind, service } = token.unwrap_or_default();
         let token = Token { identifier, password, kind, service }.to_url();
-        LocatedBlock { offset, block: block.block, hosts, is_corrupt, token }
+        LocatedBlock {
+            offset: *offset,
+            block: file_end::clip(&file, *offset, block),
+            hosts,
+            is_corrupt,
+            token,
+        }
     };
     let located = LocatedFile {
         pool: pool.as_deref().unwrap_or(INLINE_POOL),
         length: file.length,
         under_construction: file.under_construction,
         is_last_block_complete,
-        blocks: file.blocks.into_iter().map(locate).collect(),
-        last: file.last.map(locate),
+        blocks: file.blocks.iter().map(locate).collect(),
+        last: file.last.as_ref().map(locate),
     };
     Ok(Outcome::json(match call.op {
         Op::GetBlockLocations => blocks::located_blocks(&located),

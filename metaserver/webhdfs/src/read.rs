@@ -12,6 +12,7 @@ use crate::listing;
 use crate::locations;
 use crate::ops::Op;
 use crate::request::{Call, Outcome};
+use crate::snapshots;
 use crate::xattr_codec::Encoding;
 
 /// Runs an operation of GET.
@@ -76,9 +77,10 @@ pub(crate) async fn run(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
         Op::GetAllStoragePolicy => fixed(&call, json::storage_policies()).await,
         Op::GetEcPolicies => fixed(&call, json::ec_policies()).await,
         Op::GetEcCodecs => fixed(&call, json::ec_codecs()).await,
-        Op::GetSnapshottableDirectoryList => {
-            fixed(&call, json::single("SnapshottableDirectoryList", &())).await
-        }
+        Op::GetSnapshottableDirectoryList => Box::pin(snapshots::directories(&call)).await,
+        Op::GetSnapshotList => Box::pin(snapshots::list(&call)).await,
+        Op::GetSnapshotDiff => Box::pin(snapshots::diff(&call)).await,
+        Op::GetSnapshotDiffListing => Box::pin(snapshots::diff_listing(&call)).await,
         Op::GetStoragePolicy => {
             let find = |view: &CommittedView<'_>| view.storage_policy(&call.caller, &call.path);
             let id = call.backend().query(Freshness::Linearizable, find).await?;

@@ -8,18 +8,24 @@ use http::uri::Authority;
 
 use crate::error::WebHdfsError;
 use crate::json;
-use crate::opened::FILE_ID;
+use crate::opened::{FILE_ID, OpenedFile, SNAPSHOT_ID};
 use crate::request::{Answer, Call, Outcome, REDIRECTED, RELAYED};
 
 /// Redirects to the same URL with `data=true`, which takes or returns the data.
 ///
-/// `opened`: the inode id of the file that the client reads.
-pub(crate) fn redirect(call: &Call<'_>, opened: Option<u64>) -> Result<Outcome, WebHdfsError> {
+/// `opened`: the file that the client reads.
+pub(crate) fn redirect(
+    call: &Call<'_>,
+    opened: Option<OpenedFile>,
+) -> Result<Outcome, WebHdfsError> {
     redirect_to(call, location(call, authority(call)?.as_str(), "true", opened)?)
 }
 
 /// Like [`redirect`], for data that this server relays to or from DataNodes.
-pub(crate) fn to_relay(call: &Call<'_>, opened: Option<u64>) -> Result<Outcome, WebHdfsError> {
+pub(crate) fn to_relay(
+    call: &Call<'_>,
+    opened: Option<OpenedFile>,
+) -> Result<Outcome, WebHdfsError> {
     redirect_to(call, location(call, authority(call)?.as_str(), RELAYED, opened)?)
 }
 
@@ -28,7 +34,7 @@ pub(crate) fn to_relay(call: &Call<'_>, opened: Option<u64>) -> Result<Outcome, 
 pub(crate) fn to_object_relay(
     call: &Call<'_>,
     block: u64,
-    opened: Option<u64>,
+    opened: Option<OpenedFile>,
 ) -> Result<Outcome, WebHdfsError> {
     // With `relayContents`, clients may reach nothing else. A browser stays with its origin, and
     // Hadoop's client names the hosts that have failed.
@@ -58,7 +64,7 @@ fn location(
     call: &Call<'_>,
     authority: &str,
     mark: &str,
-    opened: Option<u64>,
+    opened: Option<OpenedFile>,
 ) -> Result<String, WebHdfsError> {
     let mut location = format!("{}://{authority}", call.origin.scheme());
     push_ascii(&mut location, call.uri.path());
@@ -69,7 +75,7 @@ fn location(
     };
     for pair in call.uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
         let name = pair.split_once('=').map_or(pair, |(name, _)| name);
-        if !["noredirect", "data", FILE_ID, REDIRECTED]
+        if !["noredirect", "data", FILE_ID, SNAPSHOT_ID, REDIRECTED]
             .iter()
             .chain(replaced)
             .any(|removed| name.eq_ignore_ascii_case(removed))
@@ -81,7 +87,7 @@ fn location(
     if let Some(tokens) = &call.tokens {
         location.extend(["delegation=", &tokens.own, "&"]);
     }
-    location.extend(opened.map(|inode| format!("{FILE_ID}={inode}&")));
+    location.extend(opened.map(|file| format!("{file}&")));
     location.extend([REDIRECTED, "=", mark, "&data=true"]);
     Ok(location)
 }

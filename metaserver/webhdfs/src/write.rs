@@ -1,7 +1,7 @@
 //! The operations of PUT, POST and DELETE without data (`NamenodeWebHdfsMethods`).
 
 use metafs_frontend::replicas::mover;
-use metafs_frontend::{CommittedView, Freshness, erasure_coding, snapshots, storage_policy};
+use metafs_frontend::{CommittedView, Freshness, erasure_coding, storage_policy};
 use metafs_hadoop_client::checksum::{BYTES_PER_CRC, is_valid_block_size};
 use metafs_namespace::acl::{AclChange, parse_acl_spec};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation, QuotaChange, RenameMode};
@@ -11,7 +11,7 @@ use metafs_namespace::{ErrorKind, Failure, FsError, Reply, path, xattr};
 use crate::error::WebHdfsError;
 use crate::ops::Op;
 use crate::request::{Call, Outcome};
-use crate::xattr_codec;
+use crate::{snapshots, xattr_codec};
 
 /// Runs an operation of PUT, POST or DELETE without data.
 pub(crate) async fn run(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
@@ -105,9 +105,11 @@ pub(crate) async fn run(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
             let policy = call.required("ecpolicy")?;
             check(&call, |view| erasure_coding::check_disable(view, &call.caller, policy)).await
         }
-        Op::DisallowSnapshot => {
-            check(&call, |view| snapshots::check_disallow(view, &call.caller, &call.path)).await
-        }
+        Op::AllowSnapshot => snapshots::allow(&call).await,
+        Op::DisallowSnapshot => snapshots::disallow(&call).await,
+        Op::CreateSnapshot => snapshots::create(&call).await,
+        Op::RenameSnapshot => snapshots::rename(&call).await,
+        Op::DeleteSnapshot => snapshots::delete(&call).await,
         _ => Err(unsupported(call.op)),
     }
 }
@@ -117,9 +119,6 @@ pub(crate) fn unsupported(op: Op) -> WebHdfsError {
     let name = op.name();
     WebHdfsError::unsupported(match op {
         Op::CreateSymlink => "Symlinks not supported".to_owned(),
-        _ if name.contains("SNAPSHOT") => {
-            format!("{name} is not supported: this file system keeps no snapshots")
-        }
         _ if name.contains("ECPOLICY") => {
             format!("{name} is not supported: this file system has no erasure coding")
         }
@@ -135,7 +134,7 @@ fn path(call: &Call<'_>) -> String {
     call.path.clone()
 }
 
-async fn mutate(call: &Call<'_>, mutation: Mutation) -> Result<Reply, FsError> {
+pub(crate) async fn mutate(call: &Call<'_>, mutation: Mutation) -> Result<Reply, FsError> {
     mutation.check()?;
     call.backend().mutate(call.caller.clone(), mutation, None).await
 }

@@ -62,7 +62,7 @@ def hdfs_cli(address):
         else:
             assert_fails(lambda: client.write(f"{BASE}/big", data=data), too_large)
     assert_fails(lambda: client.delete(BASE), "non empty")
-    assert_fails(lambda: client.create_snapshot(BASE, "s"), "no snapshots")
+    assert_fails(lambda: client.create_snapshot(BASE, "s"), "not a snapshottable directory")
     try:
         client.status(f"{BASE}/none")
     except HdfsError as error:

@@ -61,6 +61,9 @@ impl File {
     fn find(view: &CommittedView<'_>, caller: &Caller, path: &str, access: Access) -> Option<Self> {
         view.check_access(caller, path, access.bits()).ok()?;
         let status = view.file_status(caller, path).ok()??;
+        if status.file_ref().snapshot.is_some() {
+            return None;
+        }
         let layout = view.file_end(status.inode).ok()??.layout;
         Some(Self {
             path: view.real_path(path).ok()?.into_owned(),

@@ -12,11 +12,12 @@ use metafs_hadoop_client::checksum::FileChecksum;
 use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_client::transfer::{BlockReader, ReadError};
 use metafs_hadoop_proto::hdfs::OpBlockChecksumResponseProto;
-use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_namespace::blocks::{Block, FileBlock, FileBlocks};
 use metafs_namespace::{ErrorKind, FsError};
 
 use super::connector::{Connector, step};
 use crate::block_store::{self, Pieces};
+use crate::file_end;
 
 /// The replicas of a block that have not failed yet.
 struct Replicas {
@@ -136,33 +137,31 @@ impl Reader {
 }
 
 /// Combines the checksums that DataNodes compute for the blocks of a file.
-pub async fn checksum(
-    connector: &Connector,
-    blocks: &[(u64, FileBlock)],
-) -> Result<FileChecksum, FsError> {
+pub async fn checksum(connector: &Connector, file: &FileBlocks) -> Result<FileChecksum, FsError> {
     let mut all = Vec::new();
-    for (_, block) in blocks {
-        all.push(block_checksum(connector, block).await?);
+    for (offset, stored) in &file.blocks {
+        all.push(block_checksum(connector, stored, file_end::clip(file, *offset, stored)).await?);
     }
     FileChecksum::of_blocks(&all).ok_or_else(|| {
         FsError::new(ErrorKind::Io, "The blocks of the file have different kinds of checksums")
     })
 }
 
+/// `part`: the beginning of the block that the checksum covers.
 async fn block_checksum(
     connector: &Connector,
     block: &FileBlock,
+    part: Block,
 ) -> Result<OpBlockChecksumResponseProto, FsError> {
     let mut replicas = Replicas::of(connector, block);
     loop {
         if replicas.yield_to_object(connector) {
-            let sums = block_store::sums(&*connector.backend, block, block.block.length).await;
+            let sums = block_store::sums(&*connector.backend, block, part.length).await;
             let sums = sums.map_err(|error| unobtainable(&block.block, error))?;
-            return Ok(sums.answer(block.block.length, Default::default()));
+            return Ok(sums.answer(part.length, Default::default()));
         }
         let from = replicas.first()?;
-        let ask =
-            async { connector.connect(from, block.block, Mode::Read).await?.checksum().await };
+        let ask = async { connector.connect(from, part, Mode::Read).await?.checksum().await };
         match step(from, ask).await {
             Ok(answer) => return Ok(answer),
             Err(failure) => replicas.fail(failure),

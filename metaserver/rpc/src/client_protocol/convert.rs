@@ -40,6 +40,11 @@ pub(super) fn shown_status(found: FileStatus, format: Format) -> HdfsFileStatusP
     status(FileStatus { storage_policy: shown_policy(found.storage_policy, format), ..found })
 }
 
+/// Returns the flags HAS_ACL and SNAPSHOT_ENABLED of a status.
+pub(super) fn flags(has_acl: bool, is_snapshottable: bool) -> u32 {
+    u32::from(has_acl) | u32::from(is_snapshottable) << 3
+}
+
 pub(super) fn status(status: FileStatus) -> HdfsFileStatusProto {
     let FileStatus {
         inode,
@@ -56,7 +61,7 @@ pub(super) fn status(status: FileStatus) -> HdfsFileStatusProto {
         children,
         has_acl,
         under_construction: _,
-        is_snapshottable: _,
+        is_snapshottable,
         snapshot: _,
         storage_policy,
     } = status;
@@ -78,8 +83,7 @@ pub(super) fn status(status: FileStatus) -> HdfsFileStatusProto {
         file_id: Some(inode),
         children_num: Some(i32::try_from(children).unwrap_or(i32::MAX)),
         storage_policy: Some(storage_policy.into()),
-        // The flag HAS_ACL.
-        flags: Some(u32::from(has_acl)),
+        flags: Some(flags(has_acl, is_snapshottable)),
         ..HdfsFileStatusProto::default()
     }
 }
@@ -94,10 +98,10 @@ pub(super) fn content_summary(summary: &ContentSummary) -> ContentSummaryProto {
         quota: quota.unwrap_or(NO_QUOTA),
         space_consumed: *space_consumed,
         space_quota: space_quota.unwrap_or(NO_QUOTA),
-        snapshot_length: Some(0),
-        snapshot_file_count: Some(0),
-        snapshot_directory_count: Some(0),
-        snapshot_space_consumed: Some(0),
+        snapshot_length: Some(summary.in_snapshots.length),
+        snapshot_file_count: Some(summary.in_snapshots.files),
+        snapshot_directory_count: Some(summary.in_snapshots.directories),
+        snapshot_space_consumed: Some(summary.in_snapshots.space),
         type_quota_infos: type_quotas(summary),
         erasure_coding_policy: Some(erasure_coding::name_in(summary).to_owned()),
     }
@@ -164,31 +168,34 @@ pub(super) fn acl_entry(proto: AclEntryProto) -> AclEntry {
     }
 }
 
+pub(super) fn acl_entry_proto(
+    AclEntry { scope, kind, name, permission }: AclEntry,
+) -> AclEntryProto {
+    AclEntryProto {
+        r#type: match kind {
+            AclType::User => Type::User,
+            AclType::Group => Type::Group,
+            AclType::Mask => Type::Mask,
+            AclType::Other => Type::Other,
+        }
+        .into(),
+        scope: match scope {
+            AclScope::Access => Scope::Access,
+            AclScope::Default => Scope::Default,
+        }
+        .into(),
+        permissions: permission.into(),
+        name,
+    }
+}
+
 pub(super) fn acl_status(status: AclStatus) -> AclStatusProto {
     let AclStatus { owner, group, permission, entries } = status;
     AclStatusProto {
         owner,
         group,
         sticky: permission & 0o1000 != 0,
-        entries: entries
-            .into_iter()
-            .map(|AclEntry { scope, kind, name, permission }| AclEntryProto {
-                r#type: match kind {
-                    AclType::User => Type::User,
-                    AclType::Group => Type::Group,
-                    AclType::Mask => Type::Mask,
-                    AclType::Other => Type::Other,
-                }
-                .into(),
-                scope: match scope {
-                    AclScope::Access => Scope::Access,
-                    AclScope::Default => Scope::Default,
-                }
-                .into(),
-                permissions: permission.into(),
-                name,
-            })
-            .collect(),
+        entries: entries.into_iter().map(acl_entry_proto).collect(),
         permission: Some(FsPermissionProto { perm: permission.into() }),
     }
 }

@@ -1,5 +1,6 @@
 //! Lists the files that have lost a block.
 
+use metafs_frontend::lost_blocks::LostBlocks;
 use metafs_frontend::walk::Walk;
 use metafs_namespace::path;
 
@@ -16,19 +17,18 @@ pub(super) async fn list(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let ListCorruptFileBlocksRequestProto { path: top, cookie } = decode(request)?;
     call.require_superuser()?;
     let (top, cookie) = (path::normalize(top)?, cookie.unwrap_or_else(|| START.to_owned()));
-    let mut walk = match cookie.as_str() {
+    let walk = match cookie.as_str() {
         "" | START => Walk::new(&top),
         last => Walk::resume(&top, &path::normalize(last)?),
     };
     let (backend, caller) = (call.backend(), call.caller()?);
-    let mut files = Vec::new();
+    let (mut lost, mut files) = (LostBlocks::new(backend, walk, false), Vec::new());
     let exists = call.read_active(|view, caller| view.find(caller, &top)).await?.is_some();
     while exists
         && files.is_empty()
-        && let Some(mut entries) = walk.next(backend, &caller).await?
+        && let Some(losses) = lost.next(backend, &caller).await?
     {
-        entries.retain(|entry| entry.lost_blocks(backend.datanodes()).next().is_some());
-        files.extend(entries.into_iter().map(|entry| entry.path));
+        files.extend(losses.into_iter().map(|loss| loss.path));
     }
     let cookie = files.last().cloned().unwrap_or(cookie);
     encode(&ListCorruptFileBlocksResponseProto {

@@ -6,7 +6,7 @@
 use metafs_namespace::inode::Inode;
 use metafs_namespace::{Format, Page};
 
-use super::convert::shown_policy;
+use super::convert::{flags, shown_policy};
 use super::encoder::Encoder;
 use crate::proto::hdfs::hdfs_file_status_proto::FileType;
 
@@ -66,7 +66,7 @@ pub(super) fn put_status(
     out.number(13, inode.id);
     out.number(14, children.min(i32::MAX.cast_unsigned()).into());
     out.number(16, shown_policy(inode.storage_policy, format).into());
-    out.number(18, inode.acl.is_some().into());
+    out.number(18, flags(inode.acl.is_some(), inode.is_snapshottable()).into());
     out.end_message(start);
 }
 

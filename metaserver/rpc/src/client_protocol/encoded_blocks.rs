@@ -4,7 +4,7 @@
 //! use the generated messages of [`Locator`].
 
 use metafs_datanodes::{Location, ReplicaFinder};
-use metafs_frontend::CommittedView;
+use metafs_frontend::{CommittedView, file_end};
 use metafs_namespace::blocks::{FileBlock, FileBlocks};
 use metafs_namespace::inode::Inode;
 use metafs_namespace::reply::FileStatus;
@@ -154,7 +154,7 @@ impl<'a> Blocks<'a> {
             }
             out.bytes(4, &self.block);
         }
-        out.number(5, file.last.as_ref().is_some_and(|(_, last)| !last.is_being_written()).into());
+        out.number(5, file_end::is_last_block_complete(file).into());
         out.end_message(start);
     }
 
@@ -175,7 +175,7 @@ impl<'a> Blocks<'a> {
         out.bytes(1, self.locator.pool.as_bytes());
         out.number(2, stored.block.id);
         out.number(3, stored.block.generation_stamp);
-        out.number(4, stored.block.length);
+        out.number(4, file_end::clip(file, *offset, stored).length);
         out.end_message(extended);
         out.number(2, *offset);
         storages.iter().for_each(|storage| out.bytes(3, &storage.datanode));

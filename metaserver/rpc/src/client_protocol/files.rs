@@ -134,7 +134,8 @@ async fn check_last_block(
 ) -> Result<(), RpcError> {
     let end = call
         .read_active(|view, caller| match view.file_status(caller, path)? {
-            // Without the permission, the mutation returns the right error.
+            // In a snapshot or without the permission, the mutation returns the right error.
+            Some(status) if status.file_ref().snapshot.is_some() => Ok(None),
             Some(status) if view.check_access(caller, path, Access::WRITE.bits()).is_ok() => {
                 Ok(view.file_end(status.inode)?)
             }

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Instant;
 
 use metafs_datanodes::{Datanodes, Location};
-use metafs_frontend::{Backend, CommittedView, Role, block_store};
+use metafs_frontend::{Backend, CommittedView, Role, block_store, file_end};
 use metafs_namespace::blocks::{Block, FileBlock, FileBlocks};
 use metafs_namespace::{ErrorKind, FsError, RowsError};
 
@@ -56,7 +56,7 @@ impl<'a> Locator<'a> {
             blocks: blocks.iter().map(located).collect(),
             last_block: last.as_ref().map(located),
             // HDFS returns false for files without blocks.
-            is_last_block_complete: last.as_ref().is_some_and(|(_, b)| !b.is_being_written()),
+            is_last_block_complete: file_end::is_last_block_complete(file),
             ..LocatedBlocksProto::default()
         }
     }
@@ -71,10 +71,12 @@ impl<'a> Locator<'a> {
         offset: u64,
         block: &FileBlock,
     ) -> LocatedBlockProto {
-        match self.is_tiered(block) {
+        let mut located = match self.is_tiered(block) {
             true => self.tiered_block(offset, block, file.layout.replication()),
             false => self.block(offset, block),
-        }
+        };
+        located.b.num_bytes = Some(file_end::clip(file, offset, block).length);
+        located
     }
 
     /// Names workers after the replicas of a WARM or COLD block, because these may be deleted while a

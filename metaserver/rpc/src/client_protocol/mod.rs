@@ -22,18 +22,16 @@ mod open_files;
 mod read;
 mod read_grants;
 mod rolling_upgrade;
+mod snapshot_diff;
+mod snapshots;
 mod storage_policies;
 mod tokens;
 mod write;
 
-use metafs_frontend::snapshots;
-use metafs_namespace::path;
-
-use crate::call::{Call, CallResult, decode};
+use crate::call::{Call, CallResult};
 use crate::datanodes;
 use crate::error::RpcError;
 use crate::method_table::method_table;
-use crate::proto::hdfs::DisallowSnapshotRequestProto;
 
 method_table! {
     /// Runs a method of `ClientProtocol`.
@@ -113,6 +111,8 @@ method_table! {
         "rollingUpgrade" => rolling_upgrade::run,
         "metaSave" => images::meta_save,
         "setBalancerBandwidth" => cluster::set_balancer_bandwidth,
+
+        // Events
         "getCurrentEditLogTxid" => unsupported(NO_INOTIFY),
         "getEditsFromTxid" => unsupported(NO_INOTIFY),
 
@@ -130,15 +130,15 @@ method_table! {
         "satisfyStoragePolicy" => storage_policies::satisfy,
 
         // Snapshots
-        "getSnapshottableDirListing" => cluster::empty_response,
-        "createSnapshot" audit "createSnapshot" => unsupported(NO_SNAPSHOTS),
-        "renameSnapshot" audit "renameSnapshot" => unsupported(NO_SNAPSHOTS),
-        "deleteSnapshot" audit "deleteSnapshot" => unsupported(NO_SNAPSHOTS),
-        "allowSnapshot" audit "allowSnapshot" => unsupported(NO_SNAPSHOTS),
-        "disallowSnapshot" audit "disallowSnapshot" => disallow_snapshot,
-        "getSnapshotListing" => unsupported(NO_SNAPSHOTS),
-        "getSnapshotDiffReport" => unsupported(NO_SNAPSHOTS),
-        "getSnapshotDiffReportListing" => unsupported(NO_SNAPSHOTS),
+        "allowSnapshot" audit "allowSnapshot" => snapshots::allow,
+        "disallowSnapshot" audit "disallowSnapshot" => snapshots::disallow,
+        "createSnapshot" audit "createSnapshot" => snapshots::create,
+        "renameSnapshot" audit "renameSnapshot" => snapshots::rename,
+        "deleteSnapshot" audit "deleteSnapshot" => snapshots::delete,
+        "getSnapshottableDirListing" audit "listSnapshottableDirectory" => snapshots::directories,
+        "getSnapshotListing" audit "ListSnapshot" => snapshots::list,
+        "getSnapshotDiffReport" audit "computeSnapshotDiff" => snapshot_diff::report,
+        "getSnapshotDiffReportListing" audit "computeSnapshotDiff" => snapshot_diff::listing,
 
         // The centralized cache
         "listCachePools" => cluster::cache_pools,
@@ -176,7 +176,6 @@ const NO_CACHE: &str = "is not supported: there is no centralized cache";
 const NO_ENCRYPTION_ZONES: &str = "is not supported: this file system has no encryption zones";
 const NO_ERASURE_CODING: &str = "is not supported: this file system has no erasure coding";
 const NO_INOTIFY: &str = "is not supported: this file system has no stream of events (inotify)";
-const NO_SNAPSHOTS: &str = "is not supported: this file system keeps no snapshots";
 
 /// Returns the error of a method that HDFS has and metafs does not.
 async fn unsupported(call: &mut Call<'_>, _request: &[u8], reason: &'static str) -> CallResult {
@@ -186,11 +185,4 @@ async fn unsupported(call: &mut Call<'_>, _request: &[u8], reason: &'static str)
 
 async fn create_symlink(_call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     Err(RpcError::unsupported("Symlinks not supported"))
-}
-
-async fn disallow_snapshot(call: &mut Call<'_>, request: &[u8]) -> CallResult {
-    let root = path::normalize(decode::<DisallowSnapshotRequestProto>(request)?.snapshot_root)?;
-    call.set_audit_path(&root);
-    call.read_active(|view, caller| snapshots::check_disallow(view, caller, &root)).await?;
-    Ok(Vec::new())
 }

@@ -117,7 +117,7 @@ impl<'a> FileLocator<'a> {
         view: &CommittedView<'_>,
         status: &FileStatus,
     ) -> Result<Option<LocatedBlocksProto>, RowsError> {
-        let file = view.inode_blocks(status.inode, 0, u64::MAX)?;
+        let file = view.inode_blocks(status.file_ref(), 0, u64::MAX)?;
         Ok(file.map(|file| match file.has_inline_content() {
             true => self.datanodes.addresses.of_file(locations::locate(
                 status,
@@ -144,9 +144,9 @@ impl<'a> FileLocator<'a> {
             return Ok(Opened::Blocks(file));
         }
         let status = view.file_status(caller, path)?.ok_or_else(|| not_found(path))?;
-        let content = view.inline_content(status.inode)?.unwrap_or_default();
+        let content = view.inline_content(status.file_ref())?.unwrap_or_default();
         // While the view lasts, so that no older content replaces a newer one.
-        self.retained.insert(status.inode, content.clone(), Instant::now());
+        self.retained.insert(status.file_ref(), content.clone(), Instant::now());
         let opened =
             locations::Opened { signer: self.signer, path, content: &content, user: &caller.user };
         let range = offset..offset.saturating_add(length);

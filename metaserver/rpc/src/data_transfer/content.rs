@@ -66,12 +66,12 @@ async fn load_applied(
     claim: &Claim,
     is_current: bool,
 ) -> Result<Bytes, ContentError> {
-    let Extent { inode, offset, length } = claim.extent;
+    let Extent { file, offset, length } = claim.extent;
     let is_located = |bytes: &Bytes| server.signer.is_for_bytes(claim, bytes);
-    let retained = server.retained.get(inode, Instant::now());
+    let retained = server.retained.get(file, Instant::now());
     let retained = retained.and_then(|content| part(content, claim.extent)).filter(is_located);
     let find = |view: &CommittedView<'_>| {
-        let Some(end) = view.file_end(inode)? else {
+        let Some(end) = view.file_end(file)? else {
             return Ok((retained.map_or(Source::Deleted, Source::Retained), length));
         };
         let left = end.file.length.saturating_sub(offset).min(length);
@@ -81,11 +81,11 @@ async fn load_applied(
             (Some(bytes), _) => Source::Retained(bytes),
             (None, _) if left < length && !is_same_file => Source::Shorter,
             (None, Layout::Inline { .. }) => {
-                Source::Content(view.inline_content(inode)?.unwrap_or_default())
+                Source::Content(view.inline_content(file)?.unwrap_or_default())
             }
             (None, Layout::Replicated { .. }) => Source::Moved(
                 view.block_pool()?.map(|pool| pool.pool_id).unwrap_or_default(),
-                view.inode_blocks(inode, offset, left)?.map(|f| f.blocks).unwrap_or_default(),
+                view.inode_blocks(file, offset, left)?.map(|f| f.blocks).unwrap_or_default(),
             ),
         };
         Ok((source, left))

@@ -62,7 +62,8 @@ pub(crate) fn locate(
     };
     let block = |index: u64| {
         let offset = index * size;
-        let extent = Extent { inode: file.inode, offset, length: size.min(file.length - offset) };
+        let extent =
+            Extent { file: file.file_ref(), offset, length: size.min(file.length - offset) };
         LocatedBlockProto {
             b: ExtendedBlockProto {
                 pool_id: INLINE_POOL.to_owned(),

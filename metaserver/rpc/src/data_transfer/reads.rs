@@ -197,7 +197,7 @@ fn may_renew(server: &RpcServer, token: &TokenProto) -> bool {
     let path = server
         .backend
         .leader_term()
-        .and_then(|_| server.backend.peek(|view| Ok(view.path_of(claim.extent.inode)?))?);
+        .and_then(|_| server.backend.peek(|view| Ok(view.path_of(claim.extent.file)?))?);
     path.is_some_and(|path| server.signer.is_for_path(&claim, &path))
 }
 

@@ -9,6 +9,7 @@ use std::mem;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use metafs_namespace::snapshots::FileRef;
 use parking_lot::Mutex;
 
 const LIFETIME: Duration = Duration::from_secs(60);
@@ -19,8 +20,8 @@ const GENERATION: usize = 16 << 20;
 /// Memory that an entry counts as besides its content. It limits the time to free a generation.
 const OVERHEAD: usize = 512;
 
-/// When each content was located, by inode id.
-type Generation = HashMap<u64, (Instant, Bytes)>;
+/// When each content was located.
+type Generation = HashMap<FileRef, (Instant, Bytes)>;
 
 #[derive(Default)]
 pub(crate) struct RetainedContents(Mutex<Generations>);
@@ -33,10 +34,10 @@ struct Generations {
 }
 
 impl RetainedContents {
-    pub(crate) fn insert(&self, inode: u64, content: Bytes, now: Instant) {
+    pub(crate) fn insert(&self, file: impl Into<FileRef>, content: Bytes, now: Instant) {
         let Generations { young, young_bytes, old } = &mut *self.0.lock();
         *young_bytes += content.len() + OVERHEAD;
-        if let Some((_, replaced)) = young.insert(inode, (now, content)) {
+        if let Some((_, replaced)) = young.insert(file.into(), (now, content)) {
             *young_bytes -= replaced.len() + OVERHEAD;
         }
         if *young_bytes >= GENERATION {
@@ -47,9 +48,10 @@ impl RetainedContents {
     }
 
     /// Returns the content that a file had when it was last located.
-    pub(super) fn get(&self, inode: u64, now: Instant) -> Option<Bytes> {
+    pub(super) fn get(&self, file: impl Into<FileRef>, now: Instant) -> Option<Bytes> {
+        let file = file.into();
         let Generations { young, old, .. } = &*self.0.lock();
-        let (located, content) = young.get(&inode).or_else(|| old.get(&inode))?;
+        let (located, content) = young.get(&file).or_else(|| old.get(&file))?;
         (now < *located + LIFETIME).then(|| content.clone())
     }
 }

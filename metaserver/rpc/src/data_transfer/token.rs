@@ -10,6 +10,7 @@ use bytes::Buf as _;
 use hmac::{Hmac, Mac as _};
 use metafs_frontend::Security;
 use metafs_namespace::command::content_digest;
+use metafs_namespace::snapshots::{FileRef, SnapshotRef};
 use sha2::Sha256;
 
 use crate::proto::common::TokenProto;
@@ -20,14 +21,21 @@ type Code = [u8; 16];
 /// The part of an inline file that one block stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Extent {
-    pub(super) inode: u64,
+    pub(super) file: FileRef,
     pub(super) offset: u64,
     pub(super) length: u64,
 }
 
 impl Extent {
     fn to_bytes(self) -> [[u8; 8]; 3] {
-        [self.inode, self.offset, self.length].map(u64::to_be_bytes)
+        [self.file.inode, self.offset, self.length].map(u64::to_be_bytes)
+    }
+
+    /// Empty for a file of the present tree, so that servers of all versions accept its token.
+    fn snapshot_bytes(self) -> Vec<u8> {
+        let encode =
+            |SnapshotRef { root, id }| [&root.to_be_bytes()[..], &id.to_be_bytes()].concat();
+        self.file.snapshot.map(encode).unwrap_or_default()
     }
 
     /// Returns this part of a file's content; `None`: the content ends before.
@@ -55,8 +63,15 @@ impl Claim {
         let (&path, rest) = password.split_first_chunk()?;
         let (&bytes, mut rest) = rest.split_first_chunk()?;
         let mut next = || rest.try_get_u64().ok();
-        let extent = Extent { inode: next()?, offset: next()?, length: next()? };
+        let (inode, offset, length) = (next()?, next()?, next()?);
         let atime = rest.try_get_i64().ok()?;
+        let snapshot = match rest.len() > size_of::<Code>() {
+            true => {
+                Some(SnapshotRef { root: rest.try_get_u64().ok()?, id: rest.try_get_u32().ok()? })
+            }
+            false => None,
+        };
+        let extent = Extent { file: FileRef { inode, snapshot }, offset, length };
         Some(Self { path, bytes, extent, atime, signature: rest.try_into().ok()? })
     }
 }
@@ -90,8 +105,9 @@ impl TokenSigner {
             [code(Subject::Path, &digest(path.as_bytes())), code(Subject::Bytes, &digest(bytes))];
         let atime = atime.to_be_bytes();
         let signature = code(Subject::Token, &[codes.as_flattened(), &atime].concat());
+        let (numbers, snapshot) = (extent.to_bytes(), extent.snapshot_bytes());
         let password =
-            [codes.as_flattened(), extent.to_bytes().as_flattened(), &atime, &signature].concat();
+            [codes.as_flattened(), numbers.as_flattened(), &atime, &snapshot, &signature].concat();
         // Some versions of hdfs-native start SASL if a token has an identifier.
         TokenProto { password, ..TokenProto::default() }
     }
@@ -114,7 +130,9 @@ impl TokenSigner {
 
     fn mac(&self, subject: Subject, extent: Extent, data: &[u8]) -> Hmac<Sha256> {
         let mac = self.0.clone().chain_update([subject as u8]);
-        mac.chain_update(extent.to_bytes().as_flattened()).chain_update(data)
+        // The data of each subject has a fixed length.
+        let mac = mac.chain_update(extent.to_bytes().as_flattened()).chain_update(data);
+        mac.chain_update(extent.snapshot_bytes())
     }
 }
 
@@ -130,7 +148,7 @@ mod tests {
     #[test]
     fn a_token_is_valid_only_unchanged_and_for_its_signer_path_and_bytes() {
         let [signer, other] = [(); 2].map(|()| TokenSigner::new(&Security::default()));
-        let extent = Extent { inode: 7, offset: 512, length: 3 };
+        let extent = Extent { file: 7.into(), offset: 512, length: 3 };
         let password = signer.sign(extent, 9, "/f", b"abc").password;
         let claim = Claim::parse(&password).unwrap();
         assert_eq!((claim.extent, claim.atime), (extent, 9));
@@ -142,6 +160,27 @@ mod tests {
             changed[index] ^= 1;
             assert!(!signer.is_valid(&Claim::parse(&changed).unwrap()), "byte {index}");
             assert!(Claim::parse(&password[..index]).is_none(), "length {index}");
+        }
+    }
+
+    #[test]
+    fn a_token_of_a_snapshot_is_valid_for_no_other_version_of_its_file() {
+        let signer = TokenSigner::new(&Security::default());
+        let file = FileRef { inode: 7, snapshot: Some(SnapshotRef { root: 5, id: 0 }) };
+        let extent = Extent { file, offset: 0, length: 3 };
+        let password = signer.sign(extent, 9, "/d/.snapshot/s/f", b"abc").password;
+        let claim = Claim::parse(&password).unwrap();
+        assert!(claim.extent == extent && signer.is_valid(&claim));
+        assert!(!signer.is_valid(&Claim { extent: Extent { file: 7.into(), ..extent }, ..claim }));
+        let is_valid = |password| Claim::parse(password).is_some_and(|own| signer.is_valid(&own));
+        let flip = |index: usize| {
+            let mut changed = password.clone();
+            changed[index] ^= 1;
+            changed
+        };
+        let changed = Vec::from_iter((0..password.len()).map(flip));
+        for (index, changed) in changed.iter().enumerate() {
+            assert!(!is_valid(changed) && !is_valid(&password[..index]), "byte {index}");
         }
     }
 }

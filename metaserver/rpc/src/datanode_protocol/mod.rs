@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 use metafs_datanodes::{Commands, Heartbeat, HeartbeatReply, NotRegistered};
 use metafs_frontend::replicas::BlockAccess;
-use metafs_frontend::{Backend, Freshness};
+use metafs_frontend::{Backend, CommittedView, Freshness};
 use metafs_namespace::blocks::{Block, BlockPool};
 
 use crate::call::{Call, CallResult, decode_nested, encode};
@@ -196,8 +196,16 @@ async fn commit_block_synchronization(call: &mut Call<'_>, request: &[u8]) -> Ca
     let request: CommitBlockSynchronizationRequestProto = decode_nested(request)?;
     let (before, known) = (datanodes::block(&request.block), call.backend().datanodes());
     let length = if request.delete_block { 0 } else { request.new_length };
-    let block = Block { id: before.id, generation_stamp: request.new_gen_stamp, length };
-    let stored = call.read_active(|view, _| Ok(view.block_by_id(block.id)?)).await?;
+    let find = |view: &CommittedView<'_>| {
+        let named = view.block_by_id(before.id)?;
+        // After a truncation that copies a block for a snapshot, the DataNode names the source.
+        match named.as_ref().and_then(|stored| stored.block.copied_to()) {
+            Some(copy) => Ok((copy, view.block_by_id(copy)?)),
+            None => Ok((before.id, named)),
+        }
+    };
+    let (id, stored) = call.read_active(|view, _| find(view)).await?;
+    let block = Block { id, generation_stamp: request.new_gen_stamp, length };
     if stored.is_some_and(|stored| known.has_more_data(&stored.block, length, Instant::now())) {
         let message =
             format!("{before} has more than {length} bytes: its recovery missed a replica");

@@ -319,7 +319,7 @@ fn xattrs_are_returned_with_namespace_and_value() {
 fn unsupported_methods_return_unsupported_operation() {
     let server = start();
     let mut client = Client::new(&server, "hdfs");
-    for method in ["createSymlink", "createSnapshot", "getEditsFromTxid", "addCachePool"] {
+    for method in ["createSymlink", "getEditsFromTxid", "addCachePool"] {
         let (class, _) = client.call(method, &()).exception();
         assert_eq!(class, "UnsupportedOperationException", "{method}");
     }

@@ -11,4 +11,5 @@ mod inline;
 mod limits;
 mod router;
 mod secure;
+mod snapshots;
 mod states;

@@ -14,7 +14,8 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Records that a client has read the file at `path`, if the settings ask for that.
 ///
-/// Only the leader does so. A failure does not concern the reader.
+/// Only the leader does so. A failure does not concern the reader. A snapshot never changes, and a
+/// read of it does not count for the present file.
 pub async fn record(server: &ServerState, node: &Replica, user: &str, path: &str) {
     let Ok(Some(inode)) = outdated_file(server, node, path) else { return };
     let write = async {
@@ -37,7 +38,9 @@ fn outdated_file(server: &ServerState, node: &Replica, path: &str) -> Result<Opt
         let Some(file) = view.find(&settings.caller(&settings.superuser), path)? else {
             return Ok(None);
         };
-        let is_due = !file.is_directory() && settings.is_access_time_due(file.atime, now_ms);
+        let is_due = !file.is_directory()
+            && file.file_ref().snapshot.is_none()
+            && settings.is_access_time_due(file.atime, now_ms);
         Ok((is_due && !view.is_read_only()?).then_some(file.id))
     })?
 }

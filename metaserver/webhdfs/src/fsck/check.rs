@@ -7,6 +7,7 @@ use std::time::Instant;
 use jiff::Timestamp;
 use metafs_auth::{Identity, audit};
 use metafs_datanodes::Location;
+use metafs_frontend::lost_blocks::{Loss, LostBlocks};
 use metafs_frontend::walk::{Entry, Walk};
 use metafs_frontend::{Backend, CommittedView, Freshness};
 use metafs_namespace::blocks::FileBlock;
@@ -85,7 +86,8 @@ impl Fsck {
 
     async fn check_tree(&self, out: &mut Output) -> Result<(), FsError> {
         let (started, path) = (Instant::now(), &self.options.path);
-        let (mut walk, mut totals) = (Walk::new(path), Totals::default());
+        let mut walk = Walk::new(path).with_snapshots(self.options.snapshots);
+        let mut totals = Totals::default();
         while let Some(entries) = walk.next(&*self.backend, &self.caller).await? {
             for entry in &entries {
                 if entry.status.kind == Kind::Directory {
@@ -158,7 +160,9 @@ impl Fsck {
         for loss in report::losses(&blocks) {
             out.write(&line(loss)).await?;
         }
-        if blocks.last().is_some_and(|last| last.stored.is_being_written() && last.is_lost()) {
+        if status.under_construction
+            && blocks.last().is_some_and(|last| last.stored.is_being_written() && last.is_lost())
+        {
             out.write(&line(report::LOST_LAST_BLOCK.to_owned())).await?;
         }
         if let Some(heading) = heading {
@@ -215,6 +219,9 @@ impl Fsck {
     /// Deletes a file that has lost a block.
     async fn delete(&self, file: &Entry, out: &mut Output) -> Result<(), FsError> {
         let (path, datanodes) = (&file.path, self.backend.datanodes());
+        if file.is_in_snapshot() {
+            return out.write(&format!("{path}: not deleted, because it is in a snapshot\n")).await;
+        }
         let may_return =
             |block| datanodes.may_return(&block, file.status.replication, Instant::now());
         if datanodes.blocks_status().is_none_or(|status| status.paused)
@@ -244,13 +251,13 @@ impl Fsck {
     /// Lists all lost blocks in one response. HDFS needs a request for each page.
     async fn list_corrupt(&self, out: &mut Output) -> Result<(), FsError> {
         let path = &self.options.path;
-        let (mut walk, mut rest) = (Walk::new(path), "no");
-        while let Some(entries) = walk.next(&*self.backend, &self.caller).await? {
-            for entry in &entries {
-                let lost: Vec<_> = entry.lost_blocks(self.backend.datanodes()).collect();
-                for block in lost {
+        let mut lost = LostBlocks::new(&*self.backend, Walk::new(path), self.options.snapshots);
+        let mut rest = "no";
+        while let Some(losses) = lost.next(&*self.backend, &self.caller).await? {
+            for Loss { path, blocks } in losses {
+                for block in blocks {
                     rest = "no more";
-                    out.write(&format!("blk_{}\t{}\n", block.id, entry.path)).await?;
+                    out.write(&format!("blk_{}\t{path}\n", block.id)).await?;
                 }
             }
             out.keep_alive().await?;
@@ -265,10 +272,11 @@ impl Fsck {
         let Some(id) = id else { return Ok(format!("Incorrect blockId format: {name}\n")) };
         let find = |view: &CommittedView<'_>| {
             let Some(stored) = view.block_by_id(id)? else { return Ok(None) };
-            if view.is_kept(stored.file)? {
-                return Ok(Some(("a deleted file that is kept for undelete".to_owned(), stored)));
+            if let Some(path) = view.visible_path(stored.file)? {
+                return Ok(Some((path, stored)));
             }
-            Ok(view.path_of(stored.file)?.map(|path| (path, stored)))
+            let is_kept = view.is_kept(stored.file)?;
+            Ok(is_kept.then(|| ("a deleted file that is kept for undelete".to_owned(), stored)))
         };
         Ok(match self.backend.query(Freshness::Linearizable, find).await? {
             Some((path, stored)) => self

@@ -5,8 +5,8 @@ use metafs_namespace::path;
 use crate::error::WebHdfsError;
 use crate::params::Params;
 
-const UNSUPPORTED: [&str; 6] =
-    ["includeSnapshots", "maintenance", "move", "replicaDetails", "replicate", "upgradedomains"];
+const UNSUPPORTED: [&str; 5] =
+    ["maintenance", "move", "replicaDetails", "replicate", "upgradedomains"];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Mode {
@@ -29,6 +29,7 @@ pub(super) struct Options {
     pub(super) open_files: bool,
     pub(super) delete: bool,
     pub(super) policies: bool,
+    pub(super) snapshots: bool,
 }
 
 impl Options {
@@ -37,7 +38,7 @@ impl Options {
             params.get(&name.to_ascii_lowercase()).is_some_and(|v| !matches!(v, "0" | "false"))
         };
         let mode = if has("listcorruptfileblocks") {
-            // As in HDFS, other options have no effect on this list.
+            // As in HDFS, only `includeSnapshots` has an effect on this list.
             Mode::ListCorrupt
         } else if let Some(option) = UNSUPPORTED.into_iter().find(|option| has(option)) {
             Mode::Unsupported(option)
@@ -54,6 +55,7 @@ impl Options {
             open_files: has("openforwrite"),
             delete: has("delete"),
             policies: has("storagepolicies"),
+            snapshots: has("includeSnapshots"),
         })
     }
 }

@@ -4,6 +4,7 @@
 //! Keys are in alphabetical order, because Hadoop uses a TreeMap.
 
 pub(crate) mod blocks;
+pub(crate) mod snapshots;
 
 use std::collections::BTreeMap;
 
@@ -93,6 +94,8 @@ struct Status<'a> {
     path_suffix: &'a str,
     permission: Octal,
     replication: u16,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    snapshot_enabled: bool,
     storage_policy: u8,
     #[serde(rename = "type")]
     kind: &'a str,
@@ -113,6 +116,7 @@ impl<'a> Status<'a> {
             path_suffix: &status.name,
             permission: Octal(status.permission),
             replication: status.replication,
+            snapshot_enabled: status.is_snapshottable,
             storage_policy: status.storage_policy,
             kind: match status.kind {
                 Kind::Directory => "DIRECTORY",
@@ -208,10 +212,10 @@ pub(crate) fn content_summary(summary: &ContentSummary) -> Vec<u8> {
         file_count: summary.files,
         length: summary.length,
         quota: quota(summary.quota),
-        snapshot_directory_count: 0,
-        snapshot_file_count: 0,
-        snapshot_length: 0,
-        snapshot_space_consumed: 0,
+        snapshot_directory_count: summary.in_snapshots.directories,
+        snapshot_file_count: summary.in_snapshots.files,
+        snapshot_length: summary.in_snapshots.length,
+        snapshot_space_consumed: summary.in_snapshots.space,
         space_consumed: summary.space_consumed,
         space_quota: quota(summary.space_quota),
         type_quota: type_quotas(summary),

@@ -31,6 +31,7 @@ use super::cluster::Cluster;
 use super::writer::Writer;
 use crate::body::Body;
 use crate::error::WebHdfsError;
+use crate::opened::OpenedFile;
 use crate::ops::Op;
 use crate::request::{Answer, Call, Outcome};
 use crate::transfers::Permit;
@@ -102,14 +103,14 @@ impl Cluster for Transfer {
 /// Runs OPEN or GETFILECHECKSUM for a file on DataNodes.
 pub(crate) async fn download(
     call: &Call<'_>,
-    inode: u64,
+    opened: OpenedFile,
     offset: u64,
     length: Option<u64>,
 ) -> Result<Outcome, WebHdfsError> {
     let (Call { caller, path, .. }, transfer) = (call, Transfer::start(call).await?);
     let find = |view: &CommittedView<'_>| {
         let is_whole = opened::is_whole(call, offset, length);
-        let path = opened::present_path(view, caller, path, inode, is_whole);
+        let path = opened::present_path(view, caller, path, opened, is_whole)?;
         let mut file = view.file_blocks(caller, &path, 0, u64::MAX)?;
         metafs_frontend::block_store::hide_lost_end(view, transfer.datanodes(), &mut file)?;
         Ok(file)
@@ -125,10 +126,12 @@ pub(crate) async fn download(
             let message = format!("{path} is under construction, so it has no checksum");
             return Err(WebHdfsError::io(message));
         }
-        let checksum = reader::checksum(&transfer.connector, &file.blocks).await?;
+        let checksum = reader::checksum(&transfer.connector, &file).await?;
         return Ok(Outcome::json(json::file_checksum(&checksum)));
     }
-    if let Some((start, mut last)) = file.last.filter(|(_, last)| last.has_targets()) {
+    if file.under_construction
+        && let Some((start, mut last)) = file.last.filter(|(_, last)| last.has_targets())
+    {
         // Only the DataNodes know how much the writer has flushed.
         let locations = metafs_frontend::locate(transfer.datanodes(), &last, Instant::now());
         if locations.is_empty() {

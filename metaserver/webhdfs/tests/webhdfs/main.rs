@@ -6,3 +6,4 @@ mod hostile;
 mod limits;
 mod ops;
 mod secure;
+mod snapshots;

@@ -467,13 +467,10 @@ fn files_have_one_block_on_the_answering_server() {
 fn unsupported_operations_return_the_reason() {
     let server = start();
     for (method, op, part) in [
-        ("GET", "GETSNAPSHOTDIFF", "no snapshots"),
-        ("GET", "GETSNAPSHOTDIFFLISTING", "no snapshots"),
-        ("GET", "GETSNAPSHOTLIST", "no snapshots"),
-        ("PUT", "ALLOWSNAPSHOT", "no snapshots"),
-        ("PUT", "CREATESNAPSHOT", "no snapshots"),
-        ("PUT", "RENAMESNAPSHOT", "no snapshots"),
-        ("DELETE", "DELETESNAPSHOT", "no snapshots"),
+        ("PUT", "ALLOWSNAPSHOT", "format"),
+        ("PUT", "CREATESNAPSHOT", "format"),
+        ("PUT", "RENAMESNAPSHOT&oldsnapshotname=a&snapshotname=b", "format"),
+        ("DELETE", "DELETESNAPSHOT&snapshotname=a", "format"),
         ("PUT", "CREATESYMLINK", "Symlinks not supported"),
         ("PUT", "SETECPOLICY", "erasure coding"),
         ("PUT", "ENABLEECPOLICY", "erasure coding"),

@@ -7,6 +7,7 @@ mod favored;
 mod moves;
 mod reports;
 mod rolling_upgrade;
+mod snapshots;
 mod tokens;
 
 use metafs_frontend::Role;

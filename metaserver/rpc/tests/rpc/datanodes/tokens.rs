@@ -26,7 +26,7 @@ use tokio::io::AsyncWriteExt as _;
 
 use super::*;
 use crate::common::{limits, start_backend};
-use crate::{inline, secure};
+use crate::{inline, secure, snapshots};
 
 fn start_secure(security: Security) -> Server {
     let service_accounts = Some(Arc::new(secure::Accounts) as _);
@@ -213,6 +213,36 @@ fn a_reader_may_report_a_bad_replica() {
     let report = ReportBadBlocksRequestProto { blocks: locations(joe, "/f", 0, 1).blocks };
     joe.call("reportBadBlocks", &report).message::<()>();
     assert!(locations(joe, "/f", 0, 1).blocks[0].corrupt);
+}
+
+#[test]
+fn the_permissions_in_a_snapshot_decide_about_a_block_that_only_it_has() {
+    let (server, mut datanode) = with_datanode();
+    closed_file(&server, &mut datanode);
+    chmod(&server, "/f", 0o606);
+    snapshots::take(&server, "/", "s");
+    inline::mutate(&server, Mutation::Delete { path: "/f".into(), recursive: false });
+    let (joe, path) = (&mut user(&server, "joe"), "/.snapshot/s/f");
+    let blocks = locations(joe, path, 0, 1).blocks;
+    assert_grants(&datanode, &blocks[0], "joe", Mode::Read);
+    let (class, _) = joe.call("updateBlockForPipeline", &update_request(&blocks[0].b)).exception();
+    assert_eq!(class, "FileNotFoundException");
+    joe.call("reportBadBlocks", &ReportBadBlocksRequestProto { blocks }).message::<()>();
+    assert!(locations(joe, path, 0, 1).blocks[0].corrupt);
+}
+
+#[test]
+fn a_block_token_carries_the_snapshot_of_an_inline_file() {
+    let server = start_secure(Security::default());
+    inline::put(&server, 1000, BLOCK_SIZE);
+    snapshots::take(&server, "/", "s");
+    inline::rotate(&server);
+    inline::mutate(&server, Mutation::Truncate { path: "/old".into(), length: 0 });
+    let block = locations(&mut user(&server, "hdfs"), "/.snapshot/s/f", 0, 1).blocks.remove(0);
+    assert_eq!(checksum(&server.restarted(), &block, None), Some(Status::Success));
+    let request =
+        GetBlockLocationsRequestProto { src: "/.snapshot/s/f".into(), offset: 0, length: 1 };
+    assert_denied(&mut user(&server, "joe"), "getBlockLocations", &request);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Redirects to DataNodes, and fsck.
 
 mod open_files;
+mod snapshots;
 
 use std::time::Instant;
 

@@ -1,0 +1,73 @@
+//! Lists the lost blocks of a tree, for `fsck` and `listCorruptFileBlocks`.
+//!
+//! A block that only snapshots have is listed with its paths in those. Otherwise the cluster would
+//! report missing blocks that no list shows.
+
+use std::time::Instant;
+
+use metafs_namespace::blocks::Block;
+use metafs_namespace::{Caller, FsError, path};
+
+use crate::backend::Backend;
+use crate::snapshots;
+use crate::walk::Walk;
+
+/// A file that has lost blocks.
+pub struct Loss {
+    pub path: String,
+    pub blocks: Vec<Block>,
+}
+
+pub struct LostBlocks {
+    walk: Walk,
+    /// A block is listed in snapshots even if the present tree has it too.
+    repeats: bool,
+}
+
+impl LostBlocks {
+    pub fn new(backend: &dyn Backend, walk: Walk, includes_snapshots: bool) -> Self {
+        let repeats = includes_snapshots || snapshots::is_below(walk.top());
+        Self { walk: walk.with_snapshots(repeats || may_concern_snapshots(backend)), repeats }
+    }
+
+    /// Returns the next files, which may be none; `None`: the list has ended.
+    ///
+    /// # Errors
+    /// As [`Walk::next`].
+    pub async fn next(
+        &mut self,
+        backend: &dyn Backend,
+        caller: &Caller,
+    ) -> Result<Option<Vec<Loss>>, FsError> {
+        let Some(entries) = self.walk.next(backend, caller).await? else { return Ok(None) };
+        let mut losses = Vec::new();
+        for entry in entries {
+            let mut blocks = Vec::from_iter(entry.lost_blocks(backend.datanodes()));
+            if !self.repeats && entry.is_in_snapshot() {
+                blocks.retain(|block| !is_present(backend, block.id, self.walk.top()));
+            }
+            if !blocks.is_empty() {
+                losses.push(Loss { path: entry.path, blocks });
+            }
+        }
+        Ok(Some(losses))
+    }
+}
+
+/// Whether a file of the present tree below `top` has the block.
+fn is_present(backend: &dyn Backend, block: u64, top: &str) -> bool {
+    let found = backend.peek(|view| match view.block_by_id(block)? {
+        Some(stored) => Ok(view.path_of(stored.file)?),
+        None => Ok(None),
+    });
+    found.flatten().is_some_and(|path| path::starts_with(&path, top))
+}
+
+/// False if the leader knows that the present tree has all missing blocks. That saves a walk
+/// through each snapshot.
+fn may_concern_snapshots(backend: &dyn Backend) -> bool {
+    let (datanodes, missing) = (backend.datanodes(), backend.datanodes().first_missing());
+    datanodes.blocks_status().is_none_or(|status| status.missing > missing.len() as u64)
+        || datanodes.is_checking(Instant::now())
+        || !missing.iter().all(|block| is_present(backend, *block, "/"))
+}
