@@ -6,10 +6,11 @@ use serde_json::{Value, json};
 
 use crate::datanodes::{self, percent};
 use crate::facts::Facts;
-use crate::top_users;
+use crate::{snapshots, top_users};
 
 const NAMESYSTEM_CLASS: &str = "org.apache.hadoop.hdfs.server.namenode.FSNamesystem";
 const NAMENODE_CLASS: &str = "org.apache.hadoop.hdfs.server.namenode.NameNode";
+const SNAPSHOTS_CLASS: &str = "org.apache.hadoop.hdfs.server.namenode.snapshot.SnapshotManager";
 
 /// JSON objects, whose fields together are the attributes of a bean.
 type Attributes = Vec<Value>;
@@ -21,7 +22,7 @@ pub struct Bean {
     pub attributes: fn(&Facts) -> Attributes,
 }
 
-pub fn all(facts: &Facts) -> [Bean; 6] {
+pub fn all(facts: &Facts) -> [Bean; 7] {
     let bean = |name: &str, modeler_type: &str, attributes: fn(&Facts) -> Attributes| Bean {
         name: name.into(),
         modeler_type: modeler_type.into(),
@@ -34,6 +35,7 @@ pub fn all(facts: &Facts) -> [Bean; 6] {
         bean("FSNamesystemState", NAMESYSTEM_CLASS, namesystem_state),
         bean("ReplicatedBlocksState", NAMESYSTEM_CLASS, |facts| vec![replicated_blocks(facts)]),
         bean("NameNodeInfo", NAMESYSTEM_CLASS, info),
+        bean("SnapshotInfo", SNAPSHOTS_CLASS, snapshot_info),
         bean(&rpc, &rpc, rpc_activity),
     ]
 }
@@ -70,7 +72,8 @@ fn namesystem(facts: &Facts) -> Attributes {
         "PendingSPSPaths": 0,
         "ProvidedCapacityTotal": 0,
     });
-    vec![own, shared(facts), replicated_blocks(facts)]
+    let snapshots = facts.snapshot_counts.map(snapshots::counts).unwrap_or_default();
+    vec![own, shared(facts), replicated_blocks(facts), snapshots]
 }
 
 fn namesystem_state(facts: &Facts) -> Attributes {
@@ -78,6 +81,7 @@ fn namesystem_state(facts: &Facts) -> Attributes {
     let own = json!({
         "FSState": state,
         "NumStaleDataNodes": stale(facts),
+        "SnapshotStats": facts.snapshot_counts.map(|counts| snapshots::counts(counts).to_string()),
         "TopUserOpCounts": facts.load.as_deref().map(top_users::counts),
     });
     vec![own, shared(facts)]
@@ -150,6 +154,7 @@ fn info(facts: &Facts) -> Attributes {
         "PercentUsed": percent(used, capacity),
         "PercentRemaining": percent(remaining, capacity),
         "PercentBlockPoolUsed": percent(pool_used, capacity),
+        "NumberOfSnapshottableDirs": facts.snapshot_counts.map(|counts| counts.directories),
         "TotalBlocks": facts.total_blocks,
         "NumberOfMissingBlocks": blocks.map(|blocks| blocks.missing),
         "NumberOfMissingBlocksWithReplicationFactorOne": risks.map(|r| r.missing_unreplicated),
@@ -159,6 +164,10 @@ fn info(facts: &Facts) -> Attributes {
         "CorruptFilesCount": blocks.map(|blocks| blocks.missing),
     });
     vec![own, datanodes::lists(&facts.datanodes)]
+}
+
+fn snapshot_info(facts: &Facts) -> Attributes {
+    facts.snapshot_lists.iter().map(|lists| lists.0.clone()).collect()
 }
 
 fn rpc_activity(Facts { addresses, rpc, waiting_calls, .. }: &Facts) -> Attributes {

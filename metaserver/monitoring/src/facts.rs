@@ -9,8 +9,11 @@ use metafs_frontend::{Role, Space};
 use metafs_load::Load;
 use metafs_namespace::blocks::BlockPool;
 use metafs_namespace::reply::Totals;
+use metafs_namespace::snapshots::SnapshotCounts;
 use metafs_namespace::{FsError, Settings};
 use metafs_rpc::RpcMetrics;
+
+use crate::snapshots::SnapshotLists;
 
 /// Reads the state of a server, without asking the leader.
 pub trait Source: Send + Sync {
@@ -25,7 +28,7 @@ pub trait Source: Send + Sync {
     /// What clients must know of the server's security, under Hadoop's names. It has no secret.
     fn security(&self) -> Vec<(&'static str, String)>;
 
-    /// Whether this user may see who causes the load.
+    /// Whether this user may see who causes the load, and the paths of snapshots.
     fn shows_users_to<'a>(&'a self, user: &'a str) -> BoxFuture<'a, bool>;
 
     /// This may block.
@@ -59,6 +62,9 @@ pub struct Facts {
     /// Why safe mode is on; empty if it is off.
     pub safe_mode: Option<&'static str>,
     pub totals: Option<Totals>,
+    pub snapshot_counts: Option<SnapshotCounts>,
+    /// `None` also if the visitor may not see them.
+    pub snapshot_lists: Option<SnapshotLists>,
     pub pool: Option<BlockPool>,
     pub space: Space,
     pub datanodes: Vec<DatanodeInfo>,

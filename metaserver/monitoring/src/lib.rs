@@ -2,8 +2,8 @@
 //!
 //! Each server answers from what it knows, also without a leader.
 //!
-//! - `facts`: what the server supplies. The other modules are pure.
-//! - `beans`, `datanodes`, `top_users`: that state under a NameNode's names.
+//! - `facts`: what the server supplies.
+//! - `beans`, `datanodes`, `snapshots`, `top_users`: that state under a NameNode's names.
 //! - `jmx`, `object_name`: queries for beans, and their answers.
 //! - `conf`: the settings under Hadoop's names.
 
@@ -13,6 +13,7 @@ mod datanodes;
 mod facts;
 mod jmx;
 mod object_name;
+mod snapshots;
 #[cfg(test)]
 mod tests;
 mod top_users;
@@ -31,6 +32,7 @@ use metafs_namespace::FsError;
 use tokio::sync::Mutex;
 
 pub use facts::{Addresses, Facts, Source};
+pub use snapshots::SnapshotLists;
 
 const JSON: &str = "application/json; charset=utf-8";
 const TEXT: &str = "text/plain; charset=utf-8";

@@ -19,6 +19,8 @@ fn facts() -> Facts {
         state_id: 2,
         safe_mode: Some(""),
         totals: None,
+        snapshot_counts: None,
+        snapshot_lists: None,
         pool: None,
         space: Space { capacity: 0, used: 0, remaining: 0 },
         datanodes: Vec::new(),

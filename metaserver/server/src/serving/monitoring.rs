@@ -1,6 +1,6 @@
 //! Reads the state of this server for `/jmx`, `/conf` and `/isActive`.
 //!
-//! The cost grows with the DataNodes, but not with files or blocks.
+//! The cost grows with the DataNodes and the snapshottable directories, but not with files or blocks.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -8,7 +8,7 @@ use std::time::Instant;
 use axum::Router;
 use futures::future::BoxFuture;
 use metafs_frontend::{Backend, Role, Space, groups};
-use metafs_monitoring::{Addresses, Facts, Source};
+use metafs_monitoring::{Addresses, Facts, SnapshotLists, Source};
 use metafs_namespace::{FsError, Settings};
 use metafs_rpc::RpcMetrics;
 
@@ -115,6 +115,8 @@ impl Source for Monitored {
             state_id: backend.state_id(),
             safe_mode,
             totals: backend.peek(|view| Ok(view.totals()?)),
+            snapshot_counts: backend.peek(|view| Ok(view.snapshot_counts()?)),
+            snapshot_lists: shows_users.then(|| SnapshotLists::read(backend)).flatten(),
             pool: pool.flatten(),
             space: Space::for_files(backend),
             excess_replicas: excess.sum(),
