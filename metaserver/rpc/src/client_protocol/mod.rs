@@ -17,6 +17,7 @@ mod encoder;
 mod erasure_coding;
 mod files;
 mod images;
+mod inotify;
 mod located;
 mod open_files;
 mod read;
@@ -113,8 +114,8 @@ method_table! {
         "setBalancerBandwidth" => cluster::set_balancer_bandwidth,
 
         // Events
-        "getCurrentEditLogTxid" => unsupported(NO_INOTIFY),
-        "getEditsFromTxid" => unsupported(NO_INOTIFY),
+        "getCurrentEditLogTxid" => inotify::current_txid,
+        "getEditsFromTxid" => inotify::edits,
 
         // Delegation tokens. For clients, an empty response means that there is no security.
         "getDelegationToken" audit "getDelegationToken" => tokens::get,
@@ -175,7 +176,6 @@ method_table! {
 const NO_CACHE: &str = "is not supported: there is no centralized cache";
 const NO_ENCRYPTION_ZONES: &str = "is not supported: this file system has no encryption zones";
 const NO_ERASURE_CODING: &str = "is not supported: this file system has no erasure coding";
-const NO_INOTIFY: &str = "is not supported: this file system has no stream of events (inotify)";
 
 /// Returns the error of a method that HDFS has and metafs does not.
 async fn unsupported(call: &mut Call<'_>, _request: &[u8], reason: &'static str) -> CallResult {

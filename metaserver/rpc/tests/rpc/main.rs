@@ -8,6 +8,7 @@ mod fairness;
 mod handshake;
 mod hostile;
 mod inline;
+mod inotify;
 mod limits;
 mod router;
 mod secure;
