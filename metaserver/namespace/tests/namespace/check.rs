@@ -46,7 +46,15 @@ pub fn check_changes(before: &MemoryRows, changes: &Changes) {
     for (id, inode) in &changes.inodes {
         let row = rows[&*keys::inode(*id)];
         let decoded: Option<Inode> = row.map(|v| keys::decode(b"", v).expect("decodes"));
-        assert_eq!(decoded.as_ref(), inode.as_deref());
+        let with_large_acl = |mut decoded: Inode| {
+            if decoded.acl.as_ref().is_some_and(|acl| acl.is_empty()) {
+                let key = keys::acl(*id);
+                let row = rows.get(&*key).map_or_else(|| &before.rows[&key][..], |it| it.unwrap());
+                decoded.acl = Some(keys::decode::<Vec<_>>(&key, row).expect("decodes").into());
+            }
+            decoded
+        };
+        assert_eq!(decoded.map(with_large_acl).as_ref(), inode.as_deref());
     }
     for (parent, name, entry) in &changes.dentries {
         let row = rows[&*keys::dentry(*parent, name)];

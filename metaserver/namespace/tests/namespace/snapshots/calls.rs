@@ -1,0 +1,230 @@
+//! The calls about snapshots, their errors, and the paths below `.snapshot`.
+
+use metafs_namespace::command::RenameMode;
+use metafs_namespace::settings::{Hours, UndeleteSettings};
+use metafs_namespace::undelete::Undelete;
+use metafs_namespace::{ErrorKind, Failure, ListCheck};
+
+use super::*;
+
+fn disallow(path: &str) -> Mutation {
+    Mutation::Snapshot(SnapshotOp::Disallow { path: path.into() })
+}
+
+fn names(fs: &Fs, path: &str, after: &str, limit: usize) -> (Vec<String>, u32) {
+    let after = Some(after.as_bytes()).filter(|name| !name.is_empty());
+    let page = fs.view().list(&fs.hdfs(), path, after, limit).unwrap().unwrap();
+    (Vec::from_iter(page.entries.into_iter().map(|entry| entry.name)), page.remaining)
+}
+
+#[test]
+fn snapshots_need_format_5() {
+    assert_eq!(Fs::of_format_4().mutate(allow("/")).unwrap_err().kind, ErrorKind::Unsupported);
+}
+
+#[test]
+fn calls_that_hdfs_refuses_fail_with_its_exceptions() {
+    use ErrorKind::*;
+    let mut fs = with_root();
+    for mutation in
+        [put("/r/d/f", "a"), put("/r/d/g", "b"), mkdirs("/p/q"), allow("/p/q"), mkdirs("/e")]
+    {
+        fs.must(mutation);
+    }
+    assert_eq!(fs.must(create_snapshot("/r", "s")), Reply::Path("/r/.snapshot/s".into()));
+    fs.must(allow("/r"));
+    let rename_snapshot = |old: &str, new: &str| {
+        Mutation::Snapshot(SnapshotOp::Rename {
+            path: "/r".into(),
+            old: old.into(),
+            new: new.into(),
+        })
+    };
+    let concat = Mutation::Concat { target: "/r/d/f".into(), sources: vec!["/r/d/g".into()] };
+    for (mutation, kind, text) in [
+        (allow("/r/d"), Snapshot, "the ancestor /r is"),
+        (allow("/p"), Snapshot, "the subdirectory /p/q is"),
+        (allow("/r/d/f"), PathIsNotDirectory, "/r/d/f"),
+        (allow("/none"), FileNotFound, "/none"),
+        (disallow("/r"), Snapshot, "has snapshot(s)"),
+        (create_snapshot("/e", "s"), Snapshot, "not a snapshottable"),
+        (create_snapshot("/r", "s"), Snapshot, "same name"),
+        (create_snapshot("/r", "a/b"), InvalidPath, "a/b"),
+        (create_snapshot("/r", ".snapshot"), HadoopIllegalArgument, "reserved"),
+        (create_snapshot("/r", &"n".repeat(256)), PathComponentTooLong, "255"),
+        (delete_snapshot("/r", "t"), Snapshot, "does not exist"),
+        (rename_snapshot("t", "u"), Snapshot, "does not exist"),
+        (rename_snapshot("s", ".."), InvalidPath, ".."),
+        (delete("/r", true), Snapshot, "/r is snapshottable and already has"),
+        (rename("/r", "/e", RenameMode::Legacy), Snapshot, "already has snapshots"),
+        (rename("/p", "/r/p", RenameMode::NoReplace), Snapshot, "nested"),
+        (concat, Snapshot, "is in snapshot"),
+        (delete("/r/.snapshot/s/d", true), SnapshotAccessControl, "read-only"),
+        (mkdirs("/r/.snapshot/t"), SnapshotAccessControl, "read-only"),
+        (rename("/e", "/r/.snapshot/s/e", RenameMode::Legacy), SnapshotAccessControl, "read-only"),
+        (chmod("/.reserved/raw/r/.snapshot/s/d/f", 0), SnapshotAccessControl, "read-only"),
+    ] {
+        let error = fs.mutate(mutation.clone()).unwrap_err();
+        assert!(error.kind == kind && error.message.contains(text), "{mutation:?}: {error}");
+    }
+    for mutation in
+        [allow("/e"), disallow("/p/q"), create_snapshot("/r", "t"), delete_snapshot("/r", "s")]
+    {
+        assert_eq!(fs.as_user("ann", mutation).unwrap_err().kind, AccessControl);
+    }
+}
+
+#[test]
+fn a_deleted_root_is_not_listed_and_cannot_come_back_into_another_one() {
+    let mut fs = with_root();
+    let undelete = Some(UndeleteSettings { retention_hours: Hours::whole(1) });
+    fs.apply(Op::SetSettings(Box::new(Settings { undelete, ..Settings::default() }))).unwrap();
+    for mutation in [mkdirs("/p/q"), allow("/p/q"), delete("/p/q", true), allow("/p")] {
+        fs.must(mutation);
+    }
+    let listed = |fs: &Fs| {
+        Vec::from_iter(fs.view().snapshottable(&fs.hdfs()).unwrap().into_iter().map(|it| it.path))
+    };
+    assert_eq!(listed(&fs), ["/p", "/r"]);
+    assert_eq!(fs.view().snapshottable(&fs.settings.caller("ann")).unwrap(), []);
+    let back =
+        Mutation::Undelete(Undelete { id: 1, path: None, target: None, create_parents: false });
+    assert_eq!(fs.mutate(back.clone()).unwrap_err().kind, ErrorKind::Snapshot);
+    fs.must(disallow("/p"));
+    fs.must(back);
+    assert_eq!(listed(&fs), ["/p/q", "/r"]);
+}
+
+#[test]
+fn a_schedule_deletes_only_its_own_snapshots() {
+    let mut fs = with_root();
+    let (path, schedule) = (|| String::from("/r"), |name: &str| Some(name.to_owned()));
+    for (name, schedule) in [
+        ("a", schedule("hourly")),
+        ("b", schedule("hourly")),
+        ("c", schedule("daily")),
+        ("d", None),
+    ] {
+        fs.must(Mutation::Snapshot(SnapshotOp::Create {
+            path: path(),
+            name: name.into(),
+            schedule,
+        }));
+    }
+    fs.must(Mutation::Snapshot(SnapshotOp::Rename {
+        path: path(),
+        old: "b".into(),
+        new: "keep".into(),
+    }));
+    assert_eq!(fs.view().scheduled_snapshots(&fs.hdfs(), "/r").unwrap().len(), 2);
+    for id in 0..5 {
+        let expire = SnapshotOp::Expire { path: path(), id, schedule: "hourly".into() };
+        assert_eq!(fs.must(Mutation::Snapshot(expire)), Reply::Bool(id == 0));
+    }
+    assert_eq!(names(&fs, "/r/.snapshot", "", 2), (vec!["c".into(), "d".into()], 1));
+    assert_eq!(names(&fs, "/r/.snapshot", "d", 2), (vec!["keep".into()], 0));
+}
+
+#[test]
+fn a_large_directory_is_listed_in_pages_as_it_was() {
+    let mut fs = with_root();
+    let caller = fs.hdfs();
+    let all = |start, step, make: fn(&str) -> Mutation| {
+        let (numbers, caller) = ((start..3000).step_by(step), caller.clone());
+        numbers.map(move |number| Op::Client(caller.clone(), make(&format!("/r/{number:04}"))))
+    };
+    fs.apply_all(all(0, 10, mkdirs));
+    fs.must(create_snapshot("/r", "old"));
+    fs.apply_all(all(1500, 1, mkdirs).chain(all(0, 20, |path| delete(path, false))));
+    fs.must(create_snapshot("/r", "new"));
+    fs.apply_all(all(0, 1, |path| delete(path, false)).chain(all(5, 10, mkdirs)));
+    for limit in [1, 70, 1000] {
+        let (mut listed, mut remaining) = names(&fs, "/r/.snapshot/old", "", limit);
+        while remaining > 0 {
+            let page;
+            (page, remaining) = names(&fs, "/r/.snapshot/old", listed.last().unwrap(), limit);
+            listed.extend(page);
+        }
+        assert_eq!(listed, Vec::from_iter((0..300).map(|number| format!("{number:03}0"))));
+    }
+}
+
+#[test]
+fn a_snapshot_has_the_permissions_of_its_time() {
+    let mut fs = with_root();
+    for mutation in
+        [put("/r/a/b/c/f", "secret"), chmod("/r/a/b/c", 0o700), create_snapshot("/r", "s")]
+    {
+        fs.must(mutation);
+    }
+    fs.must(delete("/r/a/b/c", true));
+    let (ann, view) = (fs.settings.caller("ann"), fs.view());
+    let is_denied = |error| matches!(error, Failure::Fs(e) if e.kind == ErrorKind::AccessControl);
+    assert!(is_denied(view.read(&ann, "/r/.snapshot/s/a/b/c/f", 0, None).unwrap_err()));
+    let check = |path| view.check_listable(&ann, path, &mut ListCheck::default(), 100);
+    assert!(check("/r").unwrap() && is_denied(check("/r/.snapshot/s").unwrap_err()));
+    assert_eq!(fs.content("/r/.snapshot/s/a/b/c/f"), b"secret");
+}
+
+#[test]
+fn a_diff_has_the_order_of_hdfs_in_both_directions_and_below_the_root() {
+    let mut fs = with_root();
+    for mutation in
+        [put("/r/a/x/f", "1"), put("/r/b/g", "2"), put("/r/h", "3"), create_snapshot("/r", "s")]
+    {
+        fs.must(mutation);
+    }
+    for mutation in [
+        rename("/r/a/x", "/r/b/y", RenameMode::NoReplace),
+        chmod("/r/b/y/f", 0o600),
+        delete("/r/h", false),
+        put("/r/h", "4"),
+    ] {
+        fs.must(mutation);
+    }
+    let forward = ["M ", "+ h", "- h", "M a", "R a/x b/y", "M b", "M a/x/f"];
+    assert_eq!(diff_in_pages(&fs, "/r", "s", "", 1), forward);
+    let backward = ["M ", "- h", "+ h", "M a", "R b/y a/x", "M b", "M a/x/f"];
+    assert_eq!(diff_in_pages(&fs, "/r", "", "s", 100), backward);
+    assert_eq!(diff_in_pages(&fs, "/r/b", "s", "", 100), ["M ", "+ y"]);
+    for (path, to, cursor) in
+        [("/", "", ""), ("/r", "none", ""), ("/r", "", "zz"), ("/r", "", "00")]
+    {
+        assert!(matches!(
+            fs.view().snapshot_diff(&fs.hdfs(), path, "s", to, cursor, 9),
+            Err(Failure::Fs(_))
+        ));
+    }
+}
+
+#[test]
+fn a_diff_in_pages_is_complete_while_a_snapshot_between_its_ends_is_merged() {
+    let mut fs = with_root();
+    fs.must(create_snapshot("/r", "first"));
+    fs.must(mkdirs("/r/5"));
+    fs.must(create_snapshot("/r", "between"));
+    (0..9).for_each(|number| _ = fs.must(mkdirs(&format!("/r/{number}"))));
+    fs.must(delete_snapshot("/r", "between"));
+    let (mut cursor, mut paths) = (Some(String::new()), Vec::new());
+    while let Some(start) = cursor {
+        let page = fs.view().snapshot_diff(&fs.hdfs(), "/r", "first", "", &start, 2).unwrap();
+        paths.extend(page.changes.into_iter().map(|change| change.path));
+        cursor = page.next;
+        fs.apply(Op::MergeSnapshots { max_rows: 3 }).unwrap();
+    }
+    assert_eq!(paths, ["", "0", "1", "2", "3", "4", "5", "6", "7", "8"]);
+}
+
+#[test]
+fn a_block_that_is_given_up_stays_in_a_snapshot_as_a_missing_one() {
+    let mut fs = with_root();
+    let block = write(&mut fs, "/r/f", 100);
+    fs.must(create_snapshot("/r", "s"));
+    fs.must(Mutation::Append { path: "/r/f".into(), holder: "writer".into(), create: None });
+    for _ in 0..2 {
+        _ = fs.apply(Op::Blocks(BlockOp::GiveUp(block)));
+        let stored = fs.view().block_by_id(block.id).unwrap().unwrap();
+        assert!(stored.block.is_finished() && fs.status("/r/f").unwrap().length == 0);
+        assert_eq!(fs.view().visible_path(stored.file).unwrap().unwrap(), "/r/.snapshot/s/f");
+    }
+}

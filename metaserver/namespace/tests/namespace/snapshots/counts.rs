@@ -1,0 +1,123 @@
+//! What snapshots keep counts for summaries and quotas.
+
+use metafs_namespace::ErrorKind;
+use metafs_namespace::command::{IfExists, QuotaChange, RenameMode};
+use metafs_namespace::storage_type::StorageType;
+
+use super::*;
+use crate::check;
+
+/// Files, bytes and space, and the snapshots' part of the files and the space.
+fn summary(fs: &Fs) -> [u64; 5] {
+    let all = fs.view().content_summary(&fs.hdfs(), "/r").unwrap();
+    [all.files, all.length, all.space_consumed, all.in_snapshots.files, all.in_snapshots.space]
+}
+
+/// The numbers are those of a NameNode 3.5.0.
+#[test]
+fn deletions_moves_truncations_and_appends_count_as_in_hdfs() {
+    let mut fs = with_root();
+    let blocks = ["/r/1", "/r/2", "/r/3", "/r/4", "/r/5"].map(|path| write(&mut fs, path, 1000));
+    fs.must(create_snapshot("/r", "s"));
+    fs.must(delete("/r/1", false));
+    assert_eq!(summary(&fs), [5, 5000, 5000, 1, 1000]);
+    fs.must(rename("/r/2", "/r/two", RenameMode::NoReplace));
+    assert_eq!(summary(&fs), [6, 6000, 6000, 2, 2000]);
+    fs.must(rename("/r/3", "/three", RenameMode::NoReplace));
+    assert_eq!(summary(&fs), [6, 6000, 6000, 3, 3000]);
+    assert_ne!(truncate(&mut fs, "/r/4", 400).id, blocks[3].id);
+    assert_eq!(summary(&fs), [6, 5400, 6400, 3, 3000]);
+    append(&mut fs, "/r/5", blocks[4], 1050);
+    fs.must(delete("/r/5", false));
+    assert_eq!(summary(&fs), [6, 5450, 6450, 4, 4050]);
+    assert_eq!(counts(&fs, "/r/.snapshot/s"), [1, 5, 5000, 5000]);
+    let listed = fs.view().snapshots(&fs.hdfs(), "/r", "", 10).unwrap();
+    assert_eq!(listed[0].kept.space, 5050);
+    fs.must(delete_snapshot("/r", "s"));
+    assert_eq!(summary(&fs), [2, 1400, 1400, 0, 0]);
+    merge(&mut fs);
+    assert_eq!(fs.view().block_ids(0, 10).unwrap().len(), 3);
+    check::check_rows(&fs.rows);
+}
+
+#[test]
+fn bytes_that_were_appended_to_a_shared_block_count_after_their_directory_is_deleted() {
+    let mut fs = with_root();
+    let block = write(&mut fs, "/r/user/d/f", 1);
+    fs.must(create_snapshot("/r", "first"));
+    fs.must(create_snapshot("/r", "second"));
+    append(&mut fs, "/r/user/d/f", block, 4000);
+    fs.must(delete("/r/user/d", true));
+    check::reap(&mut fs.rows, 5);
+    assert_eq!(counts(&fs, "/r/user"), [2, 1, 4000, 4000]);
+    fs.must(delete_snapshot("/r", "second"));
+    merge(&mut fs);
+    assert_eq!(counts(&fs, "/r/user"), [2, 1, 4000, 4000]);
+}
+
+#[test]
+fn a_lower_replication_frees_no_replica_and_no_quota_of_a_snapshot() {
+    let mut fs = with_root();
+    let block = write(&mut fs, "/r/f", 100);
+    let replicate = |replication| Mutation::SetReplication { path: "/r/f".into(), replication };
+    let found =
+        |fs: &Fs| (fs.view().block_by_id(block.id).unwrap().unwrap().replication, summary(fs)[2]);
+    fs.must(replicate(3));
+    fs.must(create_snapshot("/r", "s"));
+    fs.must(replicate(1));
+    assert_eq!(found(&fs), (3, 300));
+    fs.must(replicate(4));
+    assert_eq!(found(&fs), (4, 400));
+    fs.must(replicate(2));
+    fs.must(delete_snapshot("/r", "s"));
+    merge(&mut fs);
+    assert_eq!(found(&fs), (2, 200));
+}
+
+#[test]
+fn a_snapshot_is_no_way_around_a_quota() {
+    let by_type = Mutation::SetTypeQuota {
+        path: "/r/d".into(),
+        storage_type: StorageType::Disk,
+        quota: QuotaChange::Set(20),
+    };
+    for (limit, kind) in [
+        (quota("/r/d", QuotaChange::Set(3), QuotaChange::Keep), ErrorKind::NsQuotaExceeded),
+        (quota("/r/d", QuotaChange::Keep, QuotaChange::Set(20)), ErrorKind::DsQuotaExceeded),
+        (quota("/", QuotaChange::Keep, QuotaChange::Set(20)), ErrorKind::DsQuotaExceeded),
+        (by_type, ErrorKind::TypeQuotaExceeded),
+    ] {
+        let mut fs = with_root();
+        fs.must(put("/r/d/e/f", "12345"));
+        fs.must(set_policy("/r", HOT));
+        fs.must(limit);
+        fs.must(create_snapshot("/r", "s"));
+        let options = CreateOptions { if_exists: IfExists::Overwrite, ..options() };
+        let replace =
+            Mutation::PutFile { path: "/r/d/e/f".into(), options, content: "abcde".into() };
+        assert_eq!(fs.mutate(replace).unwrap_err().kind, kind);
+        fs.must(delete("/r/d/e", true));
+        assert_eq!(fs.mutate(put("/r/d/g", "12345")).unwrap_err().kind, kind);
+        fs.must(delete_snapshot("/r", "s"));
+        merge(&mut fs);
+        fs.must(put("/r/d/g", "12345"));
+    }
+}
+
+#[test]
+fn a_snapshot_keeps_nothing_that_came_after_it_or_was_deleted_before_it() {
+    let mut fs = with_root();
+    write(&mut fs, "/outside/d/f", 10);
+    write(&mut fs, "/r/gone/d/f", 10);
+    fs.must(delete("/r/gone", true));
+    fs.must(create_snapshot("/r", "first"));
+    fs.must(rename("/outside", "/r/inside", RenameMode::NoReplace));
+    fs.must(create_snapshot("/r", "second"));
+    write(&mut fs, "/r/inside/new", 10);
+    fs.must(delete("/r/inside", true));
+    check::reap(&mut fs.rows, 5);
+    assert_eq!(fs.view().block_ids(0, 10).unwrap().len(), 1);
+    fs.must(delete_snapshot("/r", "second"));
+    merge(&mut fs);
+    assert_eq!((fs.view().block_ids(0, 10).unwrap().len(), summary(&fs)), (0, [0; 5]));
+}
