@@ -151,7 +151,14 @@ impl<'p> ResolvedPath<'p> {
     /// The storage policy in force at the path: its own, or the nearest one above it.
     #[inline]
     pub fn storage_policy(&self) -> u8 {
-        last_storage_policy(&self.inodes)
+        last_storage_policy(self.version())
+    }
+
+    /// The inodes from the top of the snapshot on, or all if the path leads to none.
+    #[inline]
+    pub fn version(&self) -> &[Arc<Inode>] {
+        let live = self.inodes.iter().rposition(|inode| inode.id == 0);
+        &self.inodes[live.unwrap_or(0)..]
     }
 
     /// The storage policy that a new inode at the path inherits.

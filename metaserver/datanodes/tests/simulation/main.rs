@@ -14,4 +14,5 @@ mod redundancy;
 mod resets;
 mod restores;
 mod scenarios;
+mod snapshots;
 mod storage_types;

@@ -106,6 +106,8 @@ pub struct Snapshot {
     pub schedule: Option<String>,
     /// It has no inode with this id or a higher one.
     pub(crate) horizon: u64,
+    /// The storage policy that was in force at its directory.
+    pub(crate) storage_policy: u8,
     /// The mark that its directory had; `None`: the survey was not complete.
     pub(crate) differences: Option<Differences>,
 }

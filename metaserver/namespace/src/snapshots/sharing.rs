@@ -40,8 +40,8 @@ pub(crate) struct Shares {
     pub holds: Vec<(Hold, u32)>,
     /// A truncation makes this block from the beginning of that one.
     pub copy_of: Option<Block>,
-    /// The id of the block whose `copy_of` is this one.
-    pub copied_to: Option<u64>,
+    /// The id of the block whose `copy_of` is this one, and the replication of its file.
+    pub copied_to: Option<(u64, u16)>,
 }
 
 /// A reason to keep a block: a snapshot of `root` has it in `file`.
@@ -86,7 +86,7 @@ impl FileBlock {
 
     /// The id of the block whose [`Self::copy_of`] is this one.
     pub fn copied_to(&self) -> Option<u64> {
-        self.sharing.0.as_ref()?.copied_to
+        Some(self.sharing.0.as_ref()?.copied_to?.0)
     }
 
     #[inline]
@@ -102,6 +102,8 @@ impl FileBlock {
     /// The largest replication that the block has in its file or in a snapshot.
     #[inline]
     pub(crate) fn replication(&self, of_file: u16) -> u16 {
-        self.holds().map(|hold| hold.replication).fold(of_file, u16::max)
+        let Some(shares) = &self.sharing.0 else { return of_file };
+        let of_copy = shares.copied_to.map(|(_, replication)| replication);
+        self.holds().map(|hold| hold.replication).chain(of_copy).fold(of_file, u16::max)
     }
 }

@@ -118,7 +118,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         } else {
             rows.page(inode.id, after, wanted)?
         };
-        if policy != 0 && !inode.is_dot_snapshot() {
+        if policy != 0 {
             let inodes = children.inodes.iter().map(|child| child.inheriting(policy));
             children = Children::new(inodes.collect());
         }

@@ -362,7 +362,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
                 quota: directory.and_then(|d| d.quota),
                 space_quota: directory.and_then(|d| d.space_quota),
                 type_quotas: inode.type_quotas.all(),
-                consumed_by_type: consumed_by_type(&resolved.inodes),
+                consumed_by_type: consumed_by_type(resolved.version()),
                 in_snapshots: inode.snapshots.get().held.of_entries(),
             })
         })

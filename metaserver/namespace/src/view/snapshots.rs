@@ -68,7 +68,9 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         let top = Version { rows: self.rows, snapshot: Some(at) }.inode(root)?;
         let top = top.ok_or_else(|| keys::corrupt(&by_id(at), "it has no directory".into()))?;
         let (name, mtime) = (snapshot.name.as_str().into(), snapshot.time_ms);
-        Ok(Arc::new(Inode { name, mtime, ..Arc::unwrap_or_clone(top) }))
+        let counts_by_type = top.counts_by_type || top.storage_policy == 0;
+        let top = Inode { name, mtime, counts_by_type, ..Arc::unwrap_or_clone(top) };
+        Ok(Arc::new(Inode { storage_policy: snapshot.storage_policy, ..top }))
     }
 
     /// Continues with a path whose next name is `.snapshot`, at a snapshottable directory.

@@ -21,8 +21,11 @@ impl<R: Rows + ?Sized> View<'_, R> {
         for _ in 0..=MAX_PATH_DEPTH {
             match self.inode(file)? {
                 Some(inode) if inode.storage_policy == 0 && inode.id != ROOT => {
-                    let snapshot = file.snapshot.filter(|at| at.root != inode.id);
-                    file = FileRef { inode: inode.parent, snapshot };
+                    if let Some(at) = file.snapshot.filter(|at| at.root == inode.id) {
+                        let inherited = self.snapshot(at)?.map_or(0, |it| it.storage_policy);
+                        return Ok(StoragePolicy::of(inherited));
+                    }
+                    file.inode = inode.parent;
                 }
                 found => return Ok(StoragePolicy::of(found.map_or(0, |own| own.storage_policy))),
             }

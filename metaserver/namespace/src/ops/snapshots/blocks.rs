@@ -103,7 +103,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let block = Block { length: source.block.length, ..self.next_block(pool)? };
         let mut copy = FileBlock { tier: source.tier, ..FileBlock::committed(block) };
         copy.sharing.edit(|shares| shares.copy_of = Some(source.block));
-        source.sharing.edit(|shares| shares.copied_to = Some(block.id));
+        let replication = self.overlay.edit(file)?.file_mut()?.replication;
+        source.sharing.edit(|shares| shares.copied_to = Some((block.id, replication)));
         self.overlay.set_raw(&keys::block(file, index), Some(keys::encode(&copy)?))?;
         self.overlay.set_raw(&keys::block_owner(source.block.id), None)?;
         let owner = keys::encode(&BlockOwner { file, index })?;

@@ -161,7 +161,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let (time_ms, horizon) = (self.now(), self.state.next_inode);
         let is_surveyed = survey::position(self)?.is_none();
         let differences = is_surveyed.then(|| self.differences_below(root)).transpose()?;
-        let snapshot = Snapshot { id, name: name.into(), time_ms, schedule, horizon, differences };
+        let (name, storage_policy) = (name.into(), at.storage_policy());
+        let snapshot =
+            Snapshot { id, name, time_ms, schedule, horizon, storage_policy, differences };
         self.count_snapshot(&at.inodes, 1)?;
         self.store_snapshot(root.id, &snapshot)?;
         self.edit_fields(root.id, |fields| fields.newest = Some((id, horizon)))?;

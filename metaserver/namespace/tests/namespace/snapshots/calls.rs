@@ -2,6 +2,7 @@
 
 use metafs_namespace::command::RenameMode;
 use metafs_namespace::settings::{Hours, UndeleteSettings};
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::undelete::Undelete;
 use metafs_namespace::{ErrorKind, Failure, ListCheck};
 
@@ -92,7 +93,7 @@ fn a_deleted_root_is_not_listed_and_cannot_come_back_into_another_one() {
     assert_eq!(fs.mutate(back.clone()).unwrap_err().kind, ErrorKind::Snapshot);
     fs.must(disallow("/p"));
     fs.must(back);
-    assert_eq!(listed(&fs), ["/p/q", "/r"]);
+    assert_eq!(listed(&fs), ["/r", "/p/q"]);
 }
 
 #[test]
@@ -164,6 +165,24 @@ fn a_snapshot_has_the_permissions_of_its_time() {
     let check = |path| view.check_listable(&ann, path, &mut ListCheck::default(), 100);
     assert!(check("/r").unwrap() && is_denied(check("/r/.snapshot/s").unwrap_err()));
     assert_eq!(fs.content("/r/.snapshot/s/a/b/c/f"), b"secret");
+}
+
+#[test]
+fn a_snapshot_keeps_the_storage_policy_that_it_inherited() {
+    const ALL_SSD: u8 = 12;
+    let mut fs = with_root();
+    fs.must(put("/r/f", "1"));
+    fs.must(create_snapshot("/r", "none"));
+    fs.must(set_policy("/", ALL_SSD));
+    fs.must(create_snapshot("/r", "ssd"));
+    fs.must(set_policy("/r", HOT));
+    for (name, policy, by_type) in [("none", 0, [0; 5]), ("ssd", ALL_SSD, [3, 0, 0, 0, 0])] {
+        let (view, path) = (fs.view(), &format!("/r/.snapshot/{name}/f"));
+        let status = fs.status(path).unwrap();
+        assert_eq!(status.storage_policy, policy);
+        assert_eq!(view.policy_of(status.file_ref()).unwrap(), StoragePolicy::of(policy));
+        assert_eq!(view.content_summary(&fs.hdfs(), path).unwrap().consumed_by_type, by_type);
+    }
 }
 
 #[test]

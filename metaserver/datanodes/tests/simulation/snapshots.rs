@@ -1,0 +1,78 @@
+//! The blocks that snapshots keep.
+
+use metafs_datanodes::Replica;
+use metafs_namespace::snapshots::SnapshotOp;
+use metafs_namespace::{Mutation, Op};
+
+use crate::cluster::{Cluster, DEAD_AFTER};
+
+impl Cluster {
+    fn take_snapshot(&mut self) {
+        let (path, name) = (String::from("/"), "s".into());
+        self.mutate(Mutation::Snapshot(SnapshotOp::Allow { path: path.clone() })).unwrap();
+        self.mutate(Mutation::Snapshot(SnapshotOp::Create { path, name, schedule: None })).unwrap();
+    }
+
+    fn delete_snapshot(&mut self) {
+        let delete = SnapshotOp::Delete { path: "/".into(), name: "s".into() };
+        self.mutate(Mutation::Snapshot(delete)).unwrap();
+        self.apply(Op::MergeSnapshots { max_rows: 100 }).unwrap();
+    }
+
+    fn serving(&self, id: u64) -> usize {
+        let block = self.stored(id).unwrap().block.block;
+        self.datanodes.iter().filter(|datanode| datanode.serves(block)).count()
+    }
+}
+
+#[test]
+fn blocks_of_a_snapshot_are_recovered_and_copied_until_it_is_deleted() {
+    let mut cluster = Cluster::new(4);
+    let [closed, open, truncated] = [(); 3].map(|()| cluster.write(2, &[0, 1], false));
+    cluster.run(5);
+    cluster.take_snapshot();
+    cluster.append(open, true);
+    cluster.truncate(truncated);
+    let copy = cluster.stored(truncated).unwrap().block.copied_to().unwrap();
+    cluster.promised.insert(copy, (2, 0));
+    [closed, open].into_iter().for_each(|id| cluster.delete(id));
+    cluster.elect(1);
+    cluster.run(30);
+    cluster.datanodes[0].kill();
+    cluster.run(3 * DEAD_AFTER);
+    let all = [closed, open, truncated, copy];
+    assert_eq!(all.map(|id| cluster.stored(id).unwrap().block.block.length), [100, 200, 100, 99]);
+    assert_eq!(all.map(|id| cluster.serving(id)), [2; 4]);
+    cluster.delete_snapshot();
+    cluster.datanodes[0].is_down = false;
+    cluster.run(60);
+    assert_eq!(all.map(|id| cluster.holders(id).len()), [0, 0, 0, 2]);
+}
+
+#[test]
+fn the_source_of_a_copy_outlasts_its_snapshot() {
+    let mut cluster = Cluster::new(2);
+    let source = cluster.write(2, &[0, 1], false);
+    cluster.take_snapshot();
+    cluster.truncate(source);
+    cluster.delete_snapshot();
+    let copy = cluster.stored(source).unwrap().block.copied_to().unwrap();
+    cluster.promised.insert(copy, (2, 0));
+    cluster.run(60);
+    assert_eq!((cluster.serving(copy), cluster.holders(source).len()), (2, 0));
+}
+
+#[test]
+fn a_lost_block_that_only_a_snapshot_has_is_missing() {
+    let mut cluster = Cluster::new(2);
+    let id = cluster.write(1, &[0], false);
+    cluster.take_snapshot();
+    cluster.delete(id);
+    let replica = cluster.datanodes[0].disk[&id];
+    cluster.datanodes[0].store(Replica { length: 1, ..replica });
+    cluster.run(40);
+    assert_eq!(cluster.status().missing, 1);
+    cluster.delete_snapshot();
+    cluster.run(40);
+    assert_eq!(cluster.status().missing, 0);
+}
