@@ -8,7 +8,7 @@ use metafs_e2e::security;
 use metafs_e2e::wait::eventually;
 
 /// Each route, and the status that a user gets for a directory of another user.
-const ROUTES: [(&str, &str, u16); 31] = [
+const ROUTES: [(&str, &str, u16); 33] = [
     ("GET", "/webhdfs/v1/closed", 200),
     ("OPTIONS", "/webhdfs/v1/", 200),
     ("GET", "/fsck", 200),
@@ -33,6 +33,8 @@ const ROUTES: [(&str, &str, u16); 31] = [
     ("GET", "/ui/api/entry", 403),
     ("GET", "/ui/api/list", 403),
     ("GET", "/ui/api/findings", 403),
+    ("GET", "/ui/api/snapshots", 403),
+    ("GET", "/ui/api/diff", 403),
     ("GET", "/ui/api/deleted", 403),
     ("POST", "/ui/api/undelete", 403),
     ("POST", "/ui/api/release", 403),

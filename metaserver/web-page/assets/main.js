@@ -15,12 +15,14 @@ import { load } from "./views/load.js";
 import { overview } from "./views/overview.js";
 import { runbook } from "./views/runbook.js";
 import { signIn } from "./views/sign-in.js";
+import { snapshots } from "./views/snapshots.js";
 import { space } from "./views/space.js";
 
 const VIEWS = [
   { name: "", title: "Overview", show: overview },
   { name: "files", title: "Files", show: files },
   { name: "space", title: "Space", show: space },
+  { name: "snapshots", title: "Snapshots", show: snapshots },
   { name: "deleted", title: "Deleted", show: deleted },
   { name: "datanodes", title: "DataNodes", show: datanodes },
   { name: "load", title: "Load", show: load },

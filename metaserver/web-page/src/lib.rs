@@ -6,6 +6,7 @@
 //! - `routes`: from a request to its answer. `assets` has the files, `error` the failures.
 //! - `files`: reads the namespace from snapshots, in steps of bounded size.
 //! - `cluster`: the members, their calls, the DataNodes, and the problems.
+//! - `snapshots`: lists and compares directory snapshots.
 //! - `deleted`: undelete, for superusers.
 //! - `relay`: passes changes and contents on to the leader and to DataNodes, over WebHDFS.
 //!
@@ -20,6 +21,7 @@ mod host;
 mod json;
 mod relay;
 mod routes;
+mod snapshots;
 
 pub use cluster::activity::Activity;
 pub use host::{Host, Leader, Scan};

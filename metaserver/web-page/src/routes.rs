@@ -21,6 +21,7 @@ use crate::files::reader::{Read, Reader};
 use crate::files::{blocks, entry, findings, listing};
 use crate::host::Host;
 use crate::relay::Relay;
+use crate::snapshots::{diff, lists};
 use crate::{assets, deleted, relay};
 
 struct Page {
@@ -136,6 +137,14 @@ async fn api(page: &Page, name: &str, request: Request) -> Result<Response, FsEr
         }
         ("GET", "findings") => {
             reader.run(read("contentSummary"), |at| findings::search(at, findings::BUDGET)).await
+        }
+        ("GET", "snapshots") => {
+            let query = parse(&head.uri)?;
+            reader.run(read("ListSnapshot"), move |at| lists::page(at, &query)).await
+        }
+        ("GET", "diff") => {
+            let query = parse(&head.uri)?;
+            reader.run(read("computeSnapshotDiff"), move |at| diff::page(at, &query)).await
         }
         ("GET", "deleted") => {
             let query = parse(&head.uri)?;

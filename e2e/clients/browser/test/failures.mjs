@@ -20,11 +20,13 @@ import {
 import {
   HOSTS,
   WORK,
+  call,
   configure,
   eventually,
   get,
   leader,
   metactl,
+  put,
   starter,
   status,
   webhdfs,
@@ -112,6 +114,15 @@ await test("a dead DataNode leads to the missing blocks, their files and the run
   const jmx = await fetch(`http://${await leader()}:9870/jmx?qry=*:name=FSNamesystem,*`);
   assert.equal((await jmx.json()).beans[0].CapacityTotal, 0);
   await follow("/warehouse/notes.txt", card("Missing blocks"));
+  await sees("Missing", card("Blocks"));
+});
+
+await test("a missing block of a deleted file leads to the snapshot that keeps it", async () => {
+  await put("ALLOWSNAPSHOT", "/warehouse");
+  await put("CREATESNAPSHOT", "/warehouse", { snapshotname: "before" });
+  await call("DELETE", "DELETE", "/warehouse/notes.txt");
+  await open("datanodes");
+  await follow("/warehouse/.snapshot/before/notes.txt", card("Missing blocks"));
   await sees("Missing", card("Blocks"));
 });
 

@@ -5,6 +5,7 @@ import { change, is, read } from "../lib/api.js";
 import { ask, field, input, toast } from "../lib/dialog.js";
 import { fill, h, span } from "../lib/dom.js";
 import { bytes, counted, duration, visible } from "../lib/format.js";
+import { livePart } from "../snapshots/space.js";
 
 /** @import { Details, Entry } from "../lib/types.js" */
 
@@ -123,7 +124,8 @@ export function removal(top, { trash, trashMinutes, undeleteSeconds }) {
 
 /** @param {string} path @param {Entry} entry @param {Details} details */
 export async function remove(path, entry, details) {
-  const [name, usage] = [visible(nameOf(path)), entry.directory && entry.usage];
+  const name = visible(nameOf(path));
+  const usage = entry.directory && entry.usage && livePart(entry.usage);
   const { content, verb, apply, success } = removal(path, details);
   const total = usage && `It has ${bytes(usage.bytes)} in ${counted(usage.files, "file")}.`;
   async function submit() {

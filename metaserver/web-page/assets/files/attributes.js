@@ -6,6 +6,7 @@ import { ask, field, input } from "../lib/dialog.js";
 import { div, fill, h } from "../lib/dom.js";
 import { visible } from "../lib/format.js";
 import { card, iconButton, later, note } from "../lib/widgets.js";
+import { isLive } from "../snapshots/paths.js";
 
 const HEX = /^0x([0-9a-f]{2})+$/i;
 
@@ -53,8 +54,10 @@ const row = (path, name, value) =>
   div(
     "attribute",
     div("", div("muted", visible(name)), value),
-    iconButton("edit", `Edit ${visible(name)}`, () => edit(path, name, value)),
-    iconButton("trash", `Remove ${visible(name)}`, () => remove(path, name)),
+    isLive(path) && [
+      iconButton("edit", `Edit ${visible(name)}`, () => edit(path, name, value)),
+      iconButton("trash", `Remove ${visible(name)}`, () => remove(path, name)),
+    ],
   );
 
 /** @param {import("../lib/address.js").Place} place */
@@ -62,7 +65,7 @@ export function attributesCard({ path, signal }) {
   const add = iconButton("plus", "Add an attribute", () => edit(path));
   return card(
     "Attributes",
-    add,
+    isLive(path) && add,
     later(async (box) => {
       try {
         const all = await read("operation", { op: "GETXATTRS", path, encoding: "hex" }, signal);

@@ -1,11 +1,21 @@
 // The table of a directory, with its order, filter and pages.
 
 import { address, join } from "../lib/address.js";
-import { SIGN_IN, url } from "../lib/api.js";
+import { url } from "../lib/api.js";
 import { div, fill, h, span } from "../lib/dom.js";
 import { bytes, count, counted, mode, time, visible } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
-import { badge, bar, card, failure, iconButton, table } from "../lib/widgets.js";
+import {
+  badge,
+  bar,
+  card,
+  failure,
+  hiddenTotals,
+  iconButton,
+  pager,
+  table,
+} from "../lib/widgets.js";
+import { isLive } from "../snapshots/paths.js";
 import { remove, rename } from "./actions.js";
 import { PAGE, scan } from "./scan.js";
 import { selection } from "./selection.js";
@@ -14,11 +24,6 @@ import { selection } from "./selection.js";
 /** @typedef {{sort?: string, descending: boolean, filter: string}} Order */
 
 const TYPING_MS = 250;
-/** A secure cluster also hides the totals above a directory that the user may not list. */
-const HIDDEN = SIGN_IN ? "not shown" : "no access";
-
-/** The address of the page before each one that was seen. @type {Map<string, string>} */
-const pagesBefore = new Map();
 
 /** @param {string} parent @param {[Entry, Node]} choice @param {Details} details */
 function row(parent, [entry, checkbox], details) {
@@ -32,10 +37,11 @@ function row(parent, [entry, checkbox], details) {
     icon(entry.directory ? "directory" : "file"),
     h("bdi", { class: "name" }, name),
     entry.open && badge("notice", "open"),
+    entry.snapshottable && badge("plain wide", "snapshottable"),
   );
   return [
-    div("check", checkbox, link),
-    usage ? div("share", bytes(usage.bytes), bar(share)) : span("muted", HIDDEN),
+    div("check", isLive(parent) && checkbox, link),
+    usage ? div("share", bytes(usage.bytes), bar(share)) : hiddenTotals(),
     entry.directory && usage && count(usage.files),
     h("span", { class: "owner", title: `${entry.owner}:${entry.group}` }, visible(entry.owner)),
     mode(entry.mode) + (entry.acl ? "+" : ""),
@@ -43,8 +49,10 @@ function row(parent, [entry, checkbox], details) {
     div(
       "row-actions",
       !entry.directory && h("a", { class: "button quiet", ...download }, icon("download")),
-      iconButton("edit", `Rename ${name}`, () => rename(path)),
-      iconButton("trash", `Delete ${name}`, () => remove(path, entry, details)),
+      isLive(parent) && [
+        iconButton("edit", `Rename ${name}`, () => rename(path)),
+        iconButton("trash", `Delete ${name}`, () => remove(path, entry, details)),
+      ],
     ),
   ];
 }
@@ -58,7 +66,7 @@ function columns(path, order, selectAll) {
     const isChosen = sort === order.sort;
     const descending = isChosen ? !order.descending : Boolean(sort);
     const link = h("a", { href: address("files", path, { ...order, sort, descending }) }, label);
-    const head = sort ? link : div("check", selectAll, link);
+    const head = sort ? link : div("check", isLive(path) && selectAll, link);
     return [head, classes, isChosen ? (order.descending ? "descending" : "ascending") : undefined];
   }
   return [
@@ -73,24 +81,12 @@ function columns(path, order, selectAll) {
 }
 
 /** @param {string} path @param {Order} order @param {Row[]} rows @param {boolean} isFirst */
-function pager(path, order, rows, isFirst) {
+function pages(path, order, rows, isFirst) {
   const last = rows[PAGE - 1];
   const next =
     rows.length > PAGE &&
     address("files", path, { ...order, after: last.entry.name, afterKey: last.key || undefined });
-  if (next) pagesBefore.set(next, location.hash);
-  /** @param {string} label @param {string | false | undefined} href */
-  const link = (label, href) => href && h("a", { class: "button", href }, label);
-  return (
-    (next || !isFirst) &&
-    h(
-      "nav",
-      { class: "actions", "aria-label": "Pages" },
-      link("First", !isFirst && address("files", path, order)),
-      link("Previous", pagesBefore.get(location.hash)),
-      link("Next", next),
-    )
-  );
+  return pager(!isFirst && address("files", path, order), next);
 }
 
 /** @param {import("../lib/address.js").Place} place @param {Details} details */
@@ -116,10 +112,10 @@ export function listing({ path, query, signal }, details) {
           box,
           step.status,
           rows.length > 0 && table(columns(path, order, selected.all), rows),
-          selected.tools,
+          isLive(path) && selected.tools,
           !step.status && [
             rows.length === 0 && div("empty", icon("directory"), none),
-            div("card-foot", span("muted", total), pager(path, order, step.rows, !start.after)),
+            div("card-foot", span("muted", total), pages(path, order, step.rows, !start.after)),
           ],
         );
       }

@@ -6,6 +6,7 @@ import { ask, complain, field, input } from "../lib/dialog.js";
 import { div, fill, h, span } from "../lib/dom.js";
 import { mode, visible } from "../lib/format.js";
 import { card, facts, iconButton, later, note, table } from "../lib/widgets.js";
+import { isLive } from "../snapshots/paths.js";
 
 /** @import { Entry } from "../lib/types.js" */
 
@@ -54,7 +55,7 @@ export function permissionsCard(path, entry) {
   const edit = iconButton("edit", "Edit owner and mode", () => editPermissions(path, entry));
   return card(
     "Permissions",
-    edit,
+    isLive(path) && edit,
     facts(
       ["Owner", visible(entry.owner)],
       ["Group", visible(entry.group)],
@@ -113,7 +114,7 @@ export function aclCard({ path, signal }, entry) {
   const edit = iconButton("edit", "Edit the ACL", () => editAcl(path, signal).catch(complain));
   return card(
     "ACL",
-    edit,
+    isLive(path) && edit,
     !entry.acl
       ? note("Only the mode applies.")
       : later(async (box) => {

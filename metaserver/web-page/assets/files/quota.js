@@ -6,6 +6,7 @@ import { ask, field, input } from "../lib/dialog.js";
 import { div, span } from "../lib/dom.js";
 import { bytes, count, exactBytes, parseBytes, percent } from "../lib/format.js";
 import { card, gauge, iconButton, note } from "../lib/widgets.js";
+import { isLive } from "../snapshots/paths.js";
 
 /** @import { Usage } from "../lib/types.js" */
 
@@ -52,7 +53,7 @@ export function quotaCard(path, usage) {
   const lines = quotas(usage);
   return card(
     "Quota",
-    iconButton("edit", "Edit the quota", () => edit(path, usage)),
+    isLive(path) && iconButton("edit", "Edit the quota", () => edit(path, usage)),
     lines.some(Boolean) ? div("body", lines) : note("No limit."),
   );
 }

@@ -7,6 +7,7 @@ import { div, fill, h } from "../lib/dom.js";
 import { bytes, counted, reason, visible } from "../lib/format.js";
 import { sum } from "../lib/treemap.js";
 import { button, progress } from "../lib/widgets.js";
+import { livePart } from "../snapshots/space.js";
 import { removal } from "./actions.js";
 
 /** @import { Child } from "../lib/dom.js" */
@@ -63,7 +64,7 @@ async function askForAll(title, parent, chosen, { content, verb, apply, success 
 
 /** @param {string} parent @param {Entry[]} chosen @param {Details} details */
 function removeAll(parent, chosen, details) {
-  const known = chosen.flatMap((entry) => entry.usage ?? []);
+  const known = chosen.flatMap((entry) => entry.usage ?? []).map(livePart);
   const [size, files] = [sum(known.map((one) => one.bytes)), sum(known.map((one) => one.files))];
   const least = known.length < chosen.length ? "at least " : "";
   const action = removal(parent, details);

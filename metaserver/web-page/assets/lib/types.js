@@ -1,10 +1,13 @@
 // The answers of the server. The Rust types of the same names explain the fields.
 
-/** @typedef {{bytes: number, space: number, files: number, directories: number,
- *   quota: number | null, spaceQuota: number | null}} Usage */
+/** @typedef {{bytes: number, space: number, files: number, directories: number}} Amount */
+
+/** @typedef {Amount & {inSnapshots: Amount, quota: number | null,
+ *   spaceQuota: number | null}} Usage */
 
 /** @typedef {{name: string, directory: boolean, owner: string, group: string, mode: number,
- *   acl: boolean, modified: number, open: boolean, usage: Usage | null}} Entry */
+ *   acl: boolean, modified: number, open: boolean, snapshottable: boolean,
+ *   usage: Usage | null}} Entry */
 
 /** @typedef {{entry: Entry, children: number, blocks: number, replication: number,
  *   blockSize: number, trash: string, trashMinutes: number, undeleteSeconds: number,
@@ -62,6 +65,17 @@
  *   user: string, deletedMs: number, expiresMs: number, files: number, directories: number,
  *   bytes: number}} DeletedTree */
 
+/** @template T @typedef {{rows: T[], total: number, next: string | null}} Page */
+
+/** @typedef {{path: string, owner: string, snapshots: number, usage: Usage | null}} Root */
+
+/** @typedef {{name: string, created: number, schedule: string | null, usage: Usage | null,
+ *   kept: Amount | null}} Snapshot */
+
+/** @typedef {{kind: "Created" | "Deleted" | "Modified" | "Renamed", path: string,
+ *   target: string | null, directory: boolean, before: string | null,
+ *   after: string | null}} Change */
+
 /** @typedef {{live: number, dead: number, failedDisks: number, capacity: number, used: number,
  *   remaining: number, reported: number, totalBlocks: number | null, hasBlockPool: boolean,
  *   blocks: {missing: number, underReplicated: number} | null}} Totals */
@@ -104,6 +118,9 @@
  * @property {Details} entry
  * @property {{kept: UndeleteStatus | null, entries: DeletedTree[], next: number | null}} deleted
  * @property {DeletedTree} undelete
+ * @property {{roots: Page<Root>, superuser: boolean} | {above: string}
+ *   | {snapshots: Page<Snapshot>, usage: Usage | null}} snapshots
+ * @property {{changes: Change[], next: string | null}} diff
  * @property {{deletions: number, more: boolean}} release
  * @property {{rows: Row[], read: number, next: string | null}} list
  * @property {{blocks: Block[], next: number | null}} blocks

@@ -1,7 +1,7 @@
 // The parts that several views have.
 
 import { address } from "./address.js";
-import { is } from "./api.js";
+import { SIGN_IN, is } from "./api.js";
 import { div, fill, h, span } from "./dom.js";
 import { bytes, reason, visible } from "./format.js";
 import { icon } from "./icons.js";
@@ -56,6 +56,32 @@ export const button = (name, label, onclick, classes = "") =>
 /** @param {Icon} name @param {string} title @param {() => unknown} onclick */
 export const iconButton = (name, title, onclick) =>
   h("button", { type: "button", class: "quiet", title, "aria-label": title, onclick }, icon(name));
+
+/** @param {string} label @param {string} href */
+export const linkButton = (label, href) => h("a", { class: "button", href }, label);
+
+/** The address of the page before each one that was seen. @type {Map<string, string>} */
+const pagesBefore = new Map();
+
+/** Leads through a list that can only be read forwards. The first page has no `first`.
+ * @param {string | false} first @param {string | false | null} next */
+export function pager(first, next) {
+  if (next) pagesBefore.set(next, location.hash);
+  const previous = pagesBefore.get(location.hash);
+  return (
+    (first || next) &&
+    h(
+      "nav",
+      { class: "actions", "aria-label": "Pages" },
+      first && linkButton("First", first),
+      previous && linkButton("Previous", previous),
+      next && linkButton("Next", next),
+    )
+  );
+}
+
+/** A secure cluster also hides the totals above a directory that the user may not list. */
+export const hiddenTotals = () => span("muted", SIGN_IN ? "not shown" : "no access");
 
 /** @param {([string, Child] | false)[]} pairs */
 export const facts = (...pairs) =>

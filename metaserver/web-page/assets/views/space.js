@@ -2,16 +2,19 @@
 
 import { quotas } from "../files/quota.js";
 import { PAGE, scan } from "../files/scan.js";
-import { address, join } from "../lib/address.js";
+import { address, join, parentOf } from "../lib/address.js";
 import { read } from "../lib/api.js";
 import { div, fill, h, span, update } from "../lib/dom.js";
 import { bytes, count, counted, percent, visible } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
 import { sum, treemap } from "../lib/treemap.js";
 import { breadcrumbs, card, later, note, pathLink, table } from "../lib/widgets.js";
+import { snapshotBanner } from "../snapshots/banner.js";
+import { listsSnapshots } from "../snapshots/paths.js";
+import { livePart } from "../snapshots/space.js";
 
 /** @import { Box } from "../lib/treemap.js" */
-/** @import { Row } from "../lib/types.js" */
+/** @import { Row, Usage } from "../lib/types.js" */
 
 const HUES = [262, 190, 65, 320, 150, 25, 230, 105];
 /** So many directories also show what is in them. */
@@ -34,17 +37,37 @@ const caption = ({ width, height }, name, value) =>
     ? width > 24 && height > 60 && h("b", { class: "upright" }, name)
     : height > 30 && [h("b", {}, name), height > 48 && span("", value)];
 
-/** Draws the entries of a directory. All that `rows` lack of `total` becomes one tile.
- * @param {string} parent @param {Row[]} rows @param {number} total
+/** @param {Options} options @param {Usage | null} usage */
+const keptOf = ({ by }, usage) => usage?.inSnapshots[by ?? "bytes"] ?? 0;
+
+/** @param {Box} box @param {string} parent @param {string} value @param {boolean} isTop */
+function keptTile(box, parent, value, isTop) {
+  const [href, title] = [address("snapshots", parent), `Kept by snapshots: ${value}`];
+  const link = { class: "label", href, title, "aria-label": title, tabindex: isTop ? 0 : -1 };
+  return h(
+    "div",
+    { class: "tile rest kept", style: position(box) },
+    h("a", link, caption(box, "Kept by snapshots", value)),
+  );
+}
+
+/** Draws the entries of a directory. All that `rows` lack of `total` becomes two tiles: one for
+ * what only snapshots keep, and one for the rest.
+ * @param {string} parent @param {Row[]} rows @param {{total: number, kept: number}} whole
  * @param {number} width @param {number} height @param {Options} options
  * @returns {HTMLElement[]} */
-function tiles(parent, rows, total, width, height, options, isTop = true) {
+function tiles(parent, rows, { total, kept }, width, height, options, isTop = true) {
   const shown = rows.slice(0, PAGE).filter(({ key }) => (key / total) * width * height >= MIN_AREA);
   const weights = shown.map((row) => row.key);
-  const rest = total - sum(weights);
-  return treemap(rest > 0 ? [...weights, rest] : weights, width, height).flatMap((box, index) => {
+  const ownKept = Math.max(0, kept - sum(shown.map(({ entry }) => keptOf(options, entry.usage))));
+  const rest = total - sum(weights) - ownKept;
+  weights.push(...[ownKept, rest].filter((weight) => weight > 0));
+  return treemap(weights, width, height).flatMap((box, index) => {
     if (box.width <= GAP || box.height <= GAP) return [];
-    if (index === shown.length) {
+    if (index === shown.length && ownKept > 0) {
+      return keptTile(box, parent, measure(options, ownKept), isTop);
+    }
+    if (index >= shown.length) {
       const title = `Entries that are small, or that you may not list: ${measure(options, rest)}`;
       return h(
         "div",
@@ -62,6 +85,7 @@ function tiles(parent, rows, total, width, height, options, isTop = true) {
       : address("files", path);
     const title = `${visible(path)}: ${value}, ${percent(key / total)}`;
     const inner = box.width > 130 && box.height > 100 && options.inner.get(path);
+    const own = { total: key, kept: keptOf(options, entry.usage) };
     const style = position(box) + (isTop ? `--hue: ${HUES[index % HUES.length]}` : "");
     return h(
       "div",
@@ -75,7 +99,7 @@ function tiles(parent, rows, total, width, height, options, isTop = true) {
         h(
           "div",
           { class: "inner", style: `left: ${GAP}px; top: ${HEADING}px` },
-          tiles(path, inner, key, box.width - 2 * GAP, box.height - HEADING - GAP, options, false),
+          tiles(path, inner, own, box.width - 2 * GAP, box.height - HEADING - GAP, options, false),
         ),
     );
   });
@@ -96,8 +120,9 @@ async function drawMap(box, path, options, signal) {
   const [map, status] = [div("treemap"), div("")];
   /** @type {Row[]} */
   let rows = [];
+  const kept = keptOf(options, usage);
   const draw = () =>
-    update(map, tiles(path, rows, total, map.clientWidth, map.clientHeight, options));
+    update(map, tiles(path, rows, { total, kept }, map.clientWidth, map.clientHeight, options));
   const observer = new ResizeObserver(draw);
   observer.observe(map);
   signal.addEventListener("abort", () => observer.disconnect());
@@ -128,6 +153,7 @@ async function drawMap(box, path, options, signal) {
 
 /** @param {import("../lib/address.js").Place} place */
 export async function space({ root, path, query, signal }) {
+  if (listsSnapshots(path)) return location.replace(address("snapshots", parentOf(path)));
   const by = query.get("by") === "files" ? "files" : undefined;
   const choices = [
     ["Size", undefined],
@@ -150,11 +176,10 @@ export async function space({ root, path, query, signal }) {
   });
   const smallFiles = later(async (box) => {
     const { smallFiles: found, partial } = await findings;
-    const rows = found.map(({ path: own, usage }) => [
-      pathLink(own),
-      count(usage.files),
-      bytes(usage.bytes / usage.files),
-    ]);
+    const rows = found.map(({ path: own, usage }) => {
+      const live = livePart(usage);
+      return [pathLink(own), count(live.files), bytes(live.bytes / live.files)];
+    });
     const all = table([["Directory"], ["Files", "number"], ["Average", "number"]], rows);
     const none = note("No directory was found with 100 files of less than 1 MiB on average.");
     fill(box, rows.length ? all : none, partial && note(cut));
@@ -166,6 +191,7 @@ export async function space({ root, path, query, signal }) {
       breadcrumbs("space", "Space", path, { by }),
       h("a", { class: "button", href: address("files", path) }, icon("directory"), "Browse"),
     ),
+    snapshotBanner("space", path),
     card("Treemap", div("choice", choices), map),
     div(
       "pair",

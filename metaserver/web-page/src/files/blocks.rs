@@ -14,6 +14,9 @@ const LIMIT: usize = 100;
 /// Lists the blocks from a byte of the file on, with their DataNodes.
 pub(crate) fn of_file(at: Scope<'_, '_>, offset: u64) -> Result<Value, Failure> {
     let all = at.view.file_blocks(at.caller, at.path, offset, u64::MAX)?.blocks;
+    // A snapshot shares its last block with the live file, which may have grown since.
+    let frozen = at.view.find(at.caller, at.path)?.filter(|it| it.snapshot().is_some());
+    let end = frozen.as_ref().map_or(u64::MAX, |file| file.usage().length);
     let replica = |Location { datanode, is_corrupt, .. }| {
         let own = datanode.registration;
         json!({"name": format!("{}:{}", own.host_name, own.data_port), "corrupt": is_corrupt})
@@ -23,8 +26,8 @@ pub(crate) fn of_file(at: Scope<'_, '_>, offset: u64) -> Result<Value, Failure> 
         json!({
             "name": format!("blk_{}", stored.block.id),
             "offset": offset,
-            "bytes": stored.block.length,
-            "open": stored.is_being_written(),
+            "bytes": stored.block.length.min(end.saturating_sub(*offset)),
+            "open": frozen.is_none() && stored.is_being_written(),
             "awaited": at.datanodes.awaits_reports(Instant::now()),
             "backedUp": stored.backed_up().is_some(),
             "readFromStore": at.datanodes.is_read_from_store(stored, Instant::now()),
@@ -40,7 +43,7 @@ pub(crate) fn lost(at: Scope<'_, '_>) -> Result<Value, Failure> {
     let mut files = Vec::new();
     for id in at.datanodes.first_missing() {
         if let Some(stored) = at.view.block_by_id(id)?
-            && let Some(path) = at.view.path_of(stored.file)?
+            && let Some(path) = at.view.visible_path(stored.file)?
         {
             files.push(json!({"path": path, "detail": format!("blk_{id}")}));
         }

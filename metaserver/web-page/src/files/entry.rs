@@ -1,6 +1,6 @@
 //! Describes a file or a directory, with the totals of all that is below it.
 
-use metafs_namespace::inode::Inode;
+use metafs_namespace::inode::{self, Inode};
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Failure, ListCheck, path};
 use serde::Serialize;
@@ -10,7 +10,7 @@ use super::reader::Scope;
 use crate::error::missing;
 
 /// Entries that are read to check the permissions below the path of a request.
-const OWN_CHECK: usize = 50_000;
+pub(crate) const OWN_CHECK: usize = 50_000;
 /// The same for each entry of a listing.
 const CHILD_CHECK: usize = 5000;
 
@@ -25,6 +25,7 @@ pub(crate) struct Entry {
     acl: bool,
     modified: i64,
     open: bool,
+    snapshottable: bool,
     /// `None`: a directory that the caller may not list, or whose check takes too long.
     pub usage: Option<Usage>,
 }
@@ -40,6 +41,23 @@ pub(crate) struct Usage {
     pub directories: u64,
     pub quota: Option<u64>,
     pub space_quota: Option<u64>,
+    /// The part of these totals that only snapshots keep.
+    pub in_snapshots: Amount,
+}
+
+/// A part of a [`Usage`].
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(crate) struct Amount {
+    pub bytes: u64,
+    pub space: u64,
+    pub files: u64,
+    pub directories: u64,
+}
+
+impl From<inode::Usage> for Amount {
+    fn from(inode::Usage { length, space, files, directories }: inode::Usage) -> Self {
+        Self { bytes: length, space, files, directories }
+    }
 }
 
 impl Entry {
@@ -53,6 +71,7 @@ impl Entry {
             acl: inode.acl.is_some(),
             modified: inode.mtime,
             open: inode.file().is_some_and(|file| file.lease.is_some()),
+            snapshottable: inode.is_snapshottable(),
             usage,
         }
     }
@@ -88,6 +107,7 @@ impl Usage {
                 // The root has the largest quota, which means none.
                 quota: summary.quota.filter(|quota| *quota < i64::MAX.unsigned_abs()),
                 space_quota: summary.space_quota,
+                in_snapshots: summary.in_snapshots.into(),
             })),
             Err(Failure::Fs(_)) => Ok(None),
             Err(failure) => Err(failure),
@@ -105,9 +125,23 @@ impl Usage {
             let (bytes, space) = (own.length, own.space);
             return Ok(Some(Self { bytes, space, files: 1, ..Self::default() }));
         }
-        let path = &path::join(at.path, &child.name);
-        *cost += path::components(path).count();
-        Self::checked(Scope { path, ..at }, CHILD_CHECK, cost)
+        Self::of_listed(Scope { path: &path::join(at.path, &child.name), ..at }, cost)
+    }
+
+    /// The same for a directory that is one row of a list.
+    pub fn of_listed(at: Scope<'_, '_>, cost: &mut usize) -> Result<Option<Self>, Failure> {
+        *cost += path::components(at.path).count();
+        Self::checked(at, CHILD_CHECK, cost)
+    }
+
+    /// Returns the part that a listing of the tree finds.
+    pub fn live(&self) -> Amount {
+        Amount {
+            bytes: self.bytes.saturating_sub(self.in_snapshots.bytes),
+            space: self.space.saturating_sub(self.in_snapshots.space),
+            files: self.files.saturating_sub(self.in_snapshots.files),
+            directories: self.directories.saturating_sub(self.in_snapshots.directories),
+        }
     }
 }
 

@@ -3,6 +3,8 @@
 //! Each directory knows its totals, so one without subdirectories is never listed. The search takes
 //! the largest directories first, and stops at a budget.
 //!
+//! Quotas include what only snapshots keep. The search for small files leaves it out.
+//!
 //! A table with many small files stands for its partitions, unless the search starts at the table.
 
 use std::cmp::Reverse;
@@ -12,7 +14,7 @@ use metafs_namespace::inode::Inode;
 use metafs_namespace::{Failure, path};
 use serde::Serialize;
 
-use super::entry::Usage;
+use super::entry::{Amount, Usage};
 use super::listing::BATCH;
 use super::reader::Scope;
 
@@ -50,7 +52,8 @@ fn quota_percent(usage: &Usage) -> u128 {
 }
 
 fn has_small_files(usage: &Usage) -> bool {
-    usage.files >= MANY_FILES && usage.bytes / usage.files < SMALL_BYTES
+    let Amount { files, bytes, .. } = usage.live();
+    files >= MANY_FILES && bytes / files < SMALL_BYTES
 }
 
 /// Whether a directory is named like `day=3` or `2025-01-03`.
@@ -75,7 +78,7 @@ impl Findings {
             add(&mut self.near_quota, quota_percent);
         }
         if has_small_files(&usage) && !is_covered {
-            add(&mut self.small_files, |usage| usage.files.into());
+            add(&mut self.small_files, |usage| usage.live().files.into());
         }
     }
 }
@@ -99,10 +102,10 @@ struct Search {
 
 impl Search {
     fn add(&mut self, path: String, usage: Usage, place: Place) {
-        if usage.directories <= 1 {
+        if usage.live().directories <= 1 {
             return self.findings.judge(&path, usage, place == Place::InTable);
         }
-        self.waiting.insert((usage.files, path), (usage, place));
+        self.waiting.insert((usage.live().files, path), (usage, place));
         if self.waiting.len() > MAX_WAITING
             && let Some(((_, path), (usage, place))) = self.waiting.pop_first()
         {
@@ -116,7 +119,7 @@ impl Search {
         Ok(match Usage::of_child(at, child, &mut self.cost)? {
             None if at.is_secure => {
                 Usage::of_child(Scope { is_secure: false, ..at }, child, &mut 0)?
-                    .map(|usage| hidden(usage.directories))
+                    .map(|usage| hidden(usage.live().directories))
             }
             usage => usage,
         })
@@ -130,7 +133,8 @@ impl Search {
         place: Place,
         limit: usize,
     ) -> Result<(), Failure> {
-        let (mut unseen, mut explained, mut last) = (usage.directories - 1, 0, String::new());
+        let live = usage.live();
+        let (mut unseen, mut explained, mut last) = (live.directories - 1, 0, String::new());
         let (may_be_table, mut is_table) =
             (place == Place::Below && has_small_files(&usage), false);
         while unseen > 0
@@ -150,7 +154,7 @@ impl Search {
                     let in_table = place == Place::InTable || (may_be_table && is_partition(name));
                     if has_small_files(&below) {
                         is_table |= in_table;
-                        explained = below.files.max(explained);
+                        explained = below.live().files.max(explained);
                     }
                     let place = if in_table { Place::InTable } else { Place::Below };
                     self.add(path::join(at.path, name), below, place);
@@ -159,14 +163,15 @@ impl Search {
         }
         self.findings.partial |= unseen > 0;
         // One subdirectory has most of the files, and is a finding itself.
-        let is_explained = !is_table && explained > usage.files / 2;
+        let is_explained = !is_table && explained > live.files / 2;
         self.findings.judge(at.path, usage, is_explained || place == Place::InTable);
         Ok(())
     }
 }
 
 pub(crate) fn search(at: Scope<'_, '_>, budget: usize) -> Result<Findings, Failure> {
-    let directories = at.view.content_summary(at.caller, at.path)?.directories;
+    let all = at.view.content_summary(at.caller, at.path)?;
+    let directories = all.directories.saturating_sub(all.in_snapshots.directories);
     let mut search = Search::default();
     search.add(at.path.to_owned(), Usage::of(at)?.unwrap_or(hidden(directories)), Place::Top);
     while let Some(((_, path), (usage, place))) = search.waiting.pop_last() {

@@ -8,4 +8,4 @@ pub(crate) mod findings;
 pub(crate) mod listing;
 pub(crate) mod reader;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -1,29 +1,30 @@
 use metafs_frontend::Backend as _;
 use metafs_memory_backend::MemoryBackend;
 use metafs_namespace::command::{CreateOptions, IfExists, QuotaChange};
-use metafs_namespace::{Failure, Mutation, Op, Settings};
+use metafs_namespace::{Failure, Format, Mutation, Op, Settings};
 
 use super::findings::{self, Found};
 use super::listing::{self, Query, Row, Sort};
 use super::reader::Scope;
 
-struct Tree(MemoryBackend);
+pub(crate) struct Tree(MemoryBackend);
 
 impl Tree {
-    fn new() -> Self {
+    pub fn new() -> Self {
         let backend = MemoryBackend::default();
         backend
             .apply(Op::SetSettings(Box::new(Settings { generation: 1, ..Settings::default() })))
             .unwrap();
+        backend.apply(Op::RaiseFormat(Format::NEWEST)).unwrap();
         Self(backend)
     }
 
-    fn change(&self, mutation: Mutation) {
+    pub fn change(&self, mutation: Mutation) {
         self.0.apply(Op::Client(Settings::default().caller("hdfs"), mutation)).unwrap();
     }
 
     /// File `n` has `n % 7` bytes.
-    fn fill(&self, directory: &str, files: usize) {
+    pub fn fill(&self, directory: &str, files: usize) {
         for n in 0..files {
             let options = CreateOptions {
                 permission: 0o644,
@@ -38,7 +39,7 @@ impl Tree {
         }
     }
 
-    fn read<T>(&self, path: &str, read: impl FnOnce(Scope<'_, '_>) -> Result<T, Failure>) -> T {
+    pub fn read<T>(&self, path: &str, read: impl FnOnce(Scope<'_, '_>) -> Result<T, Failure>) -> T {
         let (caller, datanodes) = (&Settings::default().caller("ann"), self.0.datanodes());
         self.0.peek(|view| read(Scope { view, datanodes, caller, path, is_secure: false })).unwrap()
     }
