@@ -152,14 +152,30 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         &mut self,
         directory: u64,
         name: &[u8],
-        before: Option<Dentry>,
+        (before, now): (Option<Dentry>, Option<Dentry>),
     ) -> Result<(), RowsError> {
         for cover @ (Cover { until, .. }, snapshot) in self.covers(directory)? {
-            let value = || before.as_ref().map(keys::encode).transpose();
+            let row = &keys::dentry(directory, name);
+            let is_saved =
+                self.save(cover, row, 0, || before.as_ref().map(keys::encode).transpose())?;
             // A tree that has left the root is charged already.
-            if self.save(cover, &keys::dentry(directory, name), 0, value)? && until == OPEN {
+            if is_saved && until == OPEN {
                 self.losses.extend(before.map(|entry| (snapshot, Loss::Entry(directory, entry))));
+            } else if !is_saved && now.is_none() {
+                self.forget_absence(snapshot, row)?;
             }
+        }
+        Ok(())
+    }
+
+    /// Drops the saved absence of a row that is absent again. So temporary files leave no rows.
+    fn forget_absence(&mut self, snapshot: SnapshotRef, row: &[u8]) -> Result<(), RowsError> {
+        let (key, later) = (old(snapshot, row), SnapshotRef { id: snapshot.id + 1, ..snapshot });
+        if self.batch.row::<Saved>(&key)?.is_some_and(|saved| saved.value.is_none())
+            && (self.counters.merging == 0 || first_version(self.batch, later, row)?.is_none())
+        {
+            self.batch.overlay.set_raw(&key, None)?;
+            self.batch.overlay.set_known_raw(&changed(snapshot, row), Some(keys::PRESENT), None);
         }
         Ok(())
     }
@@ -238,7 +254,7 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         for ((directory, name), before) in dentries {
             let now = self.batch.overlay.dentry(*directory, name)?;
             if now != *before {
-                self.save_entry(*directory, name, *before)?;
+                self.save_entry(*directory, name, (*before, now))?;
                 moved.extend(before.iter().chain(&now).map(|entry| entry.child));
             }
         }

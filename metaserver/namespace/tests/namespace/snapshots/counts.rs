@@ -105,6 +105,18 @@ fn a_snapshot_is_no_way_around_a_quota() {
 }
 
 #[test]
+fn temporary_files_leave_no_rows() {
+    let mut fs = with_root();
+    fs.must(create_snapshot("/r", "s"));
+    let rows = ["/r/1", "/r/2", "/r/3"].map(|path| {
+        fs.must(put(path, "temporary"));
+        fs.must(delete(path, false));
+        fs.rows.rows.len()
+    });
+    assert_eq!(rows, [rows[0]; 3]);
+}
+
+#[test]
 fn a_snapshot_keeps_nothing_that_came_after_it_or_was_deleted_before_it() {
     let mut fs = with_root();
     write(&mut fs, "/outside/d/f", 10);
