@@ -32,6 +32,7 @@ mod read_leases;
 mod samples;
 mod security_problems;
 mod service_accounts;
+mod snapshot_schedules;
 mod tablestore;
 mod tablestore_faults;
 mod target_time;

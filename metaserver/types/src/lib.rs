@@ -20,6 +20,7 @@ mod network;
 mod node_id;
 mod redundancy;
 mod restored_blocks;
+mod schedules;
 mod security;
 mod status;
 mod teams;
@@ -48,6 +49,7 @@ pub use network::{ExternalAddress, ExternalAddresses, Machine, MachinesUpdate};
 pub use node_id::NodeId;
 pub use redundancy::Redundancy;
 pub use restored_blocks::RestoredBlocks;
+pub use schedules::ScheduleFailure;
 pub use security::{SecurityProblem, SecurityReason};
 pub use status::{
     Build, Health, Leader, Member, MemberFields, MemberProgress, NamespaceStats, Phase, Role,

@@ -1,9 +1,12 @@
 //! What a server reports for the [verdict](crate::verdict), besides Raft and the backup.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use crate::datanodes::StorageSpace;
 use crate::datanodes::{AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus};
+use crate::schedules::ScheduleFailure;
 use crate::security::SecurityProblem;
 
 /// A DataNode without a heartbeat for this long is stale, as in HDFS.
@@ -35,6 +38,9 @@ pub struct Vitals {
     /// What clients need besides the server's advertised host. Servers before 0.3.0 do not tell.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_access: Option<ClientAccess>,
+    /// The snapshot schedules that do not work, by name (leader only).
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub failing_schedules: BTreeMap<String, ScheduleFailure>,
 }
 
 /// How clients connect to one server.

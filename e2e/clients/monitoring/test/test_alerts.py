@@ -71,6 +71,7 @@ REASONS = {
     "BlockTransferFailing": 10,
     "BlocksBorrowed": 60,
     "Draining": 30,
+    "SnapshotScheduleFailing": 15,
 }
 COUNTS |= {f'health_problems{{reason="{name}"}}': (name, wait) for name, wait in REASONS.items()}
 HEALTHY |= dict.fromkeys(COUNTS, 0)

@@ -39,7 +39,7 @@ pub use location::{
     TablestoreLocation,
 };
 pub use proxy_user::ProxyUser;
-pub use schedules::SnapshotSchedule;
+pub use schedules::{MAX_INTERVAL_SECONDS, MAX_KEEP, MAX_SCHEDULES, SnapshotSchedule};
 pub use tablestore::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
 pub use teams::{MAX_TEAMS, Team, check_account};
 
@@ -245,6 +245,8 @@ impl Settings {
         Self::check_weights(&self.user_weights)
             .or_else(|error| invalid(format!("userWeights is invalid: {error}")))?;
         self.check_teams().or_else(|(field, why)| invalid(format!("{field} is invalid: {why}")))?;
+        self.check_schedules()
+            .or_else(|(field, why)| invalid(format!("{field} is invalid: {why}")))?;
         self.events.iter().try_for_each(EventSettings::check).or_else(invalid)?;
         let is_unknown = |name: &&String| Self::backed_up_names().all(|known| known != *name);
         if let Some(name) = self.inherit.iter().find(is_unknown) {

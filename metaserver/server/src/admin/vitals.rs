@@ -25,6 +25,7 @@ pub(super) fn vitals(server: &ServerState) -> Vitals {
         security_problems: server.security_problems().all(),
         storage: storage(server),
         client_access: Some(client_access(server.config())),
+        failing_schedules: server.failing_schedules().lock().clone(),
     }
 }
 

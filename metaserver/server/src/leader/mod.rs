@@ -9,6 +9,7 @@ mod block_manager;
 mod healing;
 mod housekeeping;
 mod runner;
+mod schedules;
 mod standing;
 mod survey;
 mod teams;
@@ -32,6 +33,7 @@ pub(crate) fn start(server: &Arc<ServerState>, node: &Arc<Replica>, tasks: &mut 
     spawn(tasks, &member, || assessment::Assessment);
     spawn(tasks, &member, trash::Trash::default);
     spawn(tasks, &member, teams::Teams::default);
+    spawn(tasks, &member, schedules::Schedules::default);
     spawn(tasks, &member, block_manager::Blocks::default);
     spawn(tasks, &member, block_backup::Dispatch::default);
     spawn(tasks, &member, block_backup::ObjectVerification::default);

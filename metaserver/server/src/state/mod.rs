@@ -11,12 +11,13 @@ pub(crate) mod notice;
 pub(crate) mod peers;
 pub(crate) mod security_problems;
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use metafs_admin_api::verdict::Verdict;
-use metafs_admin_api::{Integrity, NodeId, TeamsStatus, TrashStatus};
+use metafs_admin_api::{Integrity, NodeId, ScheduleFailure, TeamsStatus, TrashStatus};
 use metafs_config::Config;
 use metafs_consensus::{KeyFile, ProposeError, set_aside};
 use metafs_datanodes::Datanodes;
@@ -51,6 +52,7 @@ pub struct ServerState {
     datanodes: Arc<Datanodes>,
     trash: parking_lot::Mutex<Option<TrashStatus>>,
     teams: parking_lot::Mutex<Option<TeamsStatus>>,
+    failing_schedules: parking_lot::Mutex<BTreeMap<String, ScheduleFailure>>,
     verdict: parking_lot::Mutex<Option<Verdict>>,
     clock: Clock,
     verifier: Arc<Verifier>,
@@ -86,6 +88,7 @@ impl ServerState {
             datanodes: Arc::default(),
             trash: parking_lot::Mutex::default(),
             teams: parking_lot::Mutex::default(),
+            failing_schedules: parking_lot::Mutex::default(),
             verdict: parking_lot::Mutex::default(),
             clock: Clock::default(),
             verifier: Arc::default(),
@@ -138,6 +141,11 @@ impl ServerState {
     /// The last check of the teams, while this server leads.
     pub fn teams(&self) -> &parking_lot::Mutex<Option<TeamsStatus>> {
         &self.teams
+    }
+
+    /// The snapshot schedules that do not work, while this server leads.
+    pub fn failing_schedules(&self) -> &parking_lot::Mutex<BTreeMap<String, ScheduleFailure>> {
+        &self.failing_schedules
     }
 
     /// The last measurement of the trash, while this server leads.

@@ -60,6 +60,34 @@ impl Collector for ServerMetrics {
             gauge("metafs_undelete_kept_bytes", "Length of kept files", kept.usage.length)?;
             gauge("metafs_undelete_kept_space_bytes", "Kept bytes of replicas", kept.usage.space)?;
         }
+        if is_ready && let Ok(Ok(counts)) = node.view(|view| view.snapshot_counts()) {
+            gauge("metafs_namespace_snapshots", "Directory snapshots", counts.snapshots.into())?;
+            gauge(
+                "metafs_namespace_snapshottable_directories",
+                "Directories that allow snapshots",
+                counts.directories,
+            )?;
+            gauge(
+                "metafs_namespace_snapshots_merging",
+                "Deleted snapshots whose space is not freed yet",
+                counts.merging.into(),
+            )?;
+            gauge(
+                "metafs_namespace_snapshot_kept_files",
+                "Files that only snapshots keep",
+                counts.kept.files,
+            )?;
+            gauge(
+                "metafs_namespace_snapshot_kept_bytes",
+                "Length of what only snapshots keep",
+                counts.kept.length,
+            )?;
+            gauge(
+                "metafs_namespace_snapshot_kept_space_bytes",
+                "Bytes of replicas that only snapshots keep",
+                counts.kept.space,
+            )?;
+        }
         if let Some(verdict) = &*self.0.verdict().lock() {
             encode_problems(&mut encoder, verdict)?;
         }

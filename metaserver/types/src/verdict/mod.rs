@@ -6,6 +6,7 @@
 mod backup;
 mod block_backup;
 mod reason;
+mod schedules;
 mod servers;
 mod storage;
 #[cfg(test)]
@@ -109,6 +110,7 @@ pub fn assess(facts: &Facts<'_>) -> Verdict {
     }
     servers::check(facts, &mut found);
     storage::check(facts, &mut found);
+    schedules::check(facts, &mut found);
     facts.best().into_iter().for_each(|best| backup::check(best, &mut found));
     let sentence = headline(facts, &found);
     let Found(mut problems) = found;

@@ -97,6 +97,7 @@ reasons! {
     Warning BlocksNotSynced "block-backup" "The backup lacks blocks older than five seconds.",
     Warning BackupUnreadable "not-verified" "The verification cannot read the backup.",
     Warning BackupNotVerified "not-verified" "No verification has succeeded for two intervals.",
+    Warning SnapshotScheduleFailing "snapshot-schedule" "A snapshot schedule fails or is overdue.",
     Warning MemberBehind "member-behind" "A member lacks more than 10,000 log entries.",
     Warning DiskFillingUp "disk-full" "A server has filled 80% of the space that it can use.",
     Warning DataNodesFull "datanodes-full" "Less than 15% of the DataNodes' space is free.",

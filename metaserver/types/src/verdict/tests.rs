@@ -248,6 +248,23 @@ fn kept_deletions_are_a_problem_only_when_space_is_short() {
 }
 
 #[test]
+fn failing_schedules_of_the_leader_are_named_with_their_causes() {
+    let failing = |schedules: Value| json!({"vitals": {"failingSchedules": schedules}});
+    let two = failing(json!({"daily": "Missing", "hourly": "OfANewerServer"}));
+    let verdict = assess(&Facts::new(&[server(0, &two), server(1, &json!({}))]));
+    assert_eq!(
+        Vec::from_iter(verdict.problems.iter().map(|problem| &problem.text)),
+        [
+            "The snapshot schedule daily fails, because its directory does not exist.",
+            "The snapshot schedule hourly fails with an error that the leader has logged."
+        ]
+    );
+    assert_eq!(with_follower(two), []);
+    let many = failing((0..100).map(|number| (number.to_string(), "SafeMode")).collect());
+    assert_eq!(with_leader(many), [SnapshotScheduleFailing; 9]);
+}
+
+#[test]
 fn each_reason_is_in_the_manual_and_its_runbook_exists() {
     let docs = std::path::Path::new("../../docs");
     let page = std::fs::read_to_string(docs.join("operate/health.md")).unwrap();
