@@ -3273,6 +3273,20 @@ spec:
               emptyTrash:
                 description: 'Whether the leader makes checkpoints of the trash, and deletes those that are older than trashIntervalMinutes. Default: true in a new cluster, and false in one that was upgraded, imported or restored. False stays in force if the field is removed. A change restarts nothing.'
                 type: boolean
+              events:
+                description: 'Records changes as events for inotify. Default: off. A change restarts nothing. The last value stays in force if the field is removed. Needs format version 5.'
+                properties:
+                  maxSize:
+                    anyOf:
+                    - {}
+                    - {}
+                    description: Space for events on each server's volume, such as 1Gi, and at least 64Ki. The oldest events are deleted first. 0 turns inotify off.
+                    maxLength: 64
+                    pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                    x-kubernetes-int-or-string: true
+                required:
+                - maxSize
+                type: object
               external:
                 description: 'Services for clients and DataNodes outside Kubernetes. Their configuration is in the ConfigMap NAME-discovery-external. Default: none. Adding or removing the field restarts the servers one by one.'
                 properties:
@@ -4709,6 +4723,44 @@ spec:
                 - fieldPath: .tls.enabled
                   message: spec.security.tls.enabled cannot be false with kerberos, with serviceAccounts, or while allowSignedAdminCalls is false
                   rule: '!has(self.tls) || !has(self.tls.enabled) || self.tls.enabled || (!has(self.kerberos) && !has(self.serviceAccounts) && (!has(self.allowSignedAdminCalls) || self.allowSignedAdminCalls))'
+              snapshotSchedules:
+                description: Directory snapshots that the leader creates and deletes. A change restarts nothing, and the snapshots of a removed schedule stay. Needs format version 5.
+                items:
+                  properties:
+                    intervalMinutes:
+                      description: Minutes between two snapshots. 60 means each full hour, and 1440 midnight in UTC.
+                      format: int64
+                      maximum: 527040
+                      minimum: 1
+                      type: integer
+                    keep:
+                      description: Number of snapshots to keep. The schedule deletes the older ones that it has made.
+                      format: int64
+                      maximum: 10000
+                      minimum: 1
+                      type: integer
+                    name:
+                      description: Name of the schedule. Its snapshots are named like NAME-20270131T140000Z.
+                      maxLength: 63
+                      minLength: 1
+                      pattern: ^[a-z0-9]([-_a-z0-9]*[a-z0-9])?$
+                      type: string
+                    path:
+                      description: The directory, which must exist. The leader allows snapshots on it.
+                      maxLength: 1024
+                      pattern: ^(/|(/[^/]+)+)$
+                      type: string
+                  required:
+                  - intervalMinutes
+                  - keep
+                  - name
+                  - path
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               storage:
                 default:
                   size: 10Gi

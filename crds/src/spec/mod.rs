@@ -11,11 +11,13 @@ mod backup_rules;
 mod block_backup;
 mod datanode_pools;
 mod datanodes;
+mod events;
 mod external;
 mod format;
 mod hdfs;
 mod kubernetes;
 mod security;
+mod snapshots;
 mod stores;
 mod tablestore;
 mod tablestore_times;
@@ -33,6 +35,7 @@ pub use backup::{Backup, BackupTimes, Undelete};
 pub use block_backup::{BlockBackup, BlockWorkers};
 pub use datanode_pools::{Balancer, DataNodePool, PoolStorage, StorageType};
 pub use datanodes::{DataNodeStorage, DataNodes};
+pub use events::Events;
 pub use external::{External, ExternalType};
 pub use format::FormatVersion;
 pub use hdfs::{Defaults, Leases, Limits, ObserverReads, Permissions, ProxyUser, User};
@@ -41,6 +44,7 @@ pub use metafs_namespace::settings::{ExistingBackup, OnRecovered, TablestoreMode
 pub use security::{
     BlockTokens, Kerberos, Ldap, Protection, SecretValue, Security, ServiceAccounts, Tls, Tokens,
 };
+pub use snapshots::SnapshotSchedule;
 pub use stores::{AzureContainer, GcsBucket, PodIdentity, S3Bucket, TablestoreInstance};
 pub use tablestore::{CredentialsSecret, Tablestore};
 pub use teams::{Team, TeamUser};
@@ -460,6 +464,18 @@ pub struct MetadataClusterSpec {
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub teams: Vec<Team>,
 
+    /// Directory snapshots that the leader creates and deletes. A change restarts nothing, and the
+    /// snapshots of a removed schedule stay. Needs format version 5.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = metafs_namespace::settings::MAX_SCHEDULES))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
+    pub snapshot_schedules: Vec<SnapshotSchedule>,
+
+    /// Records changes as events for inotify. Default: off. A change restarts nothing. The last
+    /// value stays in force if the field is removed. Needs format version 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub events: Option<Events>,
+
     /// Limits of what clients can store. A change restarts nothing.
     #[serde(default)]
     pub limits: Limits,
@@ -649,6 +665,8 @@ impl Default for MetadataClusterSpec {
             security: None,
             permissions: Permissions::default(),
             teams: Vec::new(),
+            snapshot_schedules: Vec::new(),
+            events: None,
             limits: Limits::default(),
             defaults: Defaults::default(),
             leases: Leases::default(),

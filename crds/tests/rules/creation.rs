@@ -4,6 +4,14 @@ use serde_json::{Value, json};
 
 use crate::{client, create, install, tablestore};
 
+/// A spec with schedules, each as its name, path, interval and count.
+fn schedules(all: &[(&str, &str, u32, u32)]) -> Value {
+    let schedules = all.iter().map(|(name, path, minutes, keep)| {
+        json!({ "name": name, "path": path, "intervalMinutes": minutes, "keep": keep })
+    });
+    json!({ "snapshotSchedules": Vec::from_iter(schedules) })
+}
+
 #[tokio::test]
 #[ignore = "needs an API server"]
 async fn invalid_specs_are_rejected_on_creation() {
@@ -59,6 +67,16 @@ async fn invalid_specs_are_rejected_on_creation() {
         (json!({ "teams": [{ "name": "a" }, { "name": "a" }] }), "Duplicate value"),
         (json!({ "teams": [{ "name": "a", "mode": "rwx" }] }), "spec.teams[0].mode"),
         (json!({ "teams": [{ "name": "a", "path": "a/b" }] }), "spec.teams[0].path"),
+        (schedules(&[("a", "/", 1, 1), ("b", "/", 527_040, 10_000)]), ""),
+        (schedules(&[("a", "/a", 60, 1), ("a", "/b", 60, 1)]), "Duplicate value"),
+        (schedules(&[("a/b", "/a", 60, 1)]), "spec.snapshotSchedules[0].name"),
+        (schedules(&[("a", "/a/", 60, 1)]), "spec.snapshotSchedules[0].path"),
+        (schedules(&[("a", "/a", 0, 1)]), "spec.snapshotSchedules[0].intervalMinutes"),
+        (schedules(&[("a", "/a", 60, 0)]), "spec.snapshotSchedules[0].keep"),
+        (json!({ "snapshotSchedules": [{ "name": "a", "path": "/a" }] }), "Required value"),
+        (json!({ "events": { "maxSize": "1Gi" } }), ""),
+        (json!({ "events": { "maxSize": 0 } }), ""),
+        (json!({ "events": { "maxSize": "much" } }), "spec.events.maxSize"),
         (json!({ "limits": { "userWeights": { "hbase": 0 } } }), "greater than or equal to 1"),
         (json!({ "continueFrom": "00c0ffee00c0ffee" }), ""),
         (json!({ "security": { "tls": { "enabled": false } } }), ""),

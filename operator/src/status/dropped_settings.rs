@@ -20,6 +20,7 @@ const FIELDS: &[(&str, &str)] = &[
     ("groups", "permissions.users"),
     ("proxyUsers", "permissions.proxyUsers"),
     ("teams", "teams"),
+    ("snapshotSchedules", "snapshotSchedules"),
     ("userWeights", "limits.userWeights"),
     ("trashIntervalMinutes", "trashIntervalMinutes"),
     ("auditLog", "auditLog"),

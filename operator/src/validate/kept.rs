@@ -6,7 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use metafs_crds::{FormatVersion, MetadataClusterSpec};
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use metafs_crds::{FormatVersion, MetadataClusterSpec, quantity};
 use serde_json::{Value, json};
 
 use super::invalid::Invalid;
@@ -24,6 +25,9 @@ const KEPT: &[(&str, Protects)] = &[
     ("spec.emptyTrash", |empties| *empties == false),
     ("spec.security", |security| *security != json!({})),
     ("spec.undelete.retentionHours", |hours| hours.as_f64() > Some(0.0)),
+    ("spec.events.maxSize", |size| {
+        size.as_str().is_some_and(|size| quantity::value(&Quantity(size.into())) != Ok(0))
+    }),
     (BACKUP, |backup| backup["mode"] != "Disabled"),
     (TABLESTORE_RETENTION, |hours| hours.as_f64() > Some(0.0)),
     (BACKUP_BLOCKS, |blocks| blocks["enabled"] == true),

@@ -6,6 +6,7 @@
 pub mod backup;
 pub(crate) mod block_backup;
 pub mod datanodes;
+mod events;
 pub mod external;
 pub mod fallback;
 pub mod invalid;
@@ -13,6 +14,7 @@ mod kept;
 pub mod only_copies;
 pub mod pools;
 mod resources;
+mod schedules;
 pub mod security;
 mod settings;
 mod stores;
@@ -199,6 +201,8 @@ pub fn validate(
         security,
         mut permissions,
         teams,
+        snapshot_schedules,
+        events,
         limits,
         defaults,
         leases,
@@ -274,9 +278,11 @@ pub fn validate(
         audit_log,
         backup: backup.as_ref().map(|backup| backup.settings.clone()),
         undelete,
+        events,
     }
     .into_settings()?;
     teams::add_to(&mut settings, &teams, &declared_security, &mut upgrade_record)?;
+    schedules::add_to(&mut settings, snapshot_schedules)?;
     let may_expose = declared_security.authenticates()
         || external.as_ref().is_some_and(|spec| spec.allow_unauthenticated == Some(true));
     let templates = templates::validate(

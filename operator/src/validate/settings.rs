@@ -4,12 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use metafs_admin_api::Format;
-use metafs_crds::{Defaults, Leases, Limits, Permissions, ProxyUser, Undelete, User};
+use metafs_crds::{Defaults, Events, Leases, Limits, Permissions, ProxyUser, Undelete, User};
 use metafs_namespace::Settings;
 use metafs_namespace::principal::check_name;
 use metafs_namespace::settings::{self, BackupSettings, MAX_INLINE_LIMIT, UndeleteSettings};
 
 use super::backup::retention;
+use super::events;
 use super::invalid::Invalid;
 use crate::names::{self, Group};
 
@@ -32,6 +33,7 @@ pub struct SettingsSpec<'a> {
     pub audit_log: bool,
     pub backup: Option<BackupSettings>,
     pub undelete: Option<Undelete>,
+    pub events: Option<Events>,
 }
 
 impl SettingsSpec<'_> {
@@ -78,6 +80,7 @@ impl SettingsSpec<'_> {
             ("emptyTrash", self.empty_trash.is_none()),
             ("trashCheckpointIntervalMinutes", self.trash_checkpoint_interval_minutes.is_none()),
             ("undelete", kept_for.is_none()),
+            ("events", self.events.is_none()),
         ];
         let inherited =
             optional.iter().filter(|(_, is_absent)| *is_absent && self.backup.is_some());
@@ -92,7 +95,7 @@ impl SettingsSpec<'_> {
             teams: BTreeMap::new(),
             account_users: None,
             snapshot_schedules: BTreeMap::new(),
-            events: None,
+            events: events::setting(self.events.as_ref())?,
             user_weights,
             permissions_enabled: enabled,
             inline_limit: inline_limit_bytes,

@@ -236,12 +236,13 @@ fn the_examples_of_the_manual_are_valid() {
     let pages = [
         include_str!("../../../../docs/operate/templates.md"),
         include_str!("../../../../docs/operate/teams.md"),
+        include_str!("../../../../docs/operate/snapshot-schedules.md"),
     ];
     for example in pages.iter().flat_map(|page| page.split("```yaml\nspec:\n").skip(1)) {
         let example: Value = serde_yaml::from_str(example.split("```").next().unwrap()).unwrap();
         let resource = resource(serde_json::from_value(example.clone()).unwrap());
         validate(&resource, &config(), UpgradeRecord::default()).unwrap();
-        for field in ["templates", "teams"] {
+        for field in ["templates", "teams", "snapshotSchedules"] {
             assert_eq!(json!(resource.spec)[field], example[field], "a field is unknown");
         }
     }
