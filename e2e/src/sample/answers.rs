@@ -30,6 +30,10 @@ pub async fn ask(server: &Server) -> anyhow::Result<Answers> {
             answer.append(&mut serde_json::from_slice(&body)?);
         }
         let mut answer = Value::Object(answer);
+        if answer["FileStatus"]["snapshotEnabled"] == true {
+            let snapshots = client.list(&format!("{path}/.snapshot")).await?;
+            paths.extend(snapshots.iter().map(|entry| format!("{path}/.snapshot/{}", entry.name)));
+        }
         if answer["FileStatus"]["type"] == "DIRECTORY" {
             let entries = client.list(&path).await?;
             paths.extend(entries.iter().map(|entry| format!("{path}/{}", entry.name)));

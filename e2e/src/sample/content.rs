@@ -62,6 +62,9 @@ pub fn settings(format: u32) -> Value {
         settings["proxyUsers"] =
             json!({"hue": {"hosts": ["127.0.0.0/8"], "users": ["bob"], "groups": ["staff"]}});
     }
+    if format >= 5 {
+        settings["events"] = json!({"maxBytes": 1 << 20});
+    }
     settings
 }
 
@@ -85,6 +88,9 @@ pub async fn fill(server: &Server, root: &str, format: u32) -> anyhow::Result<Va
     if format >= 4 {
         let blocks = write_blocks(server, format!("{root}{BLOCKS}cut"), true).await?;
         cut_back(server, &blocks).await?;
+    }
+    if format >= 5 {
+        write_snapshots(server, &format!("{root}/snapshots")).await?;
     }
     // The permissions of such a removal are checked in steps; see `metafs_namespace::subtree`.
     let mut user = webhdfs::Client::of(server.webhdfs_address(), "alice");
@@ -149,6 +155,29 @@ async fn write_inline_files(server: &Server, root: &str, format: u32) -> anyhow:
     }
     if format >= 5 {
         call("PUT", "edited", "SETSTORAGEPOLICY&storagepolicy=ONE_SSD", b"").await?;
+    }
+    Ok(())
+}
+
+/// Takes snapshots of a directory, and then deletes, moves and changes what they contain.
+async fn write_snapshots(server: &Server, path: &str) -> anyhow::Result<()> {
+    write_blocks(server, format!("{path}{BLOCKS}held"), true).await?;
+    let mut client = webhdfs::Client::of(server.webhdfs_address(), SUPERUSER);
+    let create = "CREATE&data=true&overwrite=true";
+    for (method, name, op, body) in [
+        ("PUT", "/tree/file", create, "first"),
+        ("PUT", "", "ALLOWSNAPSHOT", ""),
+        ("PUT", "", "CREATESNAPSHOT&snapshotname=first", ""),
+        ("POST", "/tree/file", "APPEND&data=true", ", second"),
+        ("PUT", "/tree", &format!("RENAME&destination={path}/moved"), ""),
+        ("PUT", "", "CREATESNAPSHOT&snapshotname=second", ""),
+        ("PUT", "/moved/file", create, "live"),
+        ("DELETE", &format!("{BLOCKS}held"), "DELETE", ""),
+    ] {
+        let result = client
+            .call(method, &format!("{path}{name}"), &format!("op={op}"), body.as_bytes())
+            .await;
+        result.with_context(|| format!("{op} of {path}{name}"))?;
     }
     Ok(())
 }

@@ -247,7 +247,8 @@ async fn change_each_inode(cluster: &Cluster, before: &Answers) -> anyhow::Resul
         ensure!(result, "the holder cannot close {}", complete.src);
     }
     let mut answers = before.clone();
-    for (path, answer) in &mut answers {
+    // Snapshots must keep the former times.
+    for (path, answer) in answers.iter_mut().filter(|(path, _)| !path.contains("/.snapshot/")) {
         client.call("PUT", path, "op=SETTIMES&modificationtime=77", b"").await?;
         answer["FileStatus"]["modificationTime"] = 77.into();
     }
