@@ -140,6 +140,16 @@ pub fn hide_lost_end(
     {
         return Ok(());
     }
+    if let Some(source) = last.copy_of()
+        && let Some(source) = view.block_by_id(source.id)?
+    {
+        // Until a truncation has copied it, the file ends within this block.
+        let (end, id) = ((*start, source.block), last.block.id);
+        (file.length, file.under_construction) = (start + last.block.length, false);
+        let ends = file.blocks.last_mut().into_iter().chain(&mut file.last);
+        ends.filter(|(_, own)| own.block.id == id).for_each(|own| *own = end.clone());
+        return Ok(());
+    }
     let (start, id, part) = (*start, last.block.id, last.backed_up_part());
     let was_listed = file.blocks.pop_if(|(_, listed)| listed.block.id == id).is_some();
     file.length = start + part.as_ref().map_or(0, |part| part.block.length);

@@ -59,7 +59,7 @@ pub(crate) fn check(
     if caller.superuser || view.rows().inode(inode)?.is_some_and(|file| file.owner == caller.user) {
         return Ok(());
     }
-    // A reader may have the block from a snapshot. Nobody writes to one.
+    // A reader may have the block from a snapshot. No user writes to one.
     let path = match subject {
         Subject::Block(_) if access == Access::READ => view.visible_path(inode)?,
         _ => view.path_of(inode)?,

@@ -54,6 +54,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         check_access(actor.effective, &resolved, write)?;
         let former_holder = self.check_open(OpenAttempt::Append, path, &inode, holder)?;
         let unfinished = self.unfinished_block(&inode)?.filter(|_| start == Start::InLastBlock);
+        if unfinished.as_ref().is_some_and(|(_, block)| block.is_short()) {
+            let message = format!(
+                "Cannot append to {path}: its last block has lost bytes that a snapshot has, which \
+                 would show the new ones instead. Copy the file, or delete its snapshots"
+            );
+            return fail(ErrorKind::Io, message);
+        }
         let mut reserved = 0;
         if let (Some((_, block)), Some(file)) = (&unfinished, inode.file()) {
             let rest = file.block_size.saturating_sub(block.block.length);

@@ -113,6 +113,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if stored.block != block || !(stored.is_being_written() || has_unstored_end) {
             return fail(ErrorKind::Io, format!("{block} has changed, and was not given up"));
         }
+        if let Some(source) = stored.copy_of() {
+            let BlockOwner { file, index } = self.block_owner(source.id)?;
+            let part = self.block(file, index)?.backed_up_part();
+            if part.is_some_and(|part| part.block.length >= block.length) {
+                let message = format!("{block} is being copied from {source}, which the store has");
+                return fail(ErrorKind::Io, message);
+            }
+        }
         // During a truncation, the file counts more bytes than its blocks have.
         let length = self.length_of_blocks(&file.inode)?.saturating_sub(block.length);
         let above = ids(&file.ancestors);

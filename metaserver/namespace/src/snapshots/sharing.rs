@@ -38,6 +38,8 @@ pub struct Sharing(Option<Box<Shares>>);
 pub(crate) struct Shares {
     /// With the number of saved rows for each.
     pub holds: Vec<(Hold, u32)>,
+    /// No hold needs more bytes.
+    pub longest: u64,
     /// A truncation makes this block from the beginning of that one.
     pub copy_of: Option<Block>,
     /// The id of the block whose `copy_of` is this one, and the replication of its file.
@@ -66,8 +68,8 @@ impl Sharing {
 }
 
 impl Shares {
-    /// Adds `rows` to the count of a hold.
-    pub fn count(&mut self, hold: Hold, rows: i32) {
+    /// Adds `rows` to the count of a hold on the first `length` bytes.
+    pub fn count(&mut self, hold: Hold, length: u64, rows: i32) {
         if self.holds.iter().all(|(known, _)| *known != hold) {
             self.holds.push((hold, 0));
         }
@@ -75,6 +77,7 @@ impl Shares {
             *count = count.saturating_add_signed(if *known == hold { rows } else { 0 });
             *count > 0
         });
+        self.longest = if self.holds.is_empty() { 0 } else { self.longest.max(length) };
     }
 }
 
@@ -92,6 +95,11 @@ impl FileBlock {
     #[inline]
     pub(crate) fn holds(&self) -> impl Iterator<Item = Hold> {
         self.sharing.0.iter().flat_map(|shares| &shares.holds).map(|(hold, _)| *hold)
+    }
+
+    /// Whether it has lost bytes that a snapshot has recorded.
+    pub(crate) fn is_short(&self) -> bool {
+        self.sharing.0.as_ref().is_some_and(|shares| shares.longest > self.block.length)
     }
 
     /// Whether it must stay when its file gives it up.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::View;
 use crate::access::Access;
-use crate::blocks::{BlockOwner, FileBlock, FileBlocks};
+use crate::blocks::{Block, BlockOwner, FileBlock, FileBlocks};
 use crate::caller::Caller;
 use crate::error::{Failure, RowsError};
 use crate::inode::{Inode, ROOT};
@@ -14,7 +14,7 @@ use crate::rows::{Rows, read_block, read_row};
 use crate::settings::Settings;
 use crate::snapshots::covers::{CoverFinder, newest_below};
 use crate::snapshots::keys::{Section, by_id, by_name, lost, old_parts, versions};
-use crate::snapshots::saved::Lost;
+use crate::snapshots::saved::{Lost, Saved};
 use crate::snapshots::versions::{Version, find_snapshot};
 use crate::snapshots::{
     DOT_SNAPSHOT, FileRef, ListedSnapshot, Snapshot, SnapshotCounts, SnapshotRef, Snapshottable,
@@ -225,18 +225,23 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         for hold in held.iter().flat_map(FileBlock::holds) {
             // The file has changed when it gave the block up.
             let prefix = versions(hold.root, &keys::inode(hold.file));
-            self.scan_while(&prefix, &prefix, |key, _| {
+            self.scan_while(&prefix, &prefix, |key, value| {
                 let at = old_parts(key).map(|(_, id)| SnapshotRef { root: hold.root, id });
-                places.extend(at.map(|at| (at, 0, hold.file)));
+                let Saved { from, .. } = keys::decode(key, value)?;
+                places.extend(at.map(|at| (at, from, hold.file)));
                 Ok(true)
             })?;
         }
         for (SnapshotRef { root, id }, from, file) in places {
-            if let Some(Snapshot { id, .. }) = newest_below(tree, root, id.saturating_add(1))?
-                && id >= from
-                && let Some(path) = self.path_in(SnapshotRef { root, id }, file)?
+            // A cover may include snapshots that lack the file.
+            let mut until = id.saturating_add(1);
+            while let Some(found) =
+                newest_below(tree, root, until)?.filter(|it| it.id >= from && it.horizon > file)
             {
-                return Ok(Some(path));
+                if let Some(path) = self.path_in(SnapshotRef { root, id: found.id }, file)? {
+                    return Ok(Some(path));
+                }
+                until = found.id;
             }
         }
         Ok(None)
@@ -257,28 +262,34 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
             let FileBlock { block, .. } = keys::decode(key, value)?;
             let first = position;
             position = position.saturating_add(block.length);
-            blocks.extend((block.length > 0).then_some((first, position, block.id)));
+            blocks.extend((block.length > 0).then_some((first, position, block)));
             Ok(position < found.length)
         })?;
-        for (first, _, id) in blocks.iter().filter(|(first, last, _)| *first < end && *last > start)
+        for (first, _, block) in
+            blocks.iter().filter(|(first, last, _)| *first < end && *last > start)
         {
-            found.blocks.push((*first, self.present_block(*id)?));
+            found.blocks.push((*first, self.present_block(block)?));
         }
-        if let Some((first, _, id)) = blocks.last() {
-            found.last = Some((*first, self.present_block(*id)?));
+        if let Some((first, _, block)) = blocks.last() {
+            found.last = Some((*first, self.present_block(block)?));
         }
         Ok(())
     }
 
-    fn present_block(&self, id: u64) -> Result<FileBlock, RowsError> {
+    fn present_block(&self, saved: &Block) -> Result<FileBlock, RowsError> {
         let read = |id| {
             let key = keys::block_owner(id);
             let missing = || keys::corrupt(&key, "a snapshot has this block, but no file".into());
             let BlockOwner { file, index } = read_row(self.rows, &key)?.ok_or_else(missing)?;
             read_block(self.rows, file, index)
         };
-        let block = read(id)?;
+        let block = read(saved.id)?;
         // Until DataNodes have made a copy, its bytes are at the start of its source.
-        block.copy_of().map_or(Ok(block), |source| read(source.id))
+        let present = block.copy_of().map_or(Ok(block), |source| read(source.id))?;
+        if present.block.length >= saved.length {
+            return Ok(present);
+        }
+        // Its end is lost. No replica and no object has this version, so it shows as damaged.
+        Ok(FileBlock::committed(Block { length: saved.length, ..present.block }))
     }
 }

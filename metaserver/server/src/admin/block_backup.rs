@@ -95,7 +95,16 @@ pub async fn lost_ends(
                     && (known.is_lost_end(last, Instant::now()) || partial.contains(&last.block.id))
             });
             let Some((offset, last)) = last else { return Ok(None) };
-            Ok(Some((view.path_of(file)?, describe(view, offset, last.block)?, last.block)))
+            let source = last.copy_of().map(|source| view.block_by_id(source.id)).transpose()?;
+            if let Some(source) = source.flatten().map(|stored| stored.block)
+                && source.block.length >= last.block.length
+                && (known.is_in_store(&source)
+                    || !known.locations(&source.block, Instant::now()).is_empty())
+            {
+                // DataNodes will make the copy for its truncation.
+                return Ok(None);
+            }
+            Ok(Some((view.visible_path(file)?, describe(view, offset, last.block)?, last.block)))
         });
         let Some((path, loss, block)) = found.await? else { continue };
         if lost.files.len() == MAX_FILES {

@@ -27,7 +27,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return Ok(());
         }
         let hold = Hold { root, file, replication: saved.replication };
-        self.edit_shares(block.id, |shares| shares.count(hold, rows))
+        self.edit_shares(block.id, |shares| shares.count(hold, block.length, rows))
     }
 
     /// Changes what a block records, and removes it if only a holder is left of it.

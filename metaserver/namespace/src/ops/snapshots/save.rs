@@ -10,6 +10,7 @@ use bytes::Bytes;
 use metafs_format::Form;
 
 use crate::batch::Batch;
+use crate::blocks::FileBlock;
 use crate::error::RowsError;
 use crate::features::SNAPSHOTS;
 use crate::inode::{Dentry, Inode, ROOT};
@@ -95,6 +96,18 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
             .into_iter())
     }
 
+    /// Whether a row has a version in a later snapshot than the newest one of its cover.
+    ///
+    /// That one may be deleted, or have been in a wider cover.
+    fn has_later(
+        &mut self,
+        (cover, at): (Cover, SnapshotRef),
+        row: &[u8],
+    ) -> Result<bool, RowsError> {
+        Ok((self.counters.merging > 0 || cover.until != OPEN)
+            && first_version(self.batch, SnapshotRef { id: at.id + 1, ..at }, row)?.is_some())
+    }
+
     /// Saves a row unless the snapshot has a version of it. Returns whether it did.
     fn save(
         &mut self,
@@ -104,10 +117,7 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         value: impl FnOnce() -> Result<Option<Bytes>, RowsError>,
     ) -> Result<bool, RowsError> {
         let key = old(snapshot, row);
-        // No later snapshot has the row, but a deleted one may not have passed its version on yet.
-        if self.batch.overlay.raw(&key)?.is_some()
-            || self.counters.merging > 0 && first_version(self.batch, snapshot, row)?.is_some()
-        {
+        if self.batch.overlay.raw(&key)?.is_some() || self.has_later((cover, snapshot), row)? {
             return Ok(false);
         }
         let saved = Saved {
@@ -162,17 +172,21 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
             if is_saved && until == OPEN {
                 self.losses.extend(before.map(|entry| (snapshot, Loss::Entry(directory, entry))));
             } else if !is_saved && now.is_none() {
-                self.forget_absence(snapshot, row)?;
+                self.forget_absence(cover, row)?;
             }
         }
         Ok(())
     }
 
     /// Drops the saved absence of a row that is absent again. So temporary files leave no rows.
-    fn forget_absence(&mut self, snapshot: SnapshotRef, row: &[u8]) -> Result<(), RowsError> {
-        let (key, later) = (old(snapshot, row), SnapshotRef { id: snapshot.id + 1, ..snapshot });
+    fn forget_absence(
+        &mut self,
+        cover @ (_, snapshot): (Cover, SnapshotRef),
+        row: &[u8],
+    ) -> Result<(), RowsError> {
+        let key = old(snapshot, row);
         if self.batch.row::<Saved>(&key)?.is_some_and(|saved| saved.value.is_none())
-            && (self.counters.merging == 0 || first_version(self.batch, later, row)?.is_none())
+            && !self.has_later(cover, row)?
         {
             self.batch.overlay.set_raw(&key, None)?;
             self.batch.overlay.set_known_raw(&changed(snapshot, row), Some(keys::PRESENT), None);
@@ -201,6 +215,12 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
     fn save_data(&mut self, row: &[u8], id: u64, before: Option<&Bytes>) -> Result<(), RowsError> {
         let replication = |inode: Option<Arc<Inode>>| Some(inode?.file()?.replication);
         let former = Before { now: &mut *self.batch, journal: self.journal }.inode(id)?;
+        let block = before.filter(|_| row[0] == table::BLOCK);
+        let block = block.map(|value| keys::decode::<FileBlock>(row, value)).transpose()?;
+        // A block that is being written may have more bytes than are recorded.
+        let full = former.as_deref().and_then(Inode::file).map_or(0, |file| file.block_size);
+        let length =
+            block.map_or(0, |it| it.block.length.max(if it.has_targets() { full } else { 0 }));
         let (former, present) = (replication(former), self.batch.overlay.inode(id)?);
         let has_moved = row[0] == table::CONTENT && present.iter().any(|file| !file.is_inline());
         let (old, new) = (data(row, before)?, data(row, self.batch.overlay.raw(row)?.as_ref())?);
@@ -209,7 +229,6 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
                 table::BLOCK => new.id != old.id,
                 _ => new.length < old.length,
             });
-            let length = if row[0] == table::BLOCK { old.length } else { 0 };
             match replication(present) {
                 None => (old.id, Fate::Deleted(length)),
                 Some(_) if is_cut => (old.id, Fate::Cut(length)),

@@ -1,5 +1,6 @@
 //! The calls about snapshots, their errors, and the paths below `.snapshot`.
 
+use metafs_namespace::block_backup::{BlockBackupOp, Mark};
 use metafs_namespace::command::RenameMode;
 use metafs_namespace::settings::{Hours, UndeleteSettings};
 use metafs_namespace::storage_policy::StoragePolicy;
@@ -246,4 +247,67 @@ fn a_block_that_is_given_up_stays_in_a_snapshot_as_a_missing_one() {
         assert!(stored.block.is_finished() && fs.status("/r/f").unwrap().length == 0);
         assert_eq!(fs.view().visible_path(stored.file).unwrap().unwrap(), "/r/.snapshot/s/f");
     }
+}
+
+#[test]
+fn a_file_that_leaves_and_returns_stays_as_it_was() {
+    let mut fs = with_root();
+    let undelete = Some(UndeleteSettings { retention_hours: Hours::whole(1) });
+    fs.apply(Op::SetSettings(Box::new(Settings { undelete, ..Settings::default() }))).unwrap();
+    let mv = |src, dst| rename(src, dst, RenameMode::NoReplace);
+    let cut = |path: &str, length| Mutation::Truncate { path: path.into(), length };
+    for mutation in [
+        mkdirs("/r/p"),
+        put("/r/f", "first"),
+        create_snapshot("/r", "with"),
+        mv("/r/f", "/f"),
+        create_snapshot("/r", "without"),
+        mv("/f", "/r/p/f"),
+        cut("/r/p/f", 3),
+        mv("/r/p", "/p"),
+        cut("/p/f", 1),
+        mv("/p/f", "/r/g"),
+    ] {
+        fs.must(mutation);
+    }
+    assert_eq!(fs.content("/r/.snapshot/with/f"), b"first");
+    let file = fs.status("/r/g").unwrap().inode;
+    fs.must(delete("/r/g", false));
+    assert_eq!(fs.view().visible_path(file).unwrap().unwrap(), "/r/.snapshot/with/f");
+}
+
+/// Records an object with exactly this version of a block.
+fn upload(fs: &mut Fs, block: Block) {
+    let marks = BlockBackupOp::SetMarks(vec![(block, Mark::of(&block, 0))]);
+    fs.apply(Op::Blocks(BlockOp::Backup(marks))).unwrap();
+}
+
+#[test]
+fn the_lost_end_of_a_shared_block_is_not_replaced_by_other_bytes() {
+    let mut fs = with_root();
+    let block = write(&mut fs, "/r/f", 60);
+    upload(&mut fs, block);
+    append(&mut fs, "/r/f", block, 100);
+    fs.must(create_snapshot("/r", "s"));
+    fs.apply(Op::Blocks(BlockOp::GiveUp(Block { length: 100, ..block }))).unwrap();
+    assert_eq!(fs.status("/r/f").unwrap().length, 60);
+    let file = fs.view().file_blocks(&fs.hdfs(), "/r/.snapshot/s/f", 0, 100).unwrap();
+    assert_eq!((file.blocks[0].1.block.length, file.blocks[0].1.mark), (100, None));
+    let open = Mutation::Append { path: "/r/f".into(), holder: "writer".into(), create: None };
+    assert!(fs.mutate(open.clone()).unwrap_err().message.contains("has lost bytes"));
+    fs.must(delete_snapshot("/r", "s"));
+    merge(&mut fs);
+    fs.must(open);
+}
+
+#[test]
+fn a_copy_is_not_given_up_while_the_store_has_its_source() {
+    let mut fs = with_root();
+    let block = write(&mut fs, "/r/f", 100);
+    upload(&mut fs, block);
+    fs.must(create_snapshot("/r", "s"));
+    fs.must(Mutation::Truncate { path: "/r/f".into(), length: 90 });
+    let (_, copy) = fs.view().file_blocks(&fs.hdfs(), "/r/f", 0, 0).unwrap().last.unwrap();
+    let error = fs.apply(Op::Blocks(BlockOp::GiveUp(copy.block))).unwrap_err();
+    assert!(error.message.contains("which the store has"), "{error}");
 }

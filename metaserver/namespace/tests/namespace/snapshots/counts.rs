@@ -56,6 +56,24 @@ fn bytes_that_were_appended_to_a_shared_block_count_after_their_directory_is_del
 }
 
 #[test]
+fn a_shared_block_that_is_deleted_during_an_append_counts_as_a_full_one() {
+    let mut fs = with_root();
+    let previous = write(&mut fs, "/r/f", 1);
+    fs.must(create_snapshot("/r", "s"));
+    let holder = || String::from("writer");
+    fs.must(Mutation::Append { path: "/r/f".into(), holder: holder(), create: None });
+    let stamp = fs.must(Mutation::NewGenerationStamp { holder: holder(), block: previous.id });
+    let Reply::GenerationStamp(generation_stamp) = stamp else { panic!() };
+    let (next, pipeline) = (
+        Block { generation_stamp, ..previous },
+        vec![Target { datanode: "n".into(), storage: "s".into() }],
+    );
+    fs.must(Mutation::UpdatePipeline { holder: holder(), previous, next, pipeline });
+    fs.must(delete("/r/f", false));
+    assert_eq!(summary(&fs)[2], 4096);
+}
+
+#[test]
 fn a_lower_replication_frees_no_replica_and_no_quota_of_a_snapshot() {
     let mut fs = with_root();
     let block = write(&mut fs, "/r/f", 100);

@@ -41,6 +41,8 @@ struct Run {
     sources: BTreeMap<u64, u64>,
     /// Whether files only come and go.
     is_simple: bool,
+    /// Makes renames more likely.
+    more_moves: usize,
 }
 
 fn formed(keeps_deleted: bool) -> Fs {
@@ -188,7 +190,8 @@ impl Run {
 
     fn step(&mut self) -> Option<Reply> {
         let (file, number) = (self.existing(Some(Kind::File)), self.below(25));
-        let mutation = match self.below(if self.is_simple { 20 } else { 50 }) {
+        let action = self.below(if self.is_simple { 20 } else { 50 + self.more_moves });
+        let mutation = match action {
             0..3 => mkdirs(&join(&self.fresh()?, if number < 5 { "a/b" } else { "c" })),
             3..9 => return self.create(),
             9..12 => delete(&self.existing(None).filter(|path| path.len() > 2)?, true),
@@ -196,7 +199,7 @@ impl Run {
             15..17 => return self.delete_snapshot(),
             17 => return self.apply(Op::Reap { max_inodes: 1 + number as u32 / 5 }),
             18 | 19 => return self.apply(Op::MergeSnapshots { max_rows: number as u32 }),
-            20..28 => {
+            20..28 | 50.. => {
                 let mode = if number < 8 { RenameMode::Overwrite } else { RenameMode::Legacy };
                 rename(&self.existing(None)?, &self.fresh()?, mode)
             }
@@ -360,7 +363,8 @@ impl Run {
 fn run(rng: TestRng, is_simple: bool, keeps_deleted: bool) {
     let fs = formed(keeps_deleted);
     let (log, taken, sources) = Default::default();
-    let mut run = Run { fs, rng, log, taken, sources, is_simple };
+    let mut run = Run { fs, rng, log, taken, sources, is_simple, more_moves: 0 };
+    run.more_moves = 40 * run.below(2);
     for root in if run.below(8) == 0 { &["/"][..] } else { &ROOTS } {
         run.mutate(mkdirs(&join(root, "a/b")));
         run.mutate(allow(root));
