@@ -7,6 +7,7 @@ import static org.junit.Assert.assertTrue;
 import java.io.File;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -94,23 +95,43 @@ final class Cluster {
     return replicas().stream().filter(replica -> replica.block().equals(name)).toList();
   }
 
-  /** Waits until the disks have exactly the replicas that the files need, and no others. */
+  /** Waits until the disks have exactly the replicas that files and snapshots need. */
   void awaitExactReplicas() throws Exception {
     eventually(this::assertExactReplicas);
   }
 
+  /** A block as a live file or a file in a snapshot has it. */
+  private record Use(FileStatus file, LocatedBlock block, boolean isLive) {}
+
   private void assertExactReplicas() throws IOException {
     Map<String, List<Node.Replica>> stored =
         replicas().stream().collect(Collectors.groupingBy(Node.Replica::block));
-    for (var files = client.fs.listFiles(new Path("/"), true); files.hasNext(); ) {
-      FileStatus file = files.next();
-      int count = neededReplicas(file);
-      for (LocatedBlock block : client.blocks(file.getPath().toUri().getPath())) {
-        List<Node.Replica> found = stored.remove(block.getBlock().getBlockName());
-        assertReplicas(file, block, count, found == null ? List.of() : found);
+    Map<String, List<Use>> uses = new HashMap<>();
+    addUses(uses, new Path("/"), true);
+    var roots = client.fs.getSnapshottableDirListing();
+    for (int i = 0; roots != null && i < roots.length; i++) {
+      for (var snapshot : client.fs.listStatus(new Path(roots[i].getFullPath(), ".snapshot"))) {
+        addUses(uses, snapshot.getPath(), false);
       }
     }
+    for (var block : uses.entrySet()) {
+      List<Node.Replica> found = stored.remove(block.getKey());
+      assertReplicas(block.getValue(), found == null ? List.of() : found);
+    }
     assertEquals("replicas that no file needs", Map.of(), stored);
+  }
+
+  private void addUses(Map<String, List<Use>> uses, Path top, boolean isLive) throws IOException {
+    for (var files = client.fs.listFiles(top, true); files.hasNext(); ) {
+      FileStatus file = files.next();
+      for (LocatedBlock block : client.blocks(file.getPath().toUri().getPath())) {
+        // The blocks of an inline file have no generation stamp, and no replicas.
+        if (block.getBlock().getGenerationStamp() != 0) {
+          uses.computeIfAbsent(block.getBlock().getBlockName(), name -> new ArrayList<>())
+              .add(new Use(file, block, isLive));
+        }
+      }
+    }
   }
 
   private int neededReplicas(FileStatus file) throws IOException {
@@ -121,14 +142,24 @@ final class Cluster {
     };
   }
 
-  private static void assertReplicas(
-      FileStatus file, LocatedBlock block, int count, List<Node.Replica> all) {
-    String message = file.getPath() + " has " + block + ", and the disks have " + all;
-    assertEquals(message, count, all.size());
+  /** The live file comes first, if there is one. */
+  private void assertReplicas(List<Use> uses, List<Node.Replica> all) throws IOException {
+    Use first = uses.get(0);
+    String message = first.file.getPath() + " has " + first.block + ", and the disks have " + all;
+    if (first.isLive && uses.size() == 1) {
+      assertEquals(message, neededReplicas(first.file), all.size());
+    } else if (!isTiered) {
+      int largest = uses.stream().mapToInt(use -> use.file.getReplication()).max().getAsInt();
+      assertEquals(message, largest, all.size());
+    }
     for (Node.Replica replica : all) {
-      assertEquals(message, block.getBlock().getGenerationStamp(), replica.stamp());
-      assertEquals(message, block.getBlockSize(), replica.file().length());
-      assertTrue(message, Client.addresses(block).contains(replica.node().address()));
+      for (Use use : uses) {
+        assertEquals(message, use.block.getBlock().getGenerationStamp(), replica.stamp());
+        // A block may have grown after a snapshot.
+        long excess = replica.file().length() - use.block.getBlockSize();
+        assertTrue(message, use.isLive ? excess == 0 : excess >= 0);
+        assertTrue(message, Client.addresses(use.block).contains(replica.node().address()));
+      }
     }
   }
 

@@ -65,6 +65,12 @@ public abstract class ClusterTest {
     client.assertContent(path, content);
   }
 
+  /** Lets all DataNodes send a full report to a leader that is ready to delete replicas. */
+  void reportAgain() throws Exception {
+    servers.awaitBlocks("paused", false);
+    for (Node node : cluster.nodes) client.dfsadmin("-triggerBlockReport " + node.rpcAddress());
+  }
+
   /** Checks that the DataNodes keep these replicas. */
   void assertKept(List<Node.Replica> replicas) throws Exception {
     assertFalse(replicas.isEmpty());

@@ -143,10 +143,4 @@ public class DisasterTest extends ClusterTest {
     backup.resume();
     backup.restore();
   }
-
-  /** Lets all DataNodes send a full report to a leader that is ready to delete replicas. */
-  private void reportAgain() throws Exception {
-    servers.awaitBlocks("paused", false);
-    for (Node node : cluster.nodes) client.dfsadmin("-triggerBlockReport " + node.rpcAddress());
-  }
 }

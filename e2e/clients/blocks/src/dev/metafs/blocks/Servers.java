@@ -5,6 +5,10 @@ import static org.junit.Assert.assertEquals;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -70,6 +74,17 @@ final class Servers {
           assertEquals("active servers", 1, active.size());
         });
     return active.get(0).get("status");
+  }
+
+  /** Returns how many calls of an RPC method a server has answered. */
+  long calls(String host, String method) throws IOException {
+    try (InputStream in = URI.create("http://" + host + ":9872/metrics").toURL().openStream()) {
+      return new String(in.readAllBytes(), StandardCharsets.UTF_8)
+          .lines()
+          .filter(line -> line.startsWith("metafs_rpc_calls_total{method=\"" + method + '"'))
+          .mapToLong(line -> Long.parseLong(line.substring(line.lastIndexOf(' ') + 1)))
+          .sum();
+    }
   }
 
   /** Returns what the leader knows about DataNodes and blocks. */
