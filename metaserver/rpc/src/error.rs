@@ -88,9 +88,11 @@ impl RpcError {
         Self::fatal("javax.security.sasl.SaslException", message.into(), Code::FatalUnauthorized)
     }
 
-    /// Returns whether the caller lacks a permission or a valid token.
+    /// Returns whether the caller lacks a permission or a valid token. Nobody may write to a
+    /// snapshot.
     pub(crate) fn is_denial(&self) -> bool {
-        matches!(self.kind, Some(ErrorKind::AccessControl | ErrorKind::InvalidToken))
+        use ErrorKind::{AccessControl, InvalidToken, SnapshotAccessControl};
+        matches!(self.kind, Some(AccessControl | SnapshotAccessControl | InvalidToken))
     }
 
     /// Another version of Hadoop RPC. Closes the connection.

@@ -290,7 +290,11 @@ impl WebHdfsServer {
                 audit::log(&entry);
             }
             Err(error) => match error.kind {
-                Some(ErrorKind::AccessControl | ErrorKind::InvalidToken) => {
+                Some(
+                    ErrorKind::AccessControl
+                    | ErrorKind::SnapshotAccessControl
+                    | ErrorKind::InvalidToken,
+                ) => {
                     entry.allowed = false;
                     audit::log(&entry);
                 }
