@@ -36,3 +36,35 @@ pub(crate) fn fall_back_to_object(datanodes: &Datanodes, file: &mut FileBlocks) 
         ends.filter(|(_, own)| own.block.id == part.block.id).for_each(|end| end.1 = part.clone());
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use metafs_namespace::Layout;
+    use metafs_namespace::block_backup::Mark;
+
+    use super::*;
+
+    #[test]
+    fn a_snapshot_ends_with_the_object_of_a_lost_block_only_if_that_has_all_its_bytes() {
+        let uploaded = Block { id: 1, generation_stamp: 1, length: 5 };
+        let appended = Block { generation_stamp: 2, length: 9, ..uploaded };
+        let states = [FileBlock::written(appended, Vec::new()), FileBlock::committed(appended)];
+        for mut stored in states {
+            stored.mark = Some(Mark::of(&uploaded, 0));
+            for (length, has_object) in [(4, true), (5, true), (6, false)] {
+                let mut file = FileBlocks {
+                    layout: Layout::Replicated { replication: 1, blocks: 1 },
+                    length,
+                    under_construction: false,
+                    blocks: vec![(0, stored.clone())],
+                    last: Some((0, stored.clone())),
+                };
+                fall_back_to_object(&Datanodes::default(), &mut file);
+                let (_, last) = &file.blocks[0];
+                assert_eq!(file.blocks.last(), file.last.as_ref());
+                assert_eq!(last.backed_up().is_some(), has_object);
+                assert_eq!(clip(&file, 0, last), Block { length, ..appended });
+            }
+        }
+    }
+}

@@ -3,6 +3,7 @@
 use metafs_datanodes::{AdminState, BlocksStatus, DatanodeInfo, Registration, StorageReport};
 use metafs_frontend::{Role, Space};
 use metafs_namespace::Settings;
+use metafs_namespace::snapshots::SnapshotCounts;
 use serde_json::{Value, json};
 
 use crate::facts::{Addresses, Facts};
@@ -144,4 +145,17 @@ fn settings_stay_text_in_xml() {
     let settings = Settings { supergroup: "<a>&\u{1}".into(), ..Settings::default() };
     let xml = conf::xml(&conf::properties(&settings, &facts().addresses), None).unwrap();
     assert!(xml.contains("<value>&lt;a&gt;&amp;\u{fffd}</value>"), "{xml}");
+}
+
+#[test]
+fn three_beans_count_snapshots() {
+    let counts = SnapshotCounts { directories: 1, snapshots: 2, ..Default::default() };
+    let facts = Facts { snapshot_counts: Some(counts), ..facts() };
+    let shown = bean(&facts, "FSNamesystem");
+    assert_eq!([&shown["SnapshottableDirectories"], &shown["Snapshots"]], [1, 2]);
+    let text = bean(&facts, "FSNamesystemState")["SnapshotStats"].take();
+    let stats: Value = serde_json::from_str(text.as_str().unwrap()).unwrap();
+    assert_eq!(stats, json!({"SnapshottableDirectories": 1, "Snapshots": 2}));
+    assert_eq!(bean(&facts, "NameNodeInfo")["NumberOfSnapshottableDirs"], 1);
+    assert_eq!(bean(&facts, "SnapshotInfo").get("Snapshots"), None);
 }

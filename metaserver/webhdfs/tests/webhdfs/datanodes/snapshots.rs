@@ -1,24 +1,40 @@
 //! Files on DataNodes that are in directory snapshots.
 
+use std::io::{Read as _, Write as _};
+use std::net::TcpListener;
+
+use metafs_hadoop_client::checksum::{FileChecksum, block_md5};
+use metafs_hadoop_client::transfer::{framing, packet};
+use metafs_hadoop_proto::hdfs::{
+    BlockOpResponseProto, OpBlockChecksumProto, OpBlockChecksumResponseProto,
+    ReadOpChecksumInfoProto,
+};
+use prost::Message as _;
+
 use super::*;
 use crate::snapshots::{take, with_root};
 
 const FILE: &str = "/d/.snapshot/s/f";
 
-#[test]
-fn a_file_that_was_open_has_a_complete_last_block_of_its_length_in_the_snapshot() {
-    let server = with_root(start_with_datanodes(&["a"]));
-    let (path, inode, holder) = (|| "/d/f".into(), create(&server, "/d/f"), || "c".into());
+/// Takes the snapshot `s` while `/d/f` is open with 5 bytes. Then the file grows to 900.
+fn take_while_writing(server: &Server) {
+    let (path, inode, holder) = (|| "/d/f".into(), create(server, "/d/f"), || "c".into());
     let pipeline = vec![Target { datanode: "a".into(), storage: "a".into() }];
     let add =
         Mutation::AddBlock { path: path(), inode, holder: holder(), previous: None, pipeline };
-    mutate(&server, add);
+    mutate(server, add);
     let sync = |length| {
-        mutate(&server, Mutation::SyncBlock { path: path(), inode, holder: holder(), length })
+        mutate(server, Mutation::SyncBlock { path: path(), inode, holder: holder(), length })
     };
     sync(5);
-    take(&server, "s");
+    take(server, "s");
     sync(900);
+}
+
+#[test]
+fn a_file_that_was_open_has_a_complete_last_block_of_its_length_in_the_snapshot() {
+    let server = with_root(start_with_datanodes(&["a"]));
+    take_while_writing(&server);
     let json = server.get(&format!("{FILE}?op=GET_BLOCK_LOCATIONS")).json();
     let file = &json["LocatedBlocks"];
     assert!(file["isLastBlockComplete"] == true && file["isUnderConstruction"] == false, "{file}");
@@ -27,6 +43,56 @@ fn a_file_that_was_open_has_a_complete_last_block_of_its_length_in_the_snapshot(
     assert_eq!(json["BlockLocations"]["BlockLocation"][0]["length"], 5);
     fsck(&server, "path=/d/.snapshot/s", &[" Total size:\t5 B"], "is HEALTHY");
     fsck(&server, "listcorruptfileblocks=1&includeSnapshots=1", &[], "has no CORRUPT files");
+}
+
+/// Answers two requests as a DataNode whose replica has `data`.
+fn serve_replica(listener: &TcpListener, data: &[u8]) {
+    for mut connection in listener.incoming().take(2).flatten() {
+        let mut head = [0; 4];
+        connection.read_exact(&mut head).unwrap();
+        let mut request = vec![0; head[3].into()];
+        connection.read_exact(&mut request).unwrap();
+        let mut response = BlockOpResponseProto::default();
+        if head[2] == framing::BLOCK_CHECKSUM {
+            let length =
+                OpBlockChecksumProto::decode(&request[..]).unwrap().header.block.num_bytes();
+            response.checksum_response = Some(OpBlockChecksumResponseProto {
+                bytes_per_crc: 512,
+                block_checksum: block_md5(&data[..length as usize]).into(),
+                crc_type: Some(framing::CHECKSUM.r#type),
+                ..Default::default()
+            });
+        } else {
+            response.read_op_checksum_info =
+                Some(ReadOpChecksumInfoProto { checksum: framing::CHECKSUM, chunk_offset: 0 });
+        }
+        connection.write_all(&response.encode_length_delimited_to_vec()).unwrap();
+        if head[2] == framing::READ_BLOCK {
+            // A DataNode sends whole chunks.
+            packet::encode_all(&data[..512], 0).for_each(|one| connection.write_all(&one).unwrap());
+        }
+        let _ = connection.read_to_end(&mut Vec::new());
+    }
+}
+
+#[test]
+fn a_relay_sends_and_sums_no_byte_that_was_written_after_the_snapshot() {
+    let limits = metafs_webhdfs::Limits { relay_contents: true, ..common::limits() };
+    let server = with_root(with_datanodes(common::start_with(settings(), limits), &["a"]));
+    let (listener, datanodes) =
+        (TcpListener::bind("127.0.0.1:0").unwrap(), server.backend.datanodes());
+    let (own, known) =
+        (listener.local_addr().unwrap(), datanodes.datanodes(Instant::now()).remove(0));
+    let moved = Registration { ip: own.ip(), data_port: own.port().into(), ..known.registration };
+    datanodes.register(moved, Instant::now()).unwrap();
+    assert_eq!(datanodes.datanodes(Instant::now())[0].registration.ip, own.ip());
+    std::thread::spawn(move || serve_replica(&listener, &[b'x'; 900]));
+    take_while_writing(&server);
+    assert_eq!(server.download(&format!("{FILE}?op=OPEN")).expect(200).text(), "xxxxx");
+    let expected = FileChecksum::of(b"xxxxx", BLOCK_SIZE).bytes();
+    let expected = String::from_iter(expected.iter().map(|byte| format!("{byte:02x}")));
+    let checksum = server.download(&format!("{FILE}?op=GETFILECHECKSUM")).expect(200).json();
+    assert_eq!(checksum["FileChecksum"]["bytes"], expected);
 }
 
 #[test]
