@@ -88,8 +88,7 @@ impl RpcError {
         Self::fatal("javax.security.sasl.SaslException", message.into(), Code::FatalUnauthorized)
     }
 
-    /// Returns whether the caller lacks a permission or a valid token. Nobody may write to a
-    /// snapshot.
+    /// Returns whether the caller lacks a permission or a valid token, or writes to a snapshot.
     pub(crate) fn is_denial(&self) -> bool {
         use ErrorKind::{AccessControl, InvalidToken, SnapshotAccessControl};
         matches!(self.kind, Some(AccessControl | SnapshotAccessControl | InvalidToken))
