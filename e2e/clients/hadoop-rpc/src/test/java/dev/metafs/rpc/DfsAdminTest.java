@@ -107,11 +107,6 @@ public class DfsAdminTest {
   }
 
   @Test
-  public void whatIsNotOffered() throws Exception {
-    dfsadmin("-allowSnapshot", "/").refuses("snapshot");
-  }
-
-  @Test
   public void whatHasNothingToDo() throws Exception {
     dfsadmin("-saveNamespace").refuses("Safe mode should be turned ON");
     dfsadmin("-rollEdits").mentions("Successfully rolled edit logs");

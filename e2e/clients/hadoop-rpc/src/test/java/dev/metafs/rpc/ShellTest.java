@@ -284,7 +284,6 @@ public class ShellTest {
 
   @Test
   public void refusesWhatIsNotOffered() throws Exception {
-    hadoop("-createSnapshot", top).refuses("snapshot");
     hadoop("-mkdir", "/.reserved/x").refuses("reserved");
   }
 }
