@@ -51,7 +51,10 @@ pub(crate) async fn delete(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
 pub(crate) async fn directories(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let found =
         snapshots::directories(call.backend(), Freshness::Linearizable, &call.caller).await?;
-    Ok(Outcome { src: Some("null".into()), ..Outcome::json(json::snapshots::directories(&found)) })
+    Ok(Outcome {
+        src: Some("null".into()),
+        ..Outcome::json(json::snapshots::directories(found.as_deref()))
+    })
 }
 
 pub(crate) async fn list(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {

@@ -118,19 +118,23 @@ impl Listed {
 
 /// Lists the snapshottable directories that the caller owns, or all for a superuser.
 ///
+/// `None`: no user has any. Clients of HDFS get null then, and otherwise a list that may be empty.
+///
 /// # Errors
 /// Standby or Retriable.
 pub async fn directories(
     backend: &dyn Backend,
     freshness: Freshness,
     caller: &Caller,
-) -> Result<Vec<Listed>, FsError> {
-    let found = backend.query(freshness, |view| Ok(view.snapshottable(caller)?)).await?;
+) -> Result<Option<Vec<Listed>>, FsError> {
+    let find =
+        |view: &CommittedView<'_>| Ok((view.snapshottable(caller)?, view.snapshot_counts()?));
+    let (found, counts) = backend.query(freshness, find).await?;
     let listed = found.into_iter().map(|Snapshottable { path, status, snapshots, .. }| {
         let (parent, name) = path::split(&path).unwrap_or_default();
         Listed::new(parent, name, status, snapshots)
     });
-    Ok(listed.collect())
+    Ok((counts.directories > 0).then(|| listed.collect()))
 }
 
 /// Lists the snapshots of `root` by name.

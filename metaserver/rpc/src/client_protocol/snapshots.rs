@@ -7,6 +7,7 @@ use metafs_namespace::{Mutation, path};
 
 use super::convert;
 use crate::call::{Call, CallResult, decode, encode};
+use crate::error::RpcError;
 use crate::proto::hdfs::{
     AllowSnapshotRequestProto, CreateSnapshotRequestProto, CreateSnapshotResponseProto,
     DeleteSnapshotRequestProto, DisallowSnapshotRequestProto, GetSnapshotListingRequestProto,
@@ -49,6 +50,9 @@ pub(super) async fn rename(call: &mut Call<'_>, request: &[u8]) -> CallResult {
         snapshot_new_name: new,
     } = decode(request)?;
     let path = path::normalize(snapshot_root)?;
+    if new.is_empty() {
+        return Err(RpcError::io("The new snapshot name is null or empty."));
+    }
     call.set_audit_path(&snapshots::path_of(&path, &old));
     call.set_audit_destination(&snapshots::path_of(&path, &new));
     call.write_at_most_once(Mutation::Snapshot(SnapshotOp::Rename { path, old, new })).await?;
@@ -58,12 +62,15 @@ pub(super) async fn rename(call: &mut Call<'_>, request: &[u8]) -> CallResult {
 pub(super) async fn delete(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let DeleteSnapshotRequestProto { snapshot_root, snapshot_name: name } = decode(request)?;
     let path = path::normalize(snapshot_root)?;
+    if name.is_empty() {
+        return Err(RpcError::io("The snapshot name is null or empty."));
+    }
     call.set_audit_path(&snapshots::path_of(&path, &name));
     call.write_at_most_once(Mutation::Snapshot(SnapshotOp::Delete { path, name })).await?;
     Ok(Vec::new())
 }
 
-/// Lists the snapshottable directories. The response is empty if there are none.
+/// Lists the snapshottable directories. The response is empty if no user has any.
 pub(super) async fn directories(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     let freshness = Freshness::AtLeast(call.header.state_id);
     let found = snapshots::directories(call.backend(), freshness, &*call.caller()?).await?;
@@ -73,7 +80,7 @@ pub(super) async fn directories(call: &mut Call<'_>, _request: &[u8]) -> CallRes
         snapshot_number: number,
         parent_fullpath: parent.into_bytes(),
     };
-    let list = (!found.is_empty()).then(|| SnapshottableDirectoryListingProto {
+    let list = found.map(|found| SnapshottableDirectoryListingProto {
         snapshottable_dir_listing: found.into_iter().map(entry).collect(),
     });
     encode(&GetSnapshottableDirListingResponseProto { snapshottable_dir_list: list })

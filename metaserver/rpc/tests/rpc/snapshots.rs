@@ -166,7 +166,10 @@ fn only_the_owner_and_superusers_change_snapshots_and_find_their_directory() {
     for method in ["allowSnapshot", "disallowSnapshot"] {
         assert_eq!(joe.call(method, &"/d".to_owned()).exception().0, "AccessControlException");
     }
-    assert!(ann.call("getSnapshottableDirListing", &()).body.unwrap().is_empty());
+    let none: GetSnapshottableDirListingResponseProto =
+        ann.call("getSnapshottableDirListing", &()).message();
+    assert_eq!(none.snapshottable_dir_list, Some(Default::default()));
+    assert_eq!(joe.call("deleteSnapshot", &"/d".to_owned()).exception().0, "IOException");
     let response: GetSnapshottableDirListingResponseProto =
         joe.call("getSnapshottableDirListing", &()).message();
     let [root] = &response.snapshottable_dir_list.unwrap().snapshottable_dir_listing[..] else {

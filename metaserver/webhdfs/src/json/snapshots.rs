@@ -7,8 +7,8 @@ use serde::Serialize;
 
 use super::{Status, single};
 
-/// GETSNAPSHOTTABLEDIRECTORYLIST. The list is null if it is empty.
-pub(crate) fn directories(found: &[Listed]) -> Vec<u8> {
+/// GETSNAPSHOTTABLEDIRECTORYLIST.
+pub(crate) fn directories(found: Option<&[Listed]>) -> Vec<u8> {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
     struct Directory<'a> {
@@ -17,13 +17,14 @@ pub(crate) fn directories(found: &[Listed]) -> Vec<u8> {
         snapshot_number: u32,
         snapshot_quota: u32,
     }
-    let list = Vec::from_iter(found.iter().map(|Listed { parent, status, number }| Directory {
-        dir_status: Status::of(status),
-        parent_full_path: parent,
-        snapshot_number: *number,
-        snapshot_quota: MAX_SNAPSHOTS,
-    }));
-    single("SnapshottableDirectoryList", &(!list.is_empty()).then_some(list))
+    let list =
+        found.unwrap_or_default().iter().map(|Listed { parent, status, number }| Directory {
+            dir_status: Status::of(status),
+            parent_full_path: parent,
+            snapshot_number: *number,
+            snapshot_quota: MAX_SNAPSHOTS,
+        });
+    single("SnapshottableDirectoryList", &found.map(|_| Vec::from_iter(list)))
 }
 
 /// GETSNAPSHOTLIST.
