@@ -185,7 +185,7 @@ pub fn check_component(parent_path: &str, name: &str) -> Result<(), FsError> {
 /// # Errors
 /// InvalidPath; those of [`check_component`].
 pub fn check_snapshot_name(root: &str, name: &str) -> Result<(), FsError> {
-    if matches!(name, "" | "." | "..") || name.contains([':', '/', '\0']) {
+    if matches!(name, "" | "." | ".." | DOT_SNAPSHOT) || name.contains([':', '/', '\0']) {
         return Err(invalid(&format!("Invalid snapshot name: {name}")));
     }
     check_component(root, name)

@@ -13,6 +13,7 @@ use crate::inode::Inode;
 use crate::reply::{FileStatus, Listing};
 use crate::resolve::ResolvedPath;
 use crate::rows::{Children, Rows};
+use crate::snapshots::DOT_SNAPSHOT;
 use crate::{path, reserved};
 
 /// Limit of entries in a small directory.
@@ -91,6 +92,9 @@ impl<R: Rows + ?Sized> View<'_, R> {
         limit: usize,
     ) -> Result<Option<Page>, Failure> {
         let Some(inode) = resolved.target() else {
+            if let Some((parent, DOT_SNAPSHOT)) = path::split(resolved.path) {
+                self.at(caller, parent, |above| Ok(above.snapshottable().map(drop)?))?;
+            }
             return Ok(self.reserved_page(resolved.path, start_after));
         };
         let policy = resolved.storage_policy();

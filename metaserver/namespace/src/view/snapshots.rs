@@ -82,6 +82,10 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         let [name, below @ ..] = &names[inodes.len() - 1..] else { return Ok(()) };
         let found = find_snapshot(&mut Committed(self.rows), root.id, name)?;
         let mut next = found.map(|snapshot| self.top_of(root.id, &snapshot)).transpose()?;
+        if let Some((top, [.., live, _])) = next.as_ref().zip(Some(&mut inodes[..])) {
+            // As in HDFS, the way in needs the rights that the directory granted at that time.
+            *live = top.clone();
+        }
         let mut below = below.iter();
         while let Some(inode) = next.take() {
             if let Some(name) = below.next().filter(|_| inode.is_directory()) {

@@ -179,6 +179,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         old: &str,
         new: &str,
     ) -> Result<(), Failure> {
+        if new.contains('/') {
+            let message = "Snapshot name cannot contain \"/\"".into();
+            return fail(ErrorKind::HadoopIllegalArgument, message);
+        }
+        path::check_component(at.path, new)?;
         path::check_snapshot_name(at.path, new)?;
         let (root, path) = (at.snapshottable()?.id, at.path);
         let Some(snapshot) = find_snapshot(self, root, old)? else {

@@ -52,7 +52,9 @@ fn calls_that_hdfs_refuses_fail_with_its_exceptions() {
         (create_snapshot("/e", "s"), Snapshot, "not a snapshottable"),
         (create_snapshot("/r", "s"), Snapshot, "same name"),
         (create_snapshot("/r", "a/b"), InvalidPath, "a/b"),
-        (create_snapshot("/r", ".snapshot"), HadoopIllegalArgument, "reserved"),
+        (create_snapshot("/r", ".snapshot"), InvalidPath, ".snapshot"),
+        (rename_snapshot("s", ".snapshot"), HadoopIllegalArgument, "reserved"),
+        (rename_snapshot("s", "a/b"), HadoopIllegalArgument, "cannot contain"),
         (create_snapshot("/r", &"n".repeat(256)), PathComponentTooLong, "255"),
         (delete_snapshot("/r", "t"), Snapshot, "does not exist"),
         (rename_snapshot("t", "u"), Snapshot, "does not exist"),
@@ -166,6 +168,11 @@ fn a_snapshot_has_the_permissions_of_its_time() {
     let check = |path| view.check_listable(&ann, path, &mut ListCheck::default(), 100);
     assert!(check("/r").unwrap() && is_denied(check("/r/.snapshot/s").unwrap_err()));
     assert_eq!(fs.content("/r/.snapshot/s/a/b/c/f"), b"secret");
+    fs.must(chmod("/r", 0o700));
+    assert!(fs.view().file_status(&ann, "/r/.snapshot/s/a").unwrap().is_some());
+    assert!(is_denied(fs.view().list(&ann, "/r/.snapshot", None, 9).unwrap_err()));
+    let error = fs.view().list(&fs.hdfs(), "/r/a/.snapshot", None, 9).unwrap_err();
+    assert!(matches!(error, Failure::Fs(e) if e.kind == ErrorKind::Snapshot));
 }
 
 #[test]
