@@ -13,6 +13,7 @@ mod crash;
 mod damage;
 mod dev;
 mod disk;
+mod events;
 mod faults;
 mod formats;
 mod frontends;

@@ -28,6 +28,7 @@ use crate::block_catalog::{CatalogReply, CatalogRequest};
 use crate::block_jobs::{WorkReply, WorkRequest};
 use crate::body::{CODING, Chain, sign_stream, verify_stream};
 use crate::credentials::Credentials;
+use crate::events::{Events, EventsRequest};
 use crate::relay::{RelayRequest, Relayed};
 use crate::signature::{RequestLine, is_token, sign};
 use crate::{
@@ -42,6 +43,8 @@ use crate::{
 const MAX_RESPONSE: usize = 256 << 10;
 /// The same for settings, which have the groups of all users, and for other long lists.
 const MAX_LIST: usize = 8 << 20;
+/// The same for events. One command can have thousands of them, each with a long path.
+const MAX_EVENTS: usize = 128 << 20;
 /// Maximum length of a text in a status or an error, in characters.
 const MAX_TEXT: usize = 1000;
 /// Timeout of an export or import. It is long, as their duration depends on the namespace.
@@ -403,6 +406,11 @@ impl Client {
         self.call(Method::POST, "/v1/deletions/release", Some(&which)).await
     }
 
+    /// Gets a page of the event log.
+    pub async fn events(&self, request: &EventsRequest) -> Result<Events, ClientError> {
+        self.call(Method::POST, "/v1/events", Some(request)).await
+    }
+
     /// Lets the leader finish the request of another server's client.
     pub async fn relay(&self, request: &RelayRequest) -> Result<Relayed, ClientError> {
         self.call(Method::POST, "/v1/relay", Some(request)).await
@@ -473,6 +481,7 @@ impl Client {
         let limit = match path {
             "/v1/settings" | "/v1/datanodes" | "/v1/orphans" | "/v1/deletions/search" => MAX_LIST,
             "/v1/blocks/lost-ends" | "/v1/blocks/work" | "/v1/blocks/catalog" => MAX_LIST,
+            "/v1/events" => MAX_EVENTS,
             _ if path.starts_with("/v1/top/") => MAX_LIST,
             _ => MAX_RESPONSE,
         };

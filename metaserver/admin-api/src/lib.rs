@@ -44,6 +44,7 @@
 //! | POST /v1/deletions/search | [`DeletionSearch`] -> [`Deletions`] | the leader |
 //! | POST /v1/deletions/undelete | [`UndeleteRequest`] -> [`DeletedTree`] | the leader |
 //! | POST /v1/deletions/release | [`ReleaseRequest`] -> [`Released`] | the leader |
+//! | POST /v1/events | [`EventsRequest`] -> [`Events`] | the leader |
 //! | GET /v1/log-level, PUT /v1/log-level | [`LogLevel`] | every server |
 //! | POST /v1/relay | [`RelayRequest`] -> [`Relayed`] | the leader |
 //! | GET /v1/export | -> the export as a byte stream | the leader |
@@ -56,6 +57,7 @@
 mod body;
 mod client;
 mod credentials;
+mod events;
 mod give_up;
 mod relay;
 mod server;
@@ -63,6 +65,7 @@ mod signature;
 
 pub use client::{Client, ClientError, sign_request};
 pub use credentials::{Authentication, Credentials, TlsStatus};
+pub use events::{EventLine, Events, EventsFrom, EventsRequest, Txid};
 pub use give_up::{GiveUpRequest, GivenUp, LostEnds};
 pub use metafs_cluster_key::ClusterKey;
 pub use metafs_types::*;

@@ -137,6 +137,15 @@ impl ClusterClient {
         Ok(self)
     }
 
+    /// Adds the addresses of the members that a server knows.
+    pub(crate) fn add_members(&mut self, status: &Status) {
+        for progress in status.members.values() {
+            if !self.servers.contains(&progress.member.admin) {
+                self.servers.push(progress.member.admin.clone());
+            }
+        }
+    }
+
     /// Creates a client for one server.
     pub fn server(&self, address: &str) -> anyhow::Result<Client> {
         Ok(Client::with_tls(address, self.key.clone(), self.timeout, self.tls.as_ref())?)

@@ -8,6 +8,7 @@ pub mod cluster_client;
 mod credentials;
 mod cut_lost;
 mod datanodes;
+mod events;
 mod export;
 mod format;
 pub mod formation;
@@ -150,6 +151,8 @@ enum Command {
     Backup(backup::Command),
     /// Lists what was deleted or overwritten, brings it back, or releases its space.
     Undelete(undelete::Command),
+    /// Prints the changes below a path as JSON lines. It needs the setting `events`.
+    Events(events::Args),
     /// Shows the fingerprints of the cluster keys and certificates that each server has loaded.
     Credentials,
     /// Issues or renews one certificate for all servers of a standalone cluster.
@@ -341,6 +344,7 @@ async fn run_command(cli: Cli, commit: &str) -> anyhow::Result<String> {
         Command::Export { file } => output.confirm(export::export(&cluster, &file).await?),
         Command::Import { file } => output.confirm(export::import(&cluster, &file).await?),
         Command::Undelete(command) => undelete::run(&cluster, command, output).await,
+        Command::Events(args) => events::run(cluster, args).await.map(|()| String::new()),
         Command::Credentials => credentials::show(&cluster, output).await,
         Command::Backup(_)
         | Command::IssueCertificate(_)

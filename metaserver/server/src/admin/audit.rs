@@ -17,7 +17,7 @@ use metafs_auth::audit::{self, Entry};
 const ADMIN: &str = "admin";
 const UNKNOWN: &str = "unknown";
 
-/// Marks the response to a request that members send each other many times a second.
+/// Marks the response to a request that members or readers send many times a second.
 #[derive(Clone, Copy)]
 pub struct Routine;
 

@@ -7,6 +7,7 @@ mod backup;
 mod block_backup;
 mod catalog;
 mod datanodes;
+mod events;
 mod export;
 mod format;
 mod give_up;
@@ -171,6 +172,7 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/deletions/search", post(undelete::search))
         .route("/v1/deletions/undelete", post(undelete::restore))
         .route("/v1/deletions/release", post(undelete::release))
+        .route("/v1/events", post(events::post))
         .route("/v1/log-level", get(log_level).put(set_log_level))
         .route("/v1/relay", post(relay::post))
         .route("/v1/export", get(export::export))

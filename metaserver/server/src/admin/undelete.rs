@@ -84,7 +84,7 @@ async fn change(
     admin.server.propose(op).await?.reply.map_err(refused)
 }
 
-fn refused(error: FsError) -> AdminError {
+pub(super) fn refused(error: FsError) -> AdminError {
     let code = match error.kind {
         ErrorKind::InvalidPath => ErrorCode::BadRequest,
         ErrorKind::Retriable | ErrorKind::SafeMode => ErrorCode::Unavailable,
