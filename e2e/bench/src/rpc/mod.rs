@@ -5,7 +5,7 @@
 //! - [`target`] starts the systems, and [`compare`] measures them in turn.
 //! - [`throughput`] runs Hadoop's own benchmark, and [`namenode`] a NameNode alone.
 //! - [`floor`] is a server that does no work, to show what the sockets alone cost.
-//! - [`removal`] times the removal of large trees.
+//! - [`removal`] times the removal of large trees, and [`snapshots`] directory snapshots.
 //! - [`report`] prints the results.
 //!
 //! The load generator:
@@ -26,6 +26,7 @@ pub mod removal;
 pub mod report;
 pub mod requests;
 pub mod responses;
+pub mod snapshots;
 pub mod target;
 pub mod throughput;
 pub mod warehouse;
@@ -59,6 +60,8 @@ pub enum Command {
     Scale(crate::scale::Args),
     /// Times an ordinary user's removal of large trees.
     Removal(removal::Args),
+    /// Compares directory snapshots: their creation, diffs, deletion, and writes below them.
+    Snapshots(snapshots::Args),
     /// Runs a server that does no work, until standard input ends.
     #[command(hide = true)]
     Floor,
@@ -112,6 +115,7 @@ pub async fn run(args: Args) -> anyhow::Result<()> {
         Command::Namenode(args) => namenode::serve(args).await,
         Command::Scale(args) => crate::scale::run(args).await,
         Command::Removal(args) => removal::run(args).await,
+        Command::Snapshots(args) => snapshots::run(args).await,
         Command::Floor => floor::serve().await,
     }
 }

@@ -140,6 +140,13 @@ impl Target {
         Ok(statuses.iter().map(|status| status.term).max())
     }
 
+    /// The value of a metric at the active server. `None` for the NameNode.
+    pub async fn metric(&self, name: &str) -> anyhow::Result<Option<f64>> {
+        let Running::Metafs(cluster) = &self.running else { return Ok(None) };
+        let active = cluster.servers().iter().find(|server| server.rpc_address() == self.active);
+        active.context("there is no active server")?.metric(name).await.map(Some)
+    }
+
     /// Fails if the NameNode writes no audit log. Warns if metafs has dropped lines of its log.
     pub async fn check_audit_log(&self) -> anyhow::Result<()> {
         match &self.running {
