@@ -20,7 +20,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 const POSITION_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Time without an answer after which the command fails, or warns with `--follow`.
-const PATIENCE: Duration = Duration::from_secs(30);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(clap::Args, Debug)]
 pub struct Args {
@@ -133,10 +133,10 @@ impl Source {
         loop {
             let error = match self.attempt(request).await {
                 Ok(events) => return Ok(events),
-                Err(error) if error.downcast_ref().is_some_and(is_refusal) => return Err(error),
+                Err(error) if error.downcast_ref().is_some_and(is_final) => return Err(error),
                 Err(error) => error,
             };
-            if since.elapsed() >= PATIENCE {
+            if since.elapsed() >= LEADER_TIMEOUT {
                 if !is_endless {
                     return Err(error);
                 }
@@ -164,7 +164,7 @@ impl Source {
 }
 
 /// Whether another attempt would fail in the same way.
-fn is_refusal(error: &ClientError) -> bool {
+fn is_final(error: &ClientError) -> bool {
     use ErrorCode::{Internal, NotLeader, Unavailable};
     error.api_error().is_some_and(|error| !matches!(error.code, NotLeader | Unavailable | Internal))
 }
