@@ -18,6 +18,7 @@ import org.apache.hadoop.fs.XAttr;
 import org.apache.hadoop.fs.permission.AclEntry;
 import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.hdfs.protocol.DatanodeInfo;
+import org.apache.hadoop.hdfs.protocol.SnapshotDiffReport;
 import org.apache.hadoop.ipc.RemoteException;
 
 /** All fields of a result, by their paths, in a form that is equal for two clusters. */
@@ -27,7 +28,10 @@ final class Answer {
       Pattern.compile(
           "fileId|blockId|generationStamp|(blockP|p)oolId|storageIDs?|locations|names|hosts"
               + "|topologyPaths|storageReports|capacity|used|remaining|startAfter|hashCode"
-              + "|blockToken");
+              + "|blockToken|snapshotID");
+
+  /** The name of a snapshot for which the client gave none. */
+  private static final Pattern TIME_AS_NAME = Pattern.compile("s\\d{8}-\\d{6}[.]\\d{3}");
 
   private final Map<String, String> fields = new TreeMap<>();
   private final NavigableMap<Long, String> calls;
@@ -64,10 +68,12 @@ final class Answer {
     }
     if (OWN.matcher(name).matches() || value instanceof DatanodeInfo) {
       fields.put(path, "present");
-    } else if (value instanceof Long time && name.endsWith("ime") && time >= calls.firstKey()) {
+    } else if (value instanceof Long time && isTime(name) && time >= calls.firstKey()) {
       fields.put(path, calls.floorEntry(time).getValue());
     } else if (value instanceof byte[] bytes) {
-      fields.put(path, new String(bytes, StandardCharsets.UTF_8));
+      add(path, new String(bytes, StandardCharsets.UTF_8));
+    } else if (value instanceof SnapshotDiffReport report) {
+      addDiff(path, report);
     } else if (value instanceof List<?> all && !all.isEmpty() && all.get(0) instanceof XAttr) {
       addAttributes(path, all.stream().map(XAttr.class::cast).toList());
     } else if (name.equals("XAttrNames")) {
@@ -87,7 +93,7 @@ final class Answer {
     } else if (value instanceof RemoteException error) {
       fields.put(path, error.getClassName());
     } else if (isPlain(value)) {
-      fields.put(path, value.toString());
+      fields.put(path, TIME_AS_NAME.matcher(value.toString()).replaceAll("sTIME"));
     } else {
       addFields(path, value);
     }
@@ -97,6 +103,34 @@ final class Answer {
   private void addAttributes(String path, List<XAttr> all) throws IllegalAccessException {
     fields.put(path + ".order", all.stream().map(XAttr::getName).toList().toString());
     add(path, all.stream().sorted(Comparator.comparing(XAttr::toString)).toArray());
+  }
+
+  /** Each entry is a field, such as "result[R ./a -> ./b]", and so is their order. */
+  private void addDiff(String path, SnapshotDiffReport report) {
+    List<String> entries =
+        report.getDiffList().stream().map(entry -> entry.toString().replace('\t', ' ')).toList();
+    entries.forEach(entry -> fields.merge(path + "[" + entry + "]", "listed", String::concat));
+    fields.put(path + ".order", entries.toString());
+    fields.put(path + ".root", report.getSnapshotRoot());
+    fields.put(path + ".from", report.getFromSnapshot());
+    fields.put(path + ".to", report.getLaterSnapshotName());
+  }
+
+  /** Adds the fields of a snapshot's tree below its path. */
+  void addAll(String path, Answer part) {
+    String top = TIME_AS_NAME.matcher(path).replaceAll("sTIME");
+    part.fields.forEach((name, value) -> fields.put(top + name, value));
+  }
+
+  Answer withoutContents() {
+    Answer rest = new Answer(calls);
+    rest.fields.putAll(fields);
+    rest.fields.keySet().removeIf(name -> name.endsWith(".content"));
+    return rest;
+  }
+
+  private static boolean isTime(String name) {
+    return name.endsWith("ime") || name.equals("timestamp");
   }
 
   private static boolean isPlain(Object value) {

@@ -21,6 +21,10 @@ record Call(String line) {
     return Character.isUpperCase(name().charAt(0));
   }
 
+  boolean deletesSnapshot() {
+    return name().equalsIgnoreCase("deleteSnapshot");
+  }
+
   boolean onlyReads() {
     return name().matches("(?i:get|list|is|check).*|OPEN|read|checksum");
   }

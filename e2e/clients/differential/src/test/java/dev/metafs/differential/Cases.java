@@ -21,18 +21,30 @@ final class Cases {
           .map(path -> "/t/" + path)
           .toList();
 
+  /** One path of each kind in the case "the tree in a snapshot". */
+  private static final List<String> IN_SNAPSHOT =
+      Stream.of(",/no,/a,/a/none,/a/private/f,/a/blocks,/a/inline,/a/open,/a/d".split(","))
+          .map(path -> "/t/.snapshot" + path)
+          .toList();
+
+  private static final List<String> SNAPSHOTS = List.of("a", "b", "c");
+
   /** The cases of cases.txt, by their names. */
   final Map<String, List<Call>> written = new LinkedHashMap<>();
 
   final List<String> templates;
+  private final List<String> snapshotTemplates;
 
   Cases(Path directory) throws IOException {
     templates = lines(directory.resolve("calls.txt"));
+    snapshotTemplates = lines(directory.resolve("snapshot-calls.txt"));
     List<Call> current = new ArrayList<>();
     for (String line : lines(directory.resolve("cases.txt"))) {
       if (line.startsWith("== ")) {
         current = new ArrayList<>();
         written.put(line.substring(3), current);
+      } else if (line.startsWith("+ ")) {
+        current.addAll(written.get(line.substring(2)));
       } else {
         current.add(new Call(line));
       }
@@ -45,6 +57,26 @@ final class Cases {
 
   List<Call> tree() {
     return written.get("the tree");
+  }
+
+  List<Call> treeInSnapshot() {
+    return written.get("the tree in a snapshot");
+  }
+
+  /** Returns each call on each kind of path in a snapshot. The users take turns. */
+  List<Call> inSnapshot() {
+    List<Call> calls = new ArrayList<>();
+    int step = Boolean.getBoolean("differential.short") ? 2 : 1;
+    for (String template : templates) {
+      // An inode id names the live file, which the call would change.
+      for (int i = 0; i < IN_SNAPSHOT.size() && !template.contains("id("); i++) {
+        int turn = Math.floorMod(template.hashCode() + i, step * USERS.size());
+        if (turn % step == 0) {
+          calls.add(fill(template, USERS.get(turn / step), IN_SNAPSHOT.get(i), "/t/moved"));
+        }
+      }
+    }
+    return calls;
   }
 
   /** Returns the call by each user on each kind of path; in the short form, on every other kind. */
@@ -66,6 +98,27 @@ final class Cases {
     List<Call> calls = new ArrayList<>();
     while (calls.size() < 100) {
       calls.add(fill(pick(random, onPaths), pick(random, USERS), path(random), path(random)));
+    }
+    return calls;
+  }
+
+  /** Most calls are changes by users who may make them, so that the snapshots differ. */
+  List<Call> randomWithSnapshots(long seed) {
+    Random random = new Random(seed);
+    List<String> changes =
+        templates.stream()
+            .filter(line -> line.contains("$P") && !new Call("hdfs " + line).onlyReads())
+            .toList();
+    List<Call> calls = new ArrayList<>();
+    while (calls.size() < 100) {
+      String inSnapshot = path(random).replaceFirst("/t", "/t/.snapshot/\\$S");
+      String template =
+          pick(random, random.nextInt(3) == 0 ? snapshotTemplates : changes)
+              .replace("$V", inSnapshot)
+              .replace("$S", pick(random, SNAPSHOTS))
+              .replace("$T", pick(random, SNAPSHOTS));
+      String user = pick(random, random.nextInt(4) == 0 ? USERS : List.of("alice", "hdfs"));
+      calls.add(fill(template, user, path(random), path(random)));
     }
     return calls;
   }

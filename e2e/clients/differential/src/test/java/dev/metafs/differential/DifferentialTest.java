@@ -22,12 +22,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
 
-/** Sends the same calls to metafs and to a NameNode, and compares the answers and the trees. */
+/** Sends the same calls to metafs and to a NameNode, and compares answers, trees and events. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class DifferentialTest {
   private final Path source = Path.of(System.getProperty("differential.source"));
-  private final Side metafs = new Side(new File("").getAbsoluteFile());
-  private final Side hdfs = new Side(new File("namenode").getAbsoluteFile());
+  private final Side metafs = new Side(new File("").getAbsoluteFile(), false);
+  private final Side hdfs = new Side(new File("namenode").getAbsoluteFile(), true);
   private final Cases cases = new Cases(source);
   private final List<Pattern> accepted =
       Cases.lines(source.resolve("differences.txt")).stream()
@@ -61,10 +61,32 @@ class DifferentialTest {
   }
 
   @TestFactory
+  DynamicTest belowSnapshot() {
+    return test("each call below .snapshot", cases.treeInSnapshot(), cases.inSnapshot());
+  }
+
+  @TestFactory
   Stream<DynamicTest> random() {
+    return seeds().map(seed -> test("seed " + seed, cases.tree(), cases.random(seed)));
+  }
+
+  @TestFactory
+  Stream<DynamicTest> snapshotsAtRandom() {
+    List<Call> setup = cases.treeInSnapshot();
+    return seeds()
+        .map(seed -> test("snapshots, seed " + seed, setup, cases.randomWithSnapshots(seed)));
+  }
+
+  @Test
+  void aDiffOfSeveralPagesHasAllEntries() throws Exception {
+    List<Set<String>> expected = Diffs.ofSeveralPages(hdfs);
+    assertTrue(expected.get(0).size() > 1000);
+    assertEquals(expected, Diffs.ofSeveralPages(metafs));
+  }
+
+  private static Stream<Long> seeds() {
     long first = Long.getLong("differential.seed");
-    return LongStream.range(first, first + Long.getLong("differential.sequences"))
-        .mapToObj(seed -> test("seed " + seed, cases.tree(), cases.random(seed)));
+    return LongStream.range(first, first + Long.getLong("differential.sequences")).boxed();
   }
 
   private DynamicTest test(String name, List<Call> setup, List<Call> calls) {
@@ -85,12 +107,16 @@ class DifferentialTest {
   }
 
   private void run(List<Call> setup, List<Call> calls) throws Exception {
+    String treeNote = setup == cases.treeInSnapshot() ? " (in a random tree with snapshots)" : "";
     begin(setup);
     for (Call call : calls) {
       transcript.add(call.line());
       Answer expected = hdfs.send(call);
       Answer actual = metafs.send(call);
       compare(call.line(), expected, actual);
+      if (call.deletesSnapshot() && !actual.hasFailed()) {
+        metafs.awaitMerges();
+      }
       boolean equal;
       if (call.onlyReads()) {
         // If such a call changes something, a later comparison shows it.
@@ -101,7 +127,16 @@ class DifferentialTest {
         equal = compare(call.line() + " (over quota)", hdfs.tree(false), metafs.tree(false));
       } else {
         boolean harmless = expected.hasFailed() && actual.hasFailed();
-        equal = harmless || compare(call.line(), hdfs.tree(false), metafs.tree(false));
+        equal = harmless || compare(call.line() + treeNote, hdfs.tree(false), metafs.tree(false));
+      }
+      if (!call.onlyReads()) {
+        Answer expectedEvents = hdfs.events();
+        Answer actualEvents = metafs.events();
+        // Where the calls had other effects, their events differ too.
+        if (equal && expected.hasFailed() == actual.hasFailed()) {
+          String note = expected.hasExceededQuota() ? " (over quota)" : "";
+          compare(call.line() + note, expectedEvents, actualEvents);
+        }
       }
       if (!equal && !setup.isEmpty()) {
         // All later answers could differ for the same reason.
@@ -117,7 +152,12 @@ class DifferentialTest {
       side.clear();
       for (Call call : setup) {
         assertTrue(!side.send(call).hasFailed(), call + " has failed");
+        if (call.name().equals("createSnapshot")) {
+          // Records what the new snapshot shows.
+          side.tree(false);
+        }
       }
+      side.skipEvents();
     }
   }
 

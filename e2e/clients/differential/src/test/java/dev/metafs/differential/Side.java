@@ -2,8 +2,12 @@ package dev.metafs.differential;
 
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
+import java.net.URI;
+import java.net.URL;
+import java.nio.charset.StandardCharsets;
 import java.security.PrivilegedExceptionAction;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -20,10 +24,12 @@ import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.SafeModeAction;
 import org.apache.hadoop.hdfs.DistributedFileSystem;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
+import org.apache.hadoop.hdfs.inotify.Event;
 import org.apache.hadoop.hdfs.protocol.ClientProtocol;
 import org.apache.hadoop.hdfs.protocol.HdfsFileStatus;
 import org.apache.hadoop.hdfs.protocol.LocatedBlock;
 import org.apache.hadoop.hdfs.protocol.ReplicatedBlockStats;
+import org.apache.hadoop.hdfs.protocol.SnapshotStatus;
 import org.apache.hadoop.security.UserGroupInformation;
 import org.apache.hadoop.test.LambdaTestUtils;
 
@@ -36,10 +42,16 @@ final class Side {
   private final NavigableMap<Long, String> calls = new TreeMap<>();
   private final Streams streams = new Streams();
   private final WebClient web;
+  private final boolean isNameNode;
+  /** What a NameNode showed in each snapshot right after its creation, by the snapshot's id. */
+  private final Map<Integer, Answer> captured = new HashMap<>();
+
   private LocatedBlock lastBlock;
+  private Events events;
 
   /** Takes the directory of {@code metafs-cluster up}. */
-  Side(File directory) {
+  Side(File directory, boolean isNameNode) {
+    this.isNameNode = isNameNode;
     conf.addResource(new Path(directory + "/hdfs-site.xml"));
     web = new WebClient(addresses("http"));
   }
@@ -66,11 +78,56 @@ final class Side {
     clients.values().forEach(fs -> fs.getClient().closeAllFilesBeingWritten(true));
     streams.forget();
     client("hdfs").setSafeMode(SafeModeAction.LEAVE);
+    deleteSnapshots();
     for (var entry : client("hdfs").listStatus(new Path("/"))) {
       client("hdfs").delete(entry.getPath(), true);
     }
     calls.clear();
     calls.put(1_000_000_000_000L, "earlier");
+  }
+
+  private void deleteSnapshots() throws Exception {
+    DistributedFileSystem fs = client("hdfs");
+    var roots = fs.getSnapshottableDirListing();
+    for (int i = 0; roots != null && i < roots.length; i++) {
+      Path root = roots[i].getFullPath();
+      for (var snapshot : fs.listStatus(new Path(root, ".snapshot"))) {
+        fs.deleteSnapshot(root, snapshot.getPath().getName());
+      }
+      fs.disallowSnapshot(root);
+    }
+    captured.clear();
+  }
+
+  /** metafs gives back the space of a deleted snapshot in the background. */
+  void awaitMerges() throws Exception {
+    for (String address : addresses("http")) {
+      URL metrics = URI.create("http://" + address.split(":")[0] + ":9872/metrics").toURL();
+      LambdaTestUtils.await(
+          120_000,
+          20,
+          () -> {
+            try (InputStream in = metrics.openStream()) {
+              String text = new String(in.readAllBytes(), StandardCharsets.UTF_8);
+              return text.contains("\nmetafs_namespace_snapshots_merging 0\n");
+            }
+          });
+    }
+  }
+
+  void skipEvents() throws Exception {
+    events = new Events(client("hdfs").getClient().getNamenode());
+  }
+
+  /** Returns the events that are new. */
+  Answer events() throws Exception {
+    Answer answer = new Answer(calls);
+    List<Event> all = events.next();
+    answer.add("events", all.stream().map(Event::getEventType).toList().toString());
+    for (int i = 0; i < all.size(); i++) {
+      answer.add("events." + i + "." + all.get(i).getEventType(), all.get(i));
+    }
+    return answer;
   }
 
   Answer send(Call written) throws Exception {
@@ -83,7 +140,7 @@ final class Side {
     Answer answer = new Answer(calls);
     Object result;
     try {
-      result = dispatch(call);
+      result = Diffs.asReport(dispatch(call));
     } catch (IOException | RuntimeException | InvocationTargetException error) {
       answer.fail(error instanceof InvocationTargetException ? error.getCause() : error);
       return answer;
@@ -92,7 +149,8 @@ final class Side {
       result = LambdaTestUtils.eventually(120_000, 20, () -> statsAfterDeletions(call));
     }
     // Their numbers count bytes on disks, and entries of the log.
-    answer.add(call.name().matches("getStats|rollEdits") ? "result.used" : "result", result);
+    boolean isOwn = call.name().matches("getStats|rollEdits|\\w+Txid");
+    answer.add(isOwn ? "result.used" : "result", isOwn ? "present" : result);
     boolean recovers = call.name().matches("truncate|TRUNCATE|recoverLease");
     if (recovers && result.toString().contains("false")) {
       Path path = new Path(call.arguments().get(0));
@@ -150,28 +208,53 @@ final class Side {
   /** Returns all that the superuser can learn about the tree. */
   Answer tree(boolean withContents) throws Exception {
     Answer tree = new Answer(calls);
-    addEntries(tree, "/", withContents);
+    addEntries(tree, "", "/", withContents);
+    var roots = client("hdfs").getSnapshottableDirListing();
+    for (int i = 0; roots != null && i < roots.length; i++) {
+      addSnapshots(tree, roots[i].getFullPath(), withContents);
+    }
     return tree;
   }
 
-  private void addEntries(Answer tree, String directory, boolean withContents) throws Exception {
+  /** A NameNode lets some changes into its snapshots. metafs must keep what it showed at first. */
+  private void addSnapshots(Answer tree, Path root, boolean withContents) throws Exception {
+    SnapshotStatus[] all = client("hdfs").getSnapshotListing(root);
+    for (int i = 0; all != null && i < all.length; i++) {
+      String path = all[i].getFullPath().toString();
+      Answer content = captured.get(all[i].getSnapshotID());
+      if (content == null) {
+        content = new Answer(calls);
+        content.add(".exists", true);
+        addEntries(content, path, path, withContents || isNameNode);
+      }
+      if (isNameNode) {
+        captured.put(all[i].getSnapshotID(), content);
+      }
+      tree.addAll(path, withContents ? content : content.withoutContents());
+    }
+  }
+
+  /** The names of the fields are the paths below {@code top}. */
+  private void addEntries(Answer tree, String top, String directory, boolean withContents)
+      throws Exception {
     DistributedFileSystem fs = client("hdfs");
     ClientProtocol server = fs.getClient().getNamenode();
     for (var entry : server.getListing(directory, new byte[0], false).getPartialListing()) {
       String path = entry.getFullName(directory);
-      tree.add(path, entry);
-      tree.add(path + ".attributes", fs.getXAttrs(new Path(path)));
+      String name = path.substring(top.length());
+      tree.add(name, entry);
+      tree.add(name + ".attributes", fs.getXAttrs(new Path(path)));
       if (((org.apache.hadoop.fs.FileStatus) entry).hasAcl()) {
-        tree.add(path + ".acl", server.getAclStatus(path).getEntries().toString());
+        tree.add(name + ".acl", server.getAclStatus(path).getEntries().toString());
       }
       if (entry.isDirectory()) {
-        tree.add(path + ".summary", server.getContentSummary(path));
-        addEntries(tree, path, withContents);
+        tree.add(name + ".summary", server.getContentSummary(path));
+        addEntries(tree, top, path, withContents);
       } else {
-        boolean closed = server.isFileClosed(path);
-        tree.add(path + ".closed", closed);
+        boolean closed = !top.isEmpty() || server.isFileClosed(path);
+        tree.add(name + ".closed", closed);
         if (closed && withContents) {
-          tree.add(path + ".content", streams.send(fs, new Call("hdfs read " + path)));
+          tree.add(name + ".content", streams.send(fs, new Call("hdfs read " + path)));
         }
       }
     }
