@@ -11,6 +11,7 @@ TOP=/shell-tour
 hdfs_with_trash() { hdfs -D fs.trash.interval=60 "$@"; }
 
 remove_leftovers() {
+  hdfs -deleteSnapshot "$TOP" tour 2>/dev/null || true
   hdfs -rm -r -f -skipTrash "$TOP" /user/hdfs/.Trash
   in_client rm -rf /tmp/back /tmp/one
   hdfs -mkdir -p "$TOP"
@@ -76,6 +77,13 @@ remove_for_good() {
   not hdfs -test -e "$TOP/tree"
   prints "3 1 $(stat -c %s "$TREE/$(a_file)")" count_of "$TOP"
 }
+read_from_snapshot() {
+  in_client hadoop org.apache.hadoop.hdfs.tools.DFSAdmin -allowSnapshot "$TOP" </dev/null
+  hdfs -createSnapshot "$TOP" tour
+  hdfs -rm -skipTrash "$TOP/dir/copy"
+  cmp <(hdfs -cat "$TOP/.snapshot/tour/dir/copy") "$TREE/$(a_file)"
+  hdfs -deleteSnapshot "$TOP" tour
+}
 put_too_large_file() {
   in_client sh -c 'head -c 2000000 /dev/zero >/tmp/one'
   fails_with limit hdfs -put /tmp/one "$TOP/too-large"
@@ -110,5 +118,5 @@ check "-rm moves a file to the trash" remove_to_trash
 check "-expunge empties the trash" expunge
 check "-rm -r -skipTrash removes the tree" remove_for_good
 check "a file above the size limit is rejected with the limit" put_too_large_file
-check "a snapshot is rejected with the reason" fails_with snapshot hdfs -createSnapshot "$TOP"
+check "a snapshot keeps a deleted file" read_from_snapshot
 hdfs -rm -r -f -skipTrash "$TOP" >/dev/null 2>&1 || true

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.TestFactory;
 public class HadoopCasesTest extends CLITestHelperDFS {
   private static final String LEADER = "hdfs://leader:8020";
 
-  /** The commands that need snapshots, or the eight DataNodes and four racks of Hadoop's test. */
-  private static final Pattern LEFT_OUT = Pattern.compile("-allowSnapshot|-printTopology");
+  /** The commands that need the eight DataNodes and four racks of Hadoop's test. */
+  private static final Pattern LEFT_OUT = Pattern.compile("-printTopology");
 
   @TestFactory
   Stream<DynamicTest> cases() throws Exception {
