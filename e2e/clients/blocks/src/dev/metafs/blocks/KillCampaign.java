@@ -63,6 +63,8 @@ final class KillCampaign {
     for (int i = 0; i < WRITERS; i++) {
       Writer writer = i == 0 ? victim : new EmbeddedWriter(cluster.conf);
       Workload workload = new Workload(campaign, cluster, writer, "writer" + i, random.nextLong());
+      // The last writer has none, so that its deletions free replicas and objects at once.
+      if (i < WRITERS - 1) workload.snapshots = new Snapshots(cluster.client, "/writer" + i);
       workload.step();
       workloads.add(workload);
     }
@@ -75,6 +77,9 @@ final class KillCampaign {
       campaign.log("round " + ++rounds + ": " + totals());
     } while (Conditions.secondsSince(start) < campaign.seconds());
     cluster.client.awaitHealthy();
+    for (Workload workload : workloads) {
+      if (workload.snapshots != null) workload.snapshots.deleteAll();
+    }
     cluster.client.shell("-rm -r -skipTrash /*");
     cluster.awaitExactReplicas();
     if (backup != null) awaitEmptyStore();
@@ -245,6 +250,8 @@ final class KillCampaign {
 
   private String totals() {
     int interrupted = workloads.stream().mapToInt(workload -> workload.interruptedWrites).sum();
-    return changes() + " changes, " + interrupted + " interrupted writes";
+    int snapshots = workloads.stream().mapToInt(workload -> workload.takenSnapshots).sum();
+    return "%d changes, %d snapshots, %d interrupted writes"
+        .formatted(changes(), snapshots, interrupted);
   }
 }

@@ -19,12 +19,16 @@ import org.apache.hadoop.hdfs.protocol.LocatedBlock;
 /** Changes the files of one directory at random, and knows what each of them must contain. */
 final class Workload {
   private static final int MAX_FILES = 25;
+  private static final int MAX_SNAPSHOTS = 3;
   private static final List<String> POLICIES = List.of("HOT", "WARM", "COLD");
   /** Keeps the load light, and files open for long enough that faults hit them. */
   private static final int PAUSE_MS = 150;
 
   volatile int changes;
   int interruptedWrites;
+  int takenSnapshots;
+  /** Null for a directory without snapshots. */
+  Snapshots snapshots;
 
   private final Campaign campaign;
   private final Cluster cluster;
@@ -47,6 +51,7 @@ final class Workload {
   void step() throws Exception {
     Thread.sleep(PAUSE_MS);
     changes++;
+    if (snapshots != null && !files.isEmpty() && random.nextInt(5) == 0) takeSnapshot();
     int slot = random.nextInt(MAX_FILES);
     // With a single replica, an emptied volume would lose data.
     short replication = (short) random.nextInt(2, 4);
@@ -77,6 +82,14 @@ final class Workload {
 
   void verifyContents() throws IOException {
     for (var file : files.entrySet()) client.assertContent(file.getKey(), file.getValue());
+    if (snapshots != null) snapshots.verify();
+  }
+
+  /** Deletes any one of the older snapshots if there are too many. */
+  private void takeSnapshot() throws IOException {
+    List<String> older = snapshots.names();
+    snapshots.take("s" + takenSnapshots++, files);
+    if (older.size() == MAX_SNAPSHOTS) snapshots.delete(older.get(random.nextInt(older.size())));
   }
 
   private void verifyReplicas() throws IOException {
