@@ -49,10 +49,22 @@ impl Plan<'_> {
     /// The snapshot to delete. `made` has the oldest first, so only that one can be it.
     ///
     /// The count alone decides, unless the cluster time has jumped since that snapshot. A jump may
-    /// be a wrong clock, which makes a snapshot early, or a restore.
-    pub fn expired<'m>(self, made: &'m [Made], jumps: &TimeJumps) -> Option<&'m Made> {
+    /// be a wrong clock, which makes a snapshot early. `restored_ms`: when a restore has ended.
+    pub fn expired<'m>(
+        self,
+        made: &'m [Made],
+        jumps: &TimeJumps,
+        restored_ms: Option<i64>,
+    ) -> Option<&'m Made> {
         let keep = self.schedule.keep.max(1);
         let (oldest, newer) = made.split_first().filter(|_| made.len() > keep as usize)?;
+        // A restore of a recent backup is no jump.
+        let restored = made.iter().take_while(|own| Some(own.time_ms) <= restored_ms).count();
+        if restored > keep as usize
+            && self.now_ms < jumps.after(made.get(restored)?.time_ms, GRACE_MS)
+        {
+            return None;
+        }
         let has_jumped_by = |time_ms: i64| {
             jumps.after(oldest.time_ms, time_ms.saturating_sub(oldest.time_ms)) > time_ms
         };
@@ -96,6 +108,7 @@ mod tests {
         schedule: SnapshotSchedule,
         now: i64,
         jumps: Vec<(i64, i64)>,
+        restored: Option<i64>,
         made: Vec<Made>,
         deleted: u32,
     }
@@ -103,7 +116,8 @@ mod tests {
     impl Run {
         fn new(keep: u32, now: i64) -> Self {
             let schedule = SnapshotSchedule { path: "/a".into(), interval_seconds: 3600, keep };
-            let mut run = Self { schedule, now, jumps: Vec::new(), made: Vec::new(), deleted: 0 };
+            let (jumps, made) = Default::default();
+            let mut run = Self { schedule, now, jumps, restored: None, made, deleted: 0 };
             run.act();
             run
         }
@@ -118,7 +132,8 @@ mod tests {
                 self.made.push(Made { id, name, time_ms: plan.now_ms });
             }
             assert_eq!(plan.due(&self.made), None);
-            while let Some(expired) = plan.expired(&self.made, &jumps) {
+            let restored_ms = self.restored.map(|minutes| minutes * 60_000);
+            while let Some(expired) = plan.expired(&self.made, &jumps, restored_ms) {
                 assert_eq!(expired.id, self.deleted);
                 self.made.remove(0);
                 self.deleted += 1;
@@ -196,6 +211,15 @@ mod tests {
     }
 
     #[test]
+    fn a_smaller_count_waits_for_a_day_after_a_restore_without_a_jump() {
+        let mut run = Run::new(4, 0);
+        assert_eq!(run.run(3 * HOUR + 59), (4, 0));
+        (run.restored, run.schedule.keep) = (Some(run.now), 1);
+        assert_eq!(run.run(24 * HOUR), (28, 0));
+        assert_eq!(run.run(1), (1, 28));
+    }
+
+    #[test]
     fn snapshots_from_the_future_neither_stop_the_schedule_nor_outlive_newer_ones() {
         let mut run = Run::new(2, 1000 * HOUR);
         run.now = 0;
@@ -217,7 +241,7 @@ mod tests {
             for now_ms in [i64::MIN, -1, i64::MAX] {
                 let plan = Plan { name: "h", schedule: &schedule, now_ms };
                 assert!(plan.due(&[]).is_some());
-                plan.expired(&made, &TimeJumps::default());
+                plan.expired(&made, &TimeJumps::default(), Some(0));
             }
         }
     }

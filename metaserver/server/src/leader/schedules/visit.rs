@@ -110,7 +110,9 @@ impl Visit<'_> {
         let (path, schedule) = (self.path(), self.plan.name);
         for _ in 0..MAX_DELETIONS {
             let (made, jumps) = (self.made()?, self.member.node.view(|view| view.time_jumps())??);
-            let Some(Made { id, name, .. }) = self.plan.expired(&made, &jumps) else {
+            let restore = self.member.node.view(|view| view.restore_state())??;
+            let restored_ms = restore.and_then(|restore| restore.ended_ms);
+            let Some(Made { id, name, .. }) = self.plan.expired(&made, &jumps, restored_ms) else {
                 return Ok(Progress::Done);
             };
             if !self.member.standing()?.may_destroy() || !self.is_declared() {
