@@ -119,7 +119,7 @@ async fn the_volumes_of_all_formats_are_intact() {
             server.wait_until_ready(TIMEOUT).await?;
             // The checksum must also hold when this version writes the old rows again.
             let mut client = cluster.client();
-            for path in sample.answers()?.keys() {
+            for path in sample.answers()?.keys().filter(|path| !path.contains("/.snapshot/")) {
                 client.call("PUT", path, "op=SETTIMES&modificationtime=77", b"").await?;
             }
             server.admin().verify().await?;

@@ -4,8 +4,9 @@ use std::time::Instant;
 
 use metafs_consensus::{ProposeError, RaftRole};
 use metafs_datanodes::{Clearance, Datanodes};
+use metafs_namespace::blocks::LAST_RESERVED_BLOCK;
 use metafs_namespace::command::BlockOp;
-use metafs_namespace::{Command, ErrorKind, FsError, Op};
+use metafs_namespace::{Command, ErrorKind, FsError, Mutation, Op};
 
 use crate::replica::Replica;
 
@@ -14,6 +15,21 @@ pub fn leader_term(node: &Replica) -> Option<u64> {
     let role = node.role();
     let state = role.borrow();
     (state.role == RaftRole::Leader { confirmed: true }).then_some(state.term)
+}
+
+/// Whether an operation must pass [`prepare`].
+///
+/// A truncation need not while no block was ever given out. Its jump would make a cluster without
+/// DataNodes seem to wait for them.
+pub fn is_needed(node: &Replica, op: &Op) -> bool {
+    match op {
+        Op::Client(_, Mutation::Truncate { .. })
+        | Op::AtMostOnce(_, _, Mutation::Truncate { .. }) => {
+            let pool = node.view(|view| view.block_pool()).flatten();
+            !pool.is_ok_and(|pool| pool.is_none_or(|pool| pool.last_block == LAST_RESERVED_BLOCK))
+        }
+        _ => op.uses_block_counters(),
+    }
 }
 
 /// Makes sure that no DataNode has the next id or stamp. The inner error is for the client.

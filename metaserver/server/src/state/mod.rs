@@ -277,7 +277,7 @@ impl ServerState {
         };
         let time_ms = self.stamp(node).await?;
         // Boxed, because each command copies its future.
-        if op.uses_block_counters()
+        if block_ids::is_needed(node, &op)
             && let Err(error) = Box::pin(block_ids::prepare(node, &self.datanodes, time_ms)).await?
         {
             return Ok(Applied { index: node.applied_index(), reply: Err(error) });
