@@ -1,11 +1,19 @@
 //! Free loopback addresses and ports. Each server gets its own address, so that all can use the
 //! standard ports and clusters of parallel tests do not meet.
 
-use std::net::{IpAddr, Ipv4Addr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 
 use anyhow::bail;
+use tokio::net::TcpSocket;
 
 use crate::server::ports;
+
+/// It does not listen. A process that another test starts has the socket until its `exec`, and
+/// would keep a server from the port meanwhile.
+fn is_free(address: SocketAddr) -> bool {
+    let bind = |socket: TcpSocket| socket.set_reuseaddr(true).and_then(|()| socket.bind(address));
+    TcpSocket::new_v4().and_then(bind).is_ok()
+}
 
 /// Returns `count` addresses from a random network 127.a.b/24 whose ports are free.
 pub fn pick(count: usize) -> anyhow::Result<Vec<IpAddr>> {
@@ -15,9 +23,10 @@ pub fn pick(count: usize) -> anyhow::Result<Vec<IpAddr>> {
         let addresses: Vec<IpAddr> = (1..=count)
             .map(|host| Ipv4Addr::new(127, a, b, u8::try_from(host).unwrap_or(u8::MAX)).into())
             .collect();
-        if addresses.iter().all(|address| {
-            ports::ALL.iter().all(|port| TcpListener::bind((*address, *port)).is_ok())
-        }) {
+        if addresses
+            .iter()
+            .all(|address| ports::ALL.iter().all(|port| is_free((*address, *port).into())))
+        {
             return Ok(addresses);
         }
     }
