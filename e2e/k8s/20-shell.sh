@@ -78,7 +78,7 @@ remove_for_good() {
   prints "3 1 $(stat -c %s "$TREE/$(a_file)")" count_of "$TOP"
 }
 read_from_snapshot() {
-  in_client hadoop org.apache.hadoop.hdfs.tools.DFSAdmin -allowSnapshot "$TOP" </dev/null
+  in_client hadoop dfsadmin -fs "hdfs://$NAME" -allowSnapshot "$TOP" </dev/null
   hdfs -createSnapshot "$TOP" tour
   hdfs -rm -skipTrash "$TOP/dir/copy"
   cmp <(hdfs -cat "$TOP/.snapshot/tour/dir/copy") "$TREE/$(a_file)"
