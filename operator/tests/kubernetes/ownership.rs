@@ -130,6 +130,8 @@ async fn foreign_volume_claim_is_used_only_after_it_is_labelled() {
             "capacity": size, "accessModes": ["ReadWriteOnce"], "storageClassName": "",
             "persistentVolumeReclaimPolicy": "Retain",
             "csi": { "driver": "test.metafs.dev", "volumeHandle": volume },
+            // Otherwise Kubernetes may bind it to the claim of another test.
+            "claimRef": { "namespace": harness.namespace, "name": "data-demo-0" },
         },
     }))
     .unwrap();
