@@ -32,6 +32,8 @@ pub(crate) enum Fate {
     Cut(u64),
     /// The file was deleted, when the block had this length.
     Deleted(u64),
+    /// The same while the block was written. Its replicas may have grown to `full` bytes.
+    Abandoned { length: u64, full: u64 },
 }
 
 impl Saved {

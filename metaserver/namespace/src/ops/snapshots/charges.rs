@@ -26,22 +26,26 @@ fn space(bytes: u64, replication: u16) -> Delta {
 fn given_up(saved: &Saved, length: u64, fate: Fate) -> Delta {
     match fate {
         Fate::Shared(replication) => space(length, saved.replication.saturating_sub(replication)),
-        Fate::Cut(_) | Fate::Deleted(_) => space(length, saved.replication),
+        Fate::Cut(_) | Fate::Deleted(_) | Fate::Abandoned { .. } => {
+            space(length, saved.replication)
+        }
     }
 }
 
 /// What was appended to a block with `length` bytes before its file gave it up.
 fn appended(saved: &Saved, length: u64, fate: Fate) -> Held {
+    let deleted = |last: u64, full: u64| {
+        let space = space(full.saturating_sub(length), saved.replication);
+        Held { all: Delta { length: signed(last.saturating_sub(length)), ..space }, cut: 0 }
+    };
     match fate {
         Fate::Shared(_) => Held::default(),
         Fate::Cut(last) => {
             let all = space(last.saturating_sub(length), saved.replication);
             Held { all, cut: all.space }
         }
-        Fate::Deleted(last) => {
-            let bytes = last.saturating_sub(length);
-            Held { all: Delta { length: signed(bytes), ..space(bytes, saved.replication) }, cut: 0 }
-        }
+        Fate::Deleted(last) => deleted(last, last),
+        Fate::Abandoned { length, full } => deleted(length, full),
     }
 }
 
@@ -115,7 +119,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let [before, now] = [before, saved.fate].map(|fate| given_up(saved, data.length, fate));
         // A deleted file is charged with its entry.
         if now != before
-            && !matches!(saved.fate, Fate::Deleted(_))
+            && !matches!(saved.fate, Fate::Deleted(_) | Fate::Abandoned { .. })
             && let Some(chain) = self.chain_in(snapshot, file, true)?
         {
             let all = now.plus(before.negated());

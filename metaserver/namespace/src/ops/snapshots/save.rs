@@ -219,8 +219,8 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         let block = block.map(|value| keys::decode::<FileBlock>(row, value)).transpose()?;
         // A block that is being written may have more bytes than are recorded.
         let full = former.as_deref().and_then(Inode::file).map_or(0, |file| file.block_size);
-        let length =
-            block.map_or(0, |it| it.block.length.max(if it.has_targets() { full } else { 0 }));
+        let length = block.as_ref().map_or(0, |it| it.block.length);
+        let full = block.filter(FileBlock::has_targets).map(|_| full.max(length));
         let (former, present) = (replication(former), self.batch.overlay.inode(id)?);
         let has_moved = row[0] == table::CONTENT && present.iter().any(|file| !file.is_inline());
         let (old, new) = (data(row, before)?, data(row, self.batch.overlay.raw(row)?.as_ref())?);
@@ -229,11 +229,13 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
                 table::BLOCK => new.id != old.id,
                 _ => new.length < old.length,
             });
-            match replication(present) {
-                None => (old.id, Fate::Deleted(length)),
-                Some(_) if is_cut => (old.id, Fate::Cut(length)),
-                Some(replication) => (old.id, Fate::Shared(replication)),
-            }
+            let fate = match (replication(present), full) {
+                (None, None) => Fate::Deleted(length),
+                (None, Some(full)) => Fate::Abandoned { length, full },
+                (Some(_), _) if is_cut => Fate::Cut(full.unwrap_or(length)),
+                (Some(replication), _) => Fate::Shared(replication),
+            };
+            (old.id, fate)
         });
         for cover @ (_, snapshot) in self.covers(id)? {
             self.save(cover, row, former.unwrap_or(1), || Ok(before.cloned()))?;

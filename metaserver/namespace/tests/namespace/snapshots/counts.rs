@@ -56,7 +56,7 @@ fn bytes_that_were_appended_to_a_shared_block_count_after_their_directory_is_del
 }
 
 #[test]
-fn a_shared_block_that_is_deleted_during_an_append_counts_as_a_full_one() {
+fn a_shared_block_that_is_deleted_during_an_append_takes_the_space_of_a_full_one() {
     let mut fs = with_root();
     let previous = write(&mut fs, "/r/f", 1);
     fs.must(create_snapshot("/r", "s"));
@@ -70,7 +70,7 @@ fn a_shared_block_that_is_deleted_during_an_append_counts_as_a_full_one() {
     );
     fs.must(Mutation::UpdatePipeline { holder: holder(), previous, next, pipeline });
     fs.must(delete("/r/f", false));
-    assert_eq!(summary(&fs)[2], 4096);
+    assert_eq!(summary(&fs)[1..3], [1, 4096]);
 }
 
 #[test]

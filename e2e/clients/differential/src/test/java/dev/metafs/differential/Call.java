@@ -25,6 +25,11 @@ record Call(String line) {
     return name().equalsIgnoreCase("deleteSnapshot");
   }
 
+  /** Whether HDFS and metafs count the space of snapshots by other rules after such a call. */
+  boolean changesSpaceOfSnapshots() {
+    return name().matches("(?i:truncate|setReplication|rename2?|concat)|create|open|reopen");
+  }
+
   boolean onlyReads() {
     return name().matches("(?i:get|list|is|check).*|OPEN|read|checksum");
   }

@@ -107,13 +107,16 @@ class DifferentialTest {
   }
 
   private void run(List<Call> setup, List<Call> calls) throws Exception {
-    String treeNote = setup == cases.treeInSnapshot() ? " (in a random tree with snapshots)" : "";
+    String treeNote = "";
     begin(setup);
     for (Call call : calls) {
       transcript.add(call.line());
       Answer expected = hdfs.send(call);
       Answer actual = metafs.send(call);
       compare(call.line(), expected, actual);
+      if (setup == cases.treeInSnapshot() && call.changesSpaceOfSnapshots() && !actual.hasFailed()) {
+        treeNote = " (in a random tree with snapshots)";
+      }
       if (call.deletesSnapshot() && !actual.hasFailed()) {
         metafs.awaitMerges();
       }
@@ -141,6 +144,7 @@ class DifferentialTest {
       if (!equal && !setup.isEmpty()) {
         // All later answers could differ for the same reason.
         transcript.add("# from the start");
+        treeNote = "";
         begin(setup);
       }
     }
