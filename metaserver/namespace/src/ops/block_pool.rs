@@ -6,7 +6,7 @@ use crate::block_ids::{self, Counters, Jump, MAX_TIME_MS};
 use crate::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use crate::command::BlockOp;
 use crate::error::{ErrorKind, Failure, RowsError};
-use crate::features::BLOCK_FLOOR;
+use crate::features::{BLOCK_FLOOR, EVENTS};
 use crate::keys;
 use crate::permission::check_superuser;
 use crate::reply::Reply;
@@ -197,10 +197,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.now().clamp(0, MAX_TIME_MS).unsigned_abs() * STATE_IDS_PER_MS
     }
 
-    /// Whether [`Self::skip_blocks`] raises the state id above this one, from format 4 on.
+    /// Whether [`Self::finish_load`] raises the state id above this one, from format 4 on.
     pub(super) fn is_below_floor(&mut self, state_id: u64) -> Result<bool, RowsError> {
         Ok(self.state.format.has(BLOCK_FLOOR)
             && state_id < self.state_id_floor()
-            && self.find_block_pool()?.is_some())
+            && (self.state.format.has(EVENTS) || self.find_block_pool()?.is_some()))
     }
 }

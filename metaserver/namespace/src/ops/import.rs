@@ -14,7 +14,7 @@ use crate::batch::Batch;
 use crate::block_ids::Counters;
 use crate::command::ImportChunk;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
-use crate::features::{EMPTY_TRASH, INODE_FLOOR, LARGE_ACL_IN_INODE};
+use crate::features::{EMPTY_TRASH, EVENTS, INODE_FLOOR, LARGE_ACL_IN_INODE};
 use crate::inode::{Inode, ROOT};
 use crate::keys::{self, Origin, Row, row_hash, table};
 use crate::reply::Reply;
@@ -99,8 +99,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         self.start_survey()?;
         self.record_time_jump(since_ms)?;
-        if self.settings.as_ref().is_some_and(|settings| settings.events.is_some()) {
-            // So a reader of the former cluster finds a gap.
+        if self.state.format.has(EVENTS) {
+            // So a reader of events from another cluster finds a gap.
             self.raise_state_id();
         }
         if self.state.format.has(INODE_FLOOR) {

@@ -460,6 +460,21 @@ fn a_second_restore_of_a_backup_gets_higher_state_ids_than_the_first() {
     assert_eq!(second - first, 1000 << 20);
 }
 
+/// A reader of events must find a gap, and the setting may only come with the backup.
+#[test]
+fn two_restores_without_datanodes_share_no_txids() {
+    let (rows, totals) = backup(&Fs::formed(Some(Format::V5), Settings::default()));
+    let [first, second] = [60_000, 61_000].map(|now| {
+        let settings = settings(1, TablestoreMode::Recovery, OnRecovered::AsyncUpload);
+        let mut fs = Fs { now, ..Fs::formed(Some(Format::V5), settings) };
+        step(&mut fs, 0, RestoreAction::Begin { afresh: false }).unwrap();
+        step(&mut fs, 1, RestoreAction::Fresh(rows.clone())).unwrap();
+        step(&mut fs, 2, RestoreAction::Complete(totals)).unwrap();
+        backup(&fs).1.state_id
+    });
+    assert_eq!(second - first, 1000 << 20);
+}
+
 #[test]
 fn sorted_rows_have_the_same_result_as_others_and_an_invalid_one_fails_the_whole_step() {
     let (rows, totals) = backup(&source());
