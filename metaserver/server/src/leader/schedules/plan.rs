@@ -60,6 +60,10 @@ impl Plan<'_> {
         let (oldest, newer) = made.split_first().filter(|_| made.len() > keep as usize)?;
         // A restore of a recent backup is no jump.
         let restored = made.iter().take_while(|own| Some(own.time_ms) <= restored_ms).count();
+        // The clock of the former cluster may have been ahead of this one.
+        let next_ms = |at: usize| made.get(at + 1).map_or(self.now_ms, |next| next.time_ms);
+        let early = (0..made.len()).rfind(|at| made[*at].time_ms > next_ms(*at));
+        let restored = early.map_or(restored, |last| restored.max(last + 1));
         if restored > keep as usize
             && self.now_ms < jumps.after(made.get(restored)?.time_ms, GRACE_MS)
         {
@@ -208,6 +212,15 @@ mod tests {
         run.now += 100 * HOUR;
         assert_eq!(run.run(24 * HOUR), (35, 0));
         assert_eq!(run.run(1), (2, 33));
+    }
+
+    #[test]
+    fn a_smaller_count_waits_after_a_restore_from_a_cluster_whose_clock_was_ahead() {
+        let mut run = Run::new(5, 100 * HOUR);
+        run.run(4 * HOUR);
+        (run.now, run.restored, run.schedule.keep) = (50 * HOUR, Some(50 * HOUR), 1);
+        run.run(23 * HOUR);
+        assert_eq!(run.deleted, 0);
     }
 
     #[test]

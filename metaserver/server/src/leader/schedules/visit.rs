@@ -3,7 +3,7 @@
 use metafs_admin_api::ScheduleFailure;
 use metafs_consensus::ProposeError;
 use metafs_namespace::snapshots::SnapshotOp;
-use metafs_namespace::{Caller, Failure, FsError, Mutation, Op, RowsError};
+use metafs_namespace::{Caller, ErrorKind, Failure, FsError, Mutation, Op, RowsError};
 
 use super::plan::{Made, Plan};
 use crate::leader::runner::Member;
@@ -33,6 +33,9 @@ impl Error {
 impl From<FsError> for Error {
     /// HDFS has one exception for all of these, and fixes their texts.
     fn from(error: FsError) -> Self {
+        if error.kind == ErrorKind::SafeMode {
+            return Self::new(ScheduleFailure::SafeMode, error.message);
+        }
         let causes = [
             ("Nested snapshottable directories", ScheduleFailure::Nested),
             ("a snapshot with the same name", ScheduleFailure::NameTaken),
