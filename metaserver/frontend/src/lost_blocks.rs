@@ -54,11 +54,11 @@ impl LostBlocks {
     }
 }
 
-/// Whether a file of the present tree below `top` has the block.
+/// Whether a file of the present tree below `top` has the block, with all bytes of the snapshots.
 fn is_present(backend: &dyn Backend, block: u64, top: &str) -> bool {
     let found = backend.peek(|view| match view.block_by_id(block)? {
-        Some(stored) => Ok(view.path_of(stored.file)?),
-        None => Ok(None),
+        Some(stored) if !stored.block.is_short() => Ok(view.path_of(stored.file)?),
+        _ => Ok(None),
     });
     found.flatten().is_some_and(|path| path::starts_with(&path, top))
 }

@@ -107,6 +107,10 @@ impl Manager {
             let is_recent = stored.is_some_and(|own| own.is_recent);
             leadership.missing_recent.set(id, is_recent && self.findings.missing.contains(id));
         }
+        if block.is_some_and(|block| block.is_short() && !block.is_being_written()) {
+            // Its replicas may be good, but a snapshot needs more bytes.
+            self.findings.missing.insert(id);
+        }
         if stored.is_some_and(|own| own.replication == 1) && self.findings.missing.contains(id) {
             self.findings.missing_unreplicated.insert(id);
         }

@@ -1,6 +1,9 @@
 //! The blocks that snapshots keep.
 
 use metafs_datanodes::Replica;
+use metafs_namespace::block_backup::{BlockBackupOp, Mark};
+use metafs_namespace::blocks::Block;
+use metafs_namespace::command::BlockOp;
 use metafs_namespace::snapshots::SnapshotOp;
 use metafs_namespace::{Mutation, Op};
 
@@ -71,6 +74,27 @@ fn a_lost_block_that_only_a_snapshot_has_is_missing() {
     let replica = cluster.datanodes[0].disk[&id];
     cluster.datanodes[0].store(Replica { length: 1, ..replica });
     cluster.run(40);
+    assert_eq!(cluster.status().missing, 1);
+    cluster.delete_snapshot();
+    cluster.run(40);
+    assert_eq!(cluster.status().missing, 0);
+}
+
+#[test]
+fn a_block_that_is_shorter_than_in_a_snapshot_is_missing() {
+    let mut cluster = Cluster::new(2);
+    let id = cluster.write(1, &[0], false);
+    cluster.take_snapshot();
+    let block = cluster.stored(id).unwrap().block.block;
+    let marks = vec![(block, Mark::of(&Block { length: 60, ..block }, 0))];
+    cluster.apply(Op::Blocks(BlockOp::Backup(BlockBackupOp::SetMarks(marks)))).unwrap();
+    cluster.apply(Op::Blocks(BlockOp::GiveUp(block))).unwrap();
+    let Block { generation_stamp, length, .. } = cluster.stored(id).unwrap().block.block;
+    let replica = cluster.datanodes[0].disk[&id];
+    cluster.datanodes[0].store(Replica { generation_stamp, length, ..replica });
+    cluster.promised.remove(&id);
+    cluster.run(40);
+    assert_eq!((length, cluster.serving(id)), (60, 1));
     assert_eq!(cluster.status().missing, 1);
     cluster.delete_snapshot();
     cluster.run(40);

@@ -108,7 +108,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let BlockOwner { file: id, index } = self.block_owner(block.id)?;
         let stored = self.block(id, index)?;
         let (file, is_kept) = self.recovered_file(id, block)?;
+        // A cut would not help a block that only snapshots have, because they keep their length.
         let has_unstored_end = index + 1 == file.inode.block_count()
+            && !is_holder(id)
             && stored.backed_up_part().is_some_and(|part| part.block.length < block.length);
         if stored.block != block || !(stored.is_being_written() || has_unstored_end) {
             return fail(ErrorKind::Io, format!("{block} has changed, and was not given up"));
@@ -132,7 +134,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let mut pool = self.block_pool()?;
             pool.gaps.push(block.id..=block.id);
             self.set_block_pool(&pool)?;
-            self.drop_last_block(&file, block, length)?;
+            if is_holder(id) {
+                self.drop_last_block(&file, block, length)?;
+            } else {
+                // If a snapshot has it, it stays unfinished. So it is recovered if replicas return.
+                self.keep_blocks(&above, &file.inode, index, length)?;
+            }
         }
         if let Some(open) = &file.body.lease {
             self.close_file(&open.holder, id)?;

@@ -98,7 +98,8 @@ impl FileBlock {
     }
 
     /// Whether it has lost bytes that a snapshot has recorded.
-    pub(crate) fn is_short(&self) -> bool {
+    #[inline]
+    pub fn is_short(&self) -> bool {
         self.sharing.0.as_ref().is_some_and(|shares| shares.longest > self.block.length)
     }
 

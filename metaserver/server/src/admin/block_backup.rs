@@ -13,6 +13,7 @@ use metafs_namespace::Op;
 use metafs_namespace::block_backup::BlockBackupOp;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::BackupMode;
+use metafs_namespace::snapshots::is_holder;
 
 use super::audit::Routine;
 use super::give_up::describe;
@@ -91,6 +92,7 @@ pub async fn lost_ends(
             // A later block is on this cluster's own DataNodes, which may only be down.
             let last = last.filter(|(_, last)| {
                 last.block.generation_stamp <= inherited
+                    && (last.is_being_written() || !is_holder(file))
                     && !known.is_in_store(last)
                     && (known.is_lost_end(last, Instant::now()) || partial.contains(&last.block.id))
             });

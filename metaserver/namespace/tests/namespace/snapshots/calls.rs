@@ -243,15 +243,18 @@ fn a_diff_in_pages_is_complete_while_a_snapshot_between_its_ends_is_merged() {
 }
 
 #[test]
-fn a_block_that_is_given_up_stays_in_a_snapshot_as_a_missing_one() {
+fn a_block_that_is_given_up_stays_in_a_snapshot_and_can_be_recovered_there() {
     let mut fs = with_root();
     let block = write(&mut fs, "/r/f", 100);
     fs.must(create_snapshot("/r", "s"));
     fs.must(Mutation::Append { path: "/r/f".into(), holder: "writer".into(), create: None });
-    for _ in 0..2 {
+    // The second time, it is given up in the snapshot.
+    for awaits_recovery in [true, false, false] {
         _ = fs.apply(Op::Blocks(BlockOp::GiveUp(block)));
         let stored = fs.view().block_by_id(block.id).unwrap().unwrap();
-        assert!(stored.block.is_finished() && fs.status("/r/f").unwrap().length == 0);
+        assert_eq!(stored.block.recovery.is_some(), awaits_recovery);
+        assert_eq!(stored.block.is_finished(), !awaits_recovery);
+        assert_eq!(fs.status("/r/f").unwrap().length, 0);
         assert_eq!(fs.view().visible_path(stored.file).unwrap().unwrap(), "/r/.snapshot/s/f");
     }
 }
@@ -305,6 +308,19 @@ fn the_lost_end_of_a_shared_block_is_not_replaced_by_other_bytes() {
     fs.must(delete_snapshot("/r", "s"));
     merge(&mut fs);
     fs.must(open);
+}
+
+#[test]
+fn a_block_that_only_a_snapshot_has_is_not_cut_to_its_object() {
+    let mut fs = with_root();
+    let block = write(&mut fs, "/r/f", 60);
+    upload(&mut fs, block);
+    append(&mut fs, "/r/f", block, 100);
+    fs.must(create_snapshot("/r", "s"));
+    fs.must(delete("/r/f", false));
+    let block = Block { length: 100, ..block };
+    fs.apply(Op::Blocks(BlockOp::GiveUp(block))).unwrap_err();
+    assert_eq!(fs.view().block_by_id(block.id).unwrap().unwrap().block.block, block);
 }
 
 #[test]
