@@ -15,8 +15,7 @@ impl SnapshotLists {
     /// Reads the first directories and snapshots. `None`: the server cannot read its namespace.
     pub fn read(backend: &dyn Backend) -> Option<Self> {
         let superuser = Caller { user: String::new(), groups: Vec::new(), superuser: true };
-        let mut roots = backend.peek(|view| Ok(view.snapshottable(&superuser)?))?;
-        roots.truncate(MAX_LISTED);
+        let roots = backend.peek(|view| Ok(view.first_snapshottable(&superuser, MAX_LISTED)?))?;
         let mut snapshots = Vec::new();
         for root in roots.iter().filter(|root| root.snapshots > 0) {
             let room = MAX_LISTED.saturating_sub(snapshots.len());

@@ -169,10 +169,22 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// If rows cannot be read.
     pub fn snapshottable(&self, caller: &Caller) -> Result<Vec<Snapshottable>, RowsError> {
+        self.first_snapshottable(caller, usize::MAX)
+    }
+
+    /// Like [`Self::snapshottable`], but it looks only at the `limit` oldest directories.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn first_snapshottable(
+        &self,
+        caller: &Caller,
+        limit: usize,
+    ) -> Result<Vec<Snapshottable>, RowsError> {
         let (prefix, mut ids, mut found) = (Section::Roots.prefix(), Vec::new(), Vec::new());
         self.scan_while(&prefix, &prefix, |key, _| {
             ids.extend(keys::trailing_id(key));
-            Ok(true)
+            Ok(ids.len() < limit)
         })?;
         for id in ids {
             if let Some(root) = self.rows.inode(id)?
