@@ -33,6 +33,18 @@ pub trait Rows {
         visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), RowsError>;
 
+    /// Like [`Rows::scan`], but it may give up where many rows were deleted lately, because passing
+    /// those takes time. Returns `false` if it has given up.
+    #[expect(clippy::type_complexity, reason = "a visitor of keys and values")]
+    fn try_scan(
+        &self,
+        prefix: &[u8],
+        from: Bound<&[u8]>,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<bool, RowsError> {
+        self.scan(prefix, from, visit).map(|()| true)
+    }
+
     fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
         read_inode(self, id)
     }
@@ -150,16 +162,23 @@ pub(crate) fn read_row<R: Rows + ?Sized, T: Form>(
 /// # Errors
 /// If a row cannot be read.
 pub fn read_inode<R: Rows + ?Sized>(rows: &R, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
-    let Some(mut inode) = read_row::<R, Inode>(rows, &keys::inode(id))? else {
-        return Ok(None);
-    };
+    let inode = read_row::<R, Inode>(rows, &keys::inode(id))?;
+    inode.map(|inode| with_large_acl(rows, inode).map(Arc::new)).transpose()
+}
+
+/// Completes a decoded inode, if its ACL has a row of its own.
+#[inline]
+pub(crate) fn with_large_acl<R: Rows + ?Sized>(
+    rows: &R,
+    mut inode: Inode,
+) -> Result<Inode, RowsError> {
     // During an import or a restore the row of the ACL may not exist yet.
     if inode.lacks_large_acl()
-        && let Some(entries) = read_row::<R, Vec<AclEntry>>(rows, &keys::acl(id))?
+        && let Some(entries) = read_row::<R, Vec<AclEntry>>(rows, &keys::acl(inode.id))?
     {
         inode.acl = Some(entries.into());
     }
-    Ok(Some(Arc::new(inode)))
+    Ok(inode)
 }
 
 /// Reads a directory entry.

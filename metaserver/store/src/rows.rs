@@ -11,13 +11,16 @@ use bytes::Bytes;
 use metafs_namespace::inode::Dentry;
 use metafs_namespace::state::State;
 use metafs_namespace::{Rows, RowsError, Settings, keys, read_dentry};
-use rocksdb::{DB, DBAccess, DBRawIteratorWithThreadMode, ReadOptions, Snapshot};
+use rocksdb::{DB, DBAccess, DBRawIteratorWithThreadMode, ErrorKind, ReadOptions, Snapshot};
 
 use crate::change_log;
 use crate::damage::Damage;
 use crate::name_filter::NameFilter;
 use crate::pending::{PendingRows, Visitor};
 use crate::reply_packs::ReplyPacks;
+
+/// The number of consecutive deleted or replaced rows at which [`Rows::try_scan`] gives up.
+const MAX_SKIPPED: u64 = 256;
 
 /// Reads the rows as of the last applied entry.
 pub(crate) struct CurrentRows<'a> {
@@ -28,6 +31,14 @@ pub(crate) struct CurrentRows<'a> {
     pub replies: &'a ReplyPacks,
     pub settings: &'a Option<Arc<Settings>>,
     pub counters: &'a State,
+}
+
+impl CurrentRows<'_> {
+    fn failed(&self, error: rocksdb::Error) -> RowsError {
+        let error = storage_error(error);
+        self.damage.check_read(self.db, &error);
+        error
+    }
 }
 
 impl Rows for CurrentRows<'_> {
@@ -53,9 +64,26 @@ impl Rows for CurrentRows<'_> {
         visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), RowsError> {
         self.pending.scan(prefix, from, visit, |visit| {
-            scan(self.db.raw_iterator_opt(scan_options(prefix)), prefix, from, visit)
-                .inspect_err(|e| self.damage.check_read(self.db, e))
+            let iterator = self.db.raw_iterator_opt(scan_options(prefix));
+            scan(iterator, prefix, from, visit).map_err(|error| self.failed(error))
         })
+    }
+
+    fn try_scan(
+        &self,
+        prefix: &[u8],
+        from: Bound<&[u8]>,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<bool, RowsError> {
+        let (mut options, mut has_given_up) = (scan_options(prefix), false);
+        options.set_max_skippable_internal_keys(MAX_SKIPPED);
+        let result = self.pending.scan(prefix, from, visit, |visit| {
+            scan(self.db.raw_iterator_opt(options), prefix, from, visit).map_err(|error| {
+                has_given_up = error.kind() == ErrorKind::Incomplete;
+                if has_given_up { storage_error(error) } else { self.failed(error) }
+            })
+        });
+        if has_given_up { Ok(false) } else { result.map(|()| true) }
     }
 
     fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
@@ -124,7 +152,8 @@ impl Rows for SnapshotRows<'_> {
             options.set_readahead_size(1 << 20);
         }
         options.fill_cache(false);
-        self.checked(scan(self.snapshot.raw_iterator_opt(options), prefix, from, visit))
+        let iterator = self.snapshot.raw_iterator_opt(options);
+        self.checked(scan(iterator, prefix, from, visit).map_err(storage_error))
     }
 }
 
@@ -153,7 +182,7 @@ fn scan<D: DBAccess>(
     prefix: &[u8],
     from: Bound<&[u8]>,
     visit: &mut Visitor<'_>,
-) -> Result<(), RowsError> {
+) -> Result<(), rocksdb::Error> {
     match from {
         Bound::Included(key) => iterator.seek(key.max(prefix)),
         Bound::Excluded(key) => {
@@ -170,7 +199,7 @@ fn scan<D: DBAccess>(
         }
         iterator.next();
     }
-    iterator.status().map_err(storage_error)
+    iterator.status()
 }
 
 #[cfg(test)]

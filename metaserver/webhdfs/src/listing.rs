@@ -7,7 +7,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use metafs_frontend::Freshness;
+use metafs_frontend::{Freshness, snapshots};
 use metafs_namespace::reply::Listing;
 use metafs_namespace::{Caller, ErrorKind, FsError};
 use metafs_ports::Client;
@@ -31,11 +31,16 @@ pub(crate) async fn page(
     start_after: &[u8],
     freshness: Freshness,
 ) -> Result<Listing, FsError> {
-    let limit = server.limits.list_page;
+    let (limit, mut start_after) = (server.limits.list_page, start_after.to_vec());
+    if snapshots::is_below(path) {
+        let start =
+            snapshots::start_of_page(&*server.backend, freshness, caller, path, start_after);
+        start_after = Box::pin(start).await?;
+    }
     let listing = server
         .backend
         .query(freshness, |view| {
-            let start = (!start_after.is_empty()).then_some(start_after);
+            let start = (!start_after.is_empty()).then_some(&start_after[..]);
             view.list(caller, path, start, limit)
         })
         .await?;

@@ -28,8 +28,30 @@ pub fn path_of(root: &str, name: &str) -> String {
 }
 
 /// Whether `path` is a directory `.snapshot`, or below one.
-pub(crate) fn is_below(path: &str) -> bool {
+pub fn is_below(path: &str) -> bool {
     path::components(path).any(|name| name == DOT_SNAPSHOT)
+}
+
+/// Moves the start of a page in a snapshot past the entries that the directory had at other times.
+///
+/// It takes many short queries if those are many. Any other start stays as it is.
+///
+/// # Errors
+/// AccessControl; Standby or Retriable.
+pub async fn start_of_page(
+    backend: &dyn Backend,
+    freshness: Freshness,
+    caller: &Caller,
+    path: &str,
+    mut after: Vec<u8>,
+) -> Result<Vec<u8>, FsError> {
+    while let Some(name) =
+        backend.query(freshness, |view| view.pass_other_entries(caller, path, &after)).await?
+    {
+        after = name;
+        tokio::task::yield_now().await;
+    }
+    Ok(after)
 }
 
 /// Refuses a change below `.snapshot`, for calls that succeed without a mutation.

@@ -5,12 +5,13 @@
 //!
 //! - `fields` has what inodes record, and `sharing` what blocks record.
 //! - `covers` finds the snapshots that contain an inode.
-//! - `versions` reads the rows of a snapshot.
+//! - `versions` reads the rows of a snapshot, and `read_ahead` speeds that up for a diff.
 //! - `ops/snapshots` creates and deletes snapshots, saves rows, and keeps blocks and counts.
 
 pub(crate) mod covers;
 pub(crate) mod fields;
 pub(crate) mod keys;
+pub(crate) mod read_ahead;
 mod report;
 pub(crate) mod saved;
 pub(crate) mod sharing;

@@ -17,13 +17,14 @@ use crate::inode::{Dentry, Inode};
 use crate::keys;
 use crate::path::MAX_PATH_DEPTH;
 use crate::resolve::{Committed, Tree};
-use crate::rows::{
-    Children, Rows, read_block, read_child, read_dentry, read_inode, read_page, read_row,
-};
+use crate::rows::{Rows, follow, read_block, read_child, read_row, with_large_acl};
 
 /// A scan reads so many rows of each table at first, and then more and more.
 const FIRST_CHUNK: usize = 32;
 const MAX_CHUNK: usize = 1024;
+
+/// The entries of other times that one read passes. That takes a few milliseconds.
+const MAX_PASSED: usize = 2048;
 
 pub(crate) fn find_snapshot(
     tree: &mut impl Tree,
@@ -40,6 +41,13 @@ pub(crate) fn find_snapshot(
 pub(crate) struct Version<'a, R: ?Sized> {
     pub rows: &'a R,
     pub snapshot: Option<SnapshotRef>,
+}
+
+/// The result of [`Version::entries`].
+pub(crate) struct Entries {
+    pub inodes: Vec<Arc<Inode>>,
+    /// The last name that was passed. More entries may follow it.
+    pub ended_early_at: Option<Vec<u8>>,
 }
 
 type Chunk = BTreeMap<Vec<u8>, Option<Bytes>>;
@@ -63,6 +71,13 @@ impl<R: Rows + ?Sized> Version<'_, R> {
         Ok(Some(names.join("/")))
     }
 
+    /// The version of a row, unless that is the live one.
+    #[inline]
+    fn saved(&self, row: &[u8]) -> Result<Option<Saved>, RowsError> {
+        let Some(snapshot) = self.snapshot else { return Ok(None) };
+        Ok(first_version(&mut Committed(self.rows), snapshot, row)?.map(|(_, saved)| saved))
+    }
+
     /// Turns a stored inode into what clients see in a snapshot, where every file is closed.
     fn show(&self, snapshot: SnapshotRef, mut inode: Inode) -> Result<Inode, RowsError> {
         (inode.snapshots, inode.reserved) = (SnapshotFields::shown_in(snapshot), 0);
@@ -77,6 +92,33 @@ impl<R: Rows + ?Sized> Version<'_, R> {
         inode.file_mut()?.lease = None;
         inode.set_blocks(if length == 0 { 0 } else { count }, length)?;
         Ok(inode)
+    }
+
+    /// Reads up to `limit` entries of a directory in a snapshot, after the name `after`.
+    ///
+    /// It must pass the entries that the directory had only at other times. After many, it stops.
+    pub fn entries(
+        &self,
+        snapshot: SnapshotRef,
+        (directory, after): (u64, &[u8]),
+        limit: usize,
+    ) -> Result<Entries, RowsError> {
+        let (prefix, mut from) = (keys::dentry_prefix(directory), keys::dentry(directory, after));
+        let (mut inodes, mut passed, mut size) = (Vec::new(), 0, FIRST_CHUNK);
+        while passed < MAX_PASSED {
+            let (chunk, end) = self.chunk(snapshot, (&prefix, Bound::Excluded(&from)), size)?;
+            passed += size.saturating_sub(chunk.values().flatten().count());
+            let present = chunk.iter().filter_map(|(key, value)| Some((key, value.as_ref()?)));
+            for (key, value) in present.take(limit - inodes.len()) {
+                let (name, entry) = (keys::dentry_name(key), keys::decode(key, value)?);
+                inodes.extend(follow(directory, name, Some(entry), |it| self.inode(it.child))?);
+            }
+            let Some(end) = end.filter(|_| inodes.len() < limit) else {
+                return Ok(Entries { inodes, ended_early_at: None });
+            };
+            (from, size) = (end, MAX_CHUNK.min(4 * size));
+        }
+        Ok(Entries { inodes, ended_early_at: Some(keys::dentry_name(&from).to_vec()) })
     }
 
     /// Reads the next rows after `from`. Also returns the last one that is known, if more follow.
@@ -97,20 +139,24 @@ impl<R: Rows + ?Sized> Version<'_, R> {
             Bound::Excluded(row) => Bound::Excluded(old(SnapshotRef { id: !0, ..snapshot }, row)),
             Bound::Unbounded => Bound::Unbounded,
         };
-        let (mut last, mut count, mut failed) = (Vec::new(), 0, None);
+        let (mut last, mut is_decided, mut count, mut failed) = (Vec::new(), false, 0, None);
         let mut add = |key: &[u8], value: &[u8]| {
             let (row, id) = old_parts(key).ok_or_else(|| keys::corrupt(key, "no row".into()))?;
             if end.as_ref().is_some_and(|end| row > *end) {
                 return Ok(false);
             }
-            if id >= snapshot.id && row != last {
-                found.insert(row.clone(), keys::decode::<Saved>(key, value)?.value);
-                (last, count) = (row, count + 1);
+            if row != last {
+                if count >= limit {
+                    end = Some(last.clone());
+                    return Ok(false);
+                }
+                (last, is_decided) = (row, false);
             }
-            if count == limit {
-                end = Some(last.clone());
+            if id >= snapshot.id && !std::mem::replace(&mut is_decided, true) {
+                found.insert(last.clone(), keys::decode::<Saved>(key, value)?.value);
             }
-            Ok(count < limit)
+            count += 1;
+            Ok(true)
         };
         let (old_prefix, start) = (old_prefix(snapshot.root, prefix), start.as_ref());
         self.rows.scan(&old_prefix, start.map(Vec::as_slice), &mut |key, value| match add(
@@ -126,15 +172,11 @@ impl<R: Rows + ?Sized> Version<'_, R> {
     }
 }
 
-/// Without a snapshot, each method uses the caches of the live rows.
+/// Where no version was saved, the methods use the caches of the live rows.
 impl<R: Rows + ?Sized> Rows for Version<'_, R> {
     #[inline]
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
-        match self.snapshot.map(|at| first_version(&mut Committed(self.rows), at, key)) {
-            Some(Ok(Some((_, saved)))) => Ok(saved.value),
-            Some(Err(error)) => Err(error),
-            None | Some(Ok(None)) => self.rows.get(key),
-        }
+        self.saved(key)?.map_or_else(|| self.rows.get(key), |saved| Ok(saved.value))
     }
 
     fn scan(
@@ -158,15 +200,25 @@ impl<R: Rows + ?Sized> Rows for Version<'_, R> {
 
     fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
         let Some(snapshot) = self.snapshot else { return self.rows.inode(id) };
-        let stored = read_inode(self, id)?.map(Arc::unwrap_or_clone);
+        let row = keys::inode(id);
+        let stored = match self.saved(&row)? {
+            None => self.rows.inode(id)?.map(Arc::unwrap_or_clone),
+            Some(saved) => {
+                let inode = saved.value.map(|value| keys::decode(&row, &value)).transpose()?;
+                inode.map(|inode| with_large_acl(self, inode)).transpose()?
+            }
+        };
         stored.map(|inode| self.show(snapshot, inode).map(Arc::new)).transpose()
     }
 
     fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
-        match self.snapshot {
-            Some(_) => read_dentry(self, parent, name),
-            None => self.rows.dentry(parent, name),
+        if self.snapshot.is_some()
+            && let row = keys::dentry(parent, name)
+            && let Some(saved) = self.saved(&row)?
+        {
+            return saved.value.map(|value| keys::decode(&row, &value)).transpose();
         }
+        self.rows.dentry(parent, name)
     }
 
     fn inode_of(
@@ -185,28 +237,6 @@ impl<R: Rows + ?Sized> Rows for Version<'_, R> {
         match self.snapshot {
             Some(_) => read_child(self, parent, name),
             None => self.rows.child(parent, name),
-        }
-    }
-
-    #[inline]
-    fn children(&self, directory: u64) -> Result<Arc<Children>, RowsError> {
-        match self.snapshot {
-            Some(_) => self.page(directory, b"", usize::MAX),
-            None => self.rows.children(directory),
-        }
-    }
-
-    #[inline]
-    fn page(&self, directory: u64, after: &[u8], limit: usize) -> Result<Arc<Children>, RowsError> {
-        if self.snapshot.is_none() {
-            return self.rows.page(directory, after, limit);
-        }
-        // After its last entry, the directory may have gained very many.
-        match self.inode(directory)?.as_deref().and_then(Inode::directory) {
-            Some(body) if body.children > 0 => {
-                read_page(self, directory, after, limit.min(body.children as usize))
-            }
-            _ => Ok(Children::new(Vec::new())),
         }
     }
 

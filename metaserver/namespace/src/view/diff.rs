@@ -17,6 +17,7 @@ use crate::path::MAX_PATH_DEPTH;
 use crate::resolve::Committed;
 use crate::rows::Rows;
 use crate::snapshots::keys::{changed_parts, changed_prefix, inode_of, row_at};
+use crate::snapshots::read_ahead::ReadAhead;
 use crate::snapshots::saved::data;
 use crate::snapshots::versions::{Version, find_snapshot};
 use crate::snapshots::{Change, ChangeKind, DiffPage, SnapshotRef};
@@ -236,9 +237,10 @@ impl<R: Rows + ?Sized> View<'_, R> {
             let message = "The start of a diff must be one that an earlier page has returned";
             return Err(FsError::new(ErrorKind::IllegalArgument, message).into());
         };
+        let rows = &ReadAhead::new(self.rows);
         let side = |id: u32| {
             let snapshot = (id != u32::MAX).then_some(SnapshotRef { root, id });
-            let rows = Version { rows: self.rows, snapshot };
+            let rows = Version { rows, snapshot };
             let top = rows.path_below(root, top)?.and(rows.inode(top)?);
             Ok::<_, RowsError>(Side::new(rows, top))
         };

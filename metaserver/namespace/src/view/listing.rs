@@ -53,7 +53,8 @@ impl Page {
 impl<R: Rows + ?Sized> View<'_, R> {
     /// `getListing`: up to `limit` entries after `start_after`; `None`: the path does not exist.
     ///
-    /// For a file it returns one entry with an empty name.
+    /// For a file it returns one entry with an empty name. In a snapshot, a page can be shorter than
+    /// `limit`, and the last one can be empty; see [`View::pass_other_entries`].
     ///
     /// # Errors
     /// AccessControl.
@@ -84,6 +85,34 @@ impl<R: Rows + ?Sized> View<'_, R> {
         self.at(caller, path, |resolved| self.page_at(caller, resolved, start_after, limit))
     }
 
+    /// Passes some of the entries that a directory had only before or after a snapshot. Returns the
+    /// name to continue after; `None`: the next entry of the snapshot is near.
+    ///
+    /// [`View::page`] would pass them all at once, while commands wait.
+    ///
+    /// # Errors
+    /// AccessControl.
+    pub fn pass_other_entries(
+        &self,
+        caller: &Caller,
+        path: &str,
+        after: &[u8],
+    ) -> Result<Option<Vec<u8>>, Failure> {
+        if !path.contains(DOT_SNAPSHOT) || after.starts_with(reserved::BY_ID.as_bytes()) {
+            return Ok(None);
+        }
+        self.at(caller, path, |resolved| {
+            let has_entries = |it: &Inode| it.directory().is_some_and(|body| body.children > 0);
+            let inode = resolved.target().filter(|it| has_entries(it) && !it.is_dot_snapshot());
+            let Some((inode, snapshot)) = inode.and_then(|it| Some((it, it.snapshot()?))) else {
+                return Ok(None);
+            };
+            self.check_target(caller, resolved, Access::READ_EXECUTE)?;
+            let found = self.rows_of(inode).entries(snapshot, (inode.id, after), 1)?;
+            Ok(found.ended_early_at)
+        })
+    }
+
     fn page_at(
         &self,
         caller: &Caller,
@@ -111,16 +140,25 @@ impl<R: Rows + ?Sized> View<'_, R> {
         self.check_target(caller, resolved, Access::READ_EXECUTE)?;
         let named = start_after.map(|after| self.name_by_id(caller, after)).transpose()?.flatten();
         let start_after = named.as_deref().or(start_after);
-        let (after, rows) = (start_after.unwrap_or_default(), self.rows_of(inode));
+        let (after, mut is_short) = (start_after.unwrap_or_default(), false);
         let (mut count, wanted) = (directory.children, limit.saturating_add(1));
         let mut children = if inode.is_dot_snapshot() {
             count = resolved.parent().map_or(0, |root| root.snapshots.get().snapshots);
             let snapshots = self.snapshots_of(inode.parent, after, wanted)?;
             Children::new(snapshots.into_iter().map(|(_, top)| top).collect())
+        } else if let Some(snapshot) = inode.snapshot() {
+            let (rows, wanted) = (self.rows_of(inode), wanted.min(count as usize));
+            let mut found = rows.entries(snapshot, (inode.id, after), wanted)?;
+            // Clients continue after the last entry of a page, so it needs one.
+            while let (Some(name), []) = (&found.ended_early_at, &found.inodes[..]) {
+                found = rows.entries(snapshot, (inode.id, name), wanted)?;
+            }
+            is_short = found.ended_early_at.is_some();
+            Children::new(found.inodes)
         } else if count <= SMALL {
-            rows.children(inode.id)?
+            self.rows.children(inode.id)?
         } else {
-            rows.page(inode.id, after, wanted)?
+            self.rows.page(inode.id, after, wanted)?
         };
         if policy != 0 {
             let inodes = children.inodes.iter().map(|child| child.inheriting(policy));
@@ -132,7 +170,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         let range = start..inodes.len().min(start.saturating_add(limit));
         let remaining = match start_after {
             None => count.saturating_sub(range.len() as u32),
-            Some(_) => u32::from(range.end < inodes.len()),
+            Some(_) => u32::from(is_short || range.end < inodes.len()),
         };
         Ok(Some(Page { children, range, is_file: false, remaining, format: self.format() }))
     }

@@ -76,7 +76,8 @@ pub(super) fn listing(
             (count, last) = (count + 1, Some(name.as_bytes()));
         }
         let left = entries.count() + page.remaining as usize;
-        if left == 0 || last.is_none() || count.max(replicas) >= limit {
+        let is_short = page.entries().len() < limit.div_ceil(3);
+        if left == 0 || is_short || last.is_none() || count.max(replicas) >= limit {
             break left;
         }
         let Some(next) = read(last, limit.div_ceil(3))? else { break left };

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Instant;
 
 use futures::future::Either;
-use metafs_frontend::{CommittedView, Freshness, counts, erasure_coding};
+use metafs_frontend::{CommittedView, Freshness, counts, erasure_coding, snapshots};
 use metafs_namespace::blocks::FileBlocks;
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{FileStatus, Listing};
@@ -197,9 +197,14 @@ fn entries(
 
 /// Returns a page of a directory listing.
 pub(super) async fn listing(call: &mut Call<'_>, request: &[u8]) -> CallResult {
-    let GetListingRequestProto { src, start_after, need_location } = decode(request)?;
+    let GetListingRequestProto { src, mut start_after, need_location } = decode(request)?;
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
+    if snapshots::is_below(&src) {
+        let (caller, freshness) = (call.caller()?, Freshness::AtLeast(call.header.state_id));
+        let start = snapshots::start_of_page(call.backend(), freshness, &caller, &src, start_after);
+        start_after = Box::pin(start).await?;
+    }
     let limit = call.server.limits.list_page;
     let start = (!start_after.is_empty()).then_some(start_after);
     if !need_location {
@@ -278,12 +283,20 @@ fn list_several(
     let mut response = GetBatchedListingResponseProto::default();
     for (index, src) in paths.iter().enumerate().skip(first) {
         let from = Some(std::mem::take(&mut start)).filter(|name| !name.is_empty());
+        let parent_idx = u32::try_from(index).unwrap_or(u32::MAX);
+        if let Ok(Some(name)) = view.pass_other_entries(caller, src, from.unwrap_or_default()) {
+            // A response without a listing would end the client's iteration.
+            let empty = BatchedDirectoryListingProto { parent_idx, ..Default::default() };
+            response.listings.push(empty);
+            response.has_more = true;
+            response.start_after = [&parent_idx.to_be_bytes()[..], &name].concat();
+            break;
+        }
         let page = match view.list(caller, src, from, left) {
             Ok(page) => page.ok_or_else(|| not_found(src)),
             Err(Failure::Fs(error)) => Err(error),
             Err(failure) => return Err(failure),
         };
-        let parent_idx = u32::try_from(index).unwrap_or(u32::MAX);
         match page {
             Ok(page) => {
                 let DirectoryListingProto { partial_listing, remaining_entries } =

@@ -49,6 +49,15 @@ impl<R: Rows> Rows for Cached<'_, R> {
         self.rows.scan(prefix, from, visit)
     }
 
+    fn try_scan(
+        &self,
+        prefix: &[u8],
+        from: Bound<&[u8]>,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<bool, RowsError> {
+        self.rows.try_scan(prefix, from, visit)
+    }
+
     fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
         if let Some(inode) = self.cache.inodes.get(&id) {
             return Ok(Some(inode));

@@ -96,6 +96,9 @@ pub(crate) fn step(at: Scope<'_, '_>, query: &Query, budget: usize) -> Result<St
     let (filter, mut last) = (query.filter.to_lowercase(), start.clone());
     let (mut step, mut cost) = (Step::default(), 0);
     loop {
+        if let Some(name) = at.view.pass_other_entries(at.caller, at.path, last.as_bytes())? {
+            return Ok(Step { next: Some(String::from_utf8_lossy(&name).into_owned()), ..step });
+        }
         let page = at.view.page(at.caller, at.path, Some(last.as_bytes()), BATCH)?;
         let page = page.ok_or_else(|| missing(at.path))?;
         for (inode, name) in page.entries() {

@@ -2,6 +2,7 @@
 
 mod calls;
 mod copy;
+mod cost;
 mod counts;
 mod random;
 

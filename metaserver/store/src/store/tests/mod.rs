@@ -319,6 +319,28 @@ fn readers_see_whole_batches_while_the_apply_thread_pauses() {
 }
 
 #[test]
+fn a_scan_that_may_give_up_does_so_at_many_deleted_rows() {
+    let dir = TempDir::new().unwrap();
+    let (store, caller) = (open(dir.path()), Settings::default().caller("hdfs"));
+    store.apply_all(&[entry(0, Op::SetSettings(Box::default()))]).unwrap();
+    let apply = |first: u64, count: u64, change: fn(String) -> Mutation| {
+        let op = |number| Op::Client(caller.clone(), change(format!("/{number:03}")));
+        let entries = (0..count).map(|number| entry(first + number, op(number)));
+        store.apply_all(&Vec::from_iter(entries)).unwrap();
+        store.flush().unwrap();
+        let mut found = 0;
+        let visit = &mut |_: &[u8], _: &[u8]| {
+            found += 1;
+            ControlFlow::Continue(())
+        };
+        let prefix = keys::dentry_prefix(ROOT);
+        (store.read(|rows| rows.try_scan(&prefix, Bound::Unbounded, visit)).unwrap(), found)
+    };
+    assert_eq!(apply(1, 900, |path| create(path, "a".into())), (true, 900));
+    assert_eq!(apply(901, 800, |path| Mutation::Delete { path, recursive: false }), (false, 0));
+}
+
+#[test]
 fn block_cache_has_the_configured_size() {
     let dir = TempDir::new().unwrap();
     let volume = Volume::open(dir.path()).unwrap();

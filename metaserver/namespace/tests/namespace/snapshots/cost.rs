@@ -1,0 +1,115 @@
+//! The work of reads in snapshots, counted in seeks and rows.
+
+use std::cell::Cell;
+use std::ops::{Bound, ControlFlow};
+
+use bytes::Bytes;
+use metafs_namespace::{MemoryRows, Rows, RowsError, View};
+
+use super::*;
+
+struct Counted<'r> {
+    rows: &'r MemoryRows,
+    /// A scan that may give up does so after this number of rows.
+    patience: usize,
+    seeks: Cell<usize>,
+    scanned: Cell<usize>,
+}
+
+impl<'r> Counted<'r> {
+    fn new(fs: &'r Fs, patience: usize) -> Self {
+        Self { rows: &fs.rows, patience, seeks: Cell::new(0), scanned: Cell::new(0) }
+    }
+}
+
+impl Rows for Counted<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
+        self.rows.get(key)
+    }
+
+    fn scan(
+        &self,
+        prefix: &[u8],
+        from: Bound<&[u8]>,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<(), RowsError> {
+        self.seeks.set(self.seeks.get() + 1);
+        self.rows.scan(prefix, from, &mut |key, value| {
+            self.scanned.set(self.scanned.get() + 1);
+            visit(key, value)
+        })
+    }
+
+    fn try_scan(
+        &self,
+        prefix: &[u8],
+        from: Bound<&[u8]>,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<bool, RowsError> {
+        let mut count = 0;
+        self.scan(prefix, from, &mut |key, value| {
+            count += 1;
+            if count > self.patience { ControlFlow::Break(()) } else { visit(key, value) }
+        })?;
+        Ok(count <= self.patience)
+    }
+}
+
+fn apply_to(fs: &mut Fs, paths: impl Iterator<Item = String>, make: fn(&str) -> Mutation) {
+    let caller = fs.hdfs();
+    fs.apply_all(paths.map(|path| Op::Client(caller.clone(), make(&path))));
+}
+
+#[test]
+fn a_diff_needs_few_seeks_and_is_the_same_if_they_give_up() {
+    let mut fs = with_root();
+    let paths = || (0..300).map(|number| format!("/r/{number}/changed"));
+    apply_to(&mut fs, paths(), mkdirs);
+    fs.must(create_snapshot("/r", "a"));
+    apply_to(&mut fs, paths(), |path| chmod(path, 0o700));
+    fs.must(delete("/r/7", true));
+    fs.must(create_snapshot("/r", "b"));
+    let diff = |patience| {
+        let rows = Counted::new(&fs, patience);
+        let page = View::new(&rows).unwrap().snapshot_diff(&fs.hdfs(), "/r", "a", "b", "", 9999);
+        (page.unwrap().changes, rows.seeks.get())
+    };
+    let (changes, seeks) = diff(usize::MAX);
+    assert_eq!(changes.len(), 301);
+    assert!(seeks < 50, "{seeks}");
+    for patience in [0, 1, 5] {
+        assert_eq!(diff(patience).0, changes);
+    }
+}
+
+#[test]
+fn no_query_of_a_listing_passes_all_entries_of_other_times() {
+    let mut fs = with_root();
+    let (old, gone) = (["b", "c", "e"], || (0..7000).map(|number| format!("/r/e{number}")));
+    apply_to(&mut fs, gone(), mkdirs);
+    fs.must(create_snapshot("/r", "earlier"));
+    apply_to(&mut fs, gone(), |path| delete(path, false));
+    apply_to(&mut fs, old.iter().map(|name| format!("/r/{name}")), mkdirs);
+    fs.must(create_snapshot("/r", "s"));
+    for start in ["a", "d", "f"] {
+        apply_to(&mut fs, (0..5000).map(|number| format!("/r/{start}{number}")), mkdirs);
+    }
+    let (rows, caller, path) = (Counted::new(&fs, usize::MAX), fs.hdfs(), "/r/.snapshot/s");
+    let view = View::new(&rows).unwrap();
+    let (mut listed, mut after, mut has_more) = (Vec::new(), Vec::new(), true);
+    while has_more {
+        if let Some(name) = view.pass_other_entries(&caller, path, &after).unwrap() {
+            after = name;
+        } else {
+            rows.scanned.set(0);
+            let page = view.list(&caller, path, Some(&after), 1000).unwrap().unwrap();
+            listed.extend(page.entries.into_iter().map(|entry| entry.name));
+            (after, has_more) = (listed.last().unwrap().clone().into(), page.remaining > 0);
+        }
+        // Each entry has a live row and a saved one.
+        assert!(rows.scanned.take() < 2 * 3000);
+    }
+    assert_eq!(listed, old);
+    let first = view.list(&caller, path, None, 1000).unwrap().unwrap();
+    assert_eq!((first.entries.len(), first.remaining), (2, 1), "also without the steps");
+}
