@@ -31,7 +31,27 @@ pub(crate) async fn page(
     start_after: &[u8],
     freshness: Freshness,
 ) -> Result<Listing, FsError> {
-    let (limit, mut start_after) = (server.limits.list_page, start_after.to_vec());
+    let limit = server.limits.list_page;
+    let mut page = read_page(server, caller, path, start_after, limit, freshness).await?;
+    // A short page of a snapshot may be its last one, and Hadoop's iterator fails on an empty page.
+    if page.entries.len() < limit
+        && let Some(last) = next_start(&page)
+        && Box::pin(read_page(server, caller, path, &last, 1, freshness)).await?.entries.is_empty()
+    {
+        page.remaining = 0;
+    }
+    Ok(page)
+}
+
+async fn read_page(
+    server: &WebHdfsServer,
+    caller: &Caller,
+    path: &str,
+    start_after: &[u8],
+    limit: usize,
+    freshness: Freshness,
+) -> Result<Listing, FsError> {
+    let mut start_after = start_after.to_vec();
     if snapshots::is_below(path) {
         let start =
             snapshots::start_of_page(&*server.backend, freshness, caller, path, start_after);

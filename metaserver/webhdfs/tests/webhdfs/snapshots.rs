@@ -1,6 +1,6 @@
 //! The operations on directory snapshots, and inline files in them.
 
-use metafs_namespace::{Format, Op};
+use metafs_namespace::{Format, Mutation, Op};
 use serde_json::{Value, json};
 
 use crate::common::{Server, limits, settings, start_with};
@@ -144,5 +144,25 @@ fn writes_below_a_snapshot_are_refused() {
         [("DELETE", "DELETE"), ("POST", "TRUNCATE&newlength=1"), ("PUT", "SETTIMES")]
     {
         server.call(method, &format!("/d/.snapshot/a/f?op={op}")).expect_error(403, READ_ONLY, "");
+    }
+}
+
+#[test]
+fn no_batch_of_a_snapshot_is_empty_although_the_directory_has_gained_many_entries() {
+    let server = start();
+    for name in ["a", "c"] {
+        server.put(&format!("/d/{name}?op=MKDIRS")).expect(200);
+    }
+    take(&server, "s");
+    for path in (0..3000).flat_map(|number| ["b", "d"].map(|name| format!("/d/{name}{number}"))) {
+        let mkdirs =
+            Mutation::Mkdirs { path, permission: 0o755, unmasked: None, create_parent: true };
+        server.backend.apply(Op::Client(settings().caller("hdfs"), mkdirs)).unwrap();
+    }
+    for (after, name, remaining) in [("", "a", 1), ("&startAfter=a", "c", 0)] {
+        let batch = server.get(&format!("/d/.snapshot/s?op=LISTSTATUS_BATCH{after}")).json();
+        let page = &batch["DirectoryListing"];
+        assert_eq!(page["partialListing"]["FileStatuses"]["FileStatus"][0]["pathSuffix"], name);
+        assert_eq!(page["remainingEntries"], remaining);
     }
 }
