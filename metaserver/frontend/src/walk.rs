@@ -103,10 +103,16 @@ impl Walk {
             return Ok(None);
         }
         tokio::task::yield_now().await;
-        backend.query(Freshness::Linearizable, |view| self.step(view, caller)).await.map(Some)
+        let step = |view: &CommittedView<'_>| self.step(view, backend.datanodes(), caller);
+        backend.query(Freshness::Linearizable, step).await.map(Some)
     }
 
-    fn step(&mut self, view: &CommittedView<'_>, caller: &Caller) -> Result<Vec<Entry>, Failure> {
+    fn step(
+        &mut self,
+        view: &CommittedView<'_>,
+        datanodes: &Datanodes,
+        caller: &Caller,
+    ) -> Result<Vec<Entry>, Failure> {
         let (mut entries, mut rows) = (Vec::new(), 0);
         while rows < STEP_ROWS {
             let page = match self.position.clone() {
@@ -134,7 +140,10 @@ impl Walk {
                 }
                 self.leave(&path);
                 // A listing with locations shows the same blocks, so no more permission is needed.
-                let file = view.inode_blocks(status.file_ref(), 0, u64::MAX)?;
+                let mut file = view.inode_blocks(status.file_ref(), 0, u64::MAX)?;
+                if let Some(file) = file.as_mut().filter(|file| !file.under_construction) {
+                    crate::file_end::fall_back_to_object(datanodes, file);
+                }
                 let blocks = file.into_iter().flat_map(|file| file.blocks);
                 let blocks: Vec<_> = blocks.map(|(_, block)| block).collect();
                 rows += blocks.len();

@@ -16,8 +16,10 @@ pub(crate) fn is_in_store(
         && block.is_finished()
         && block.mark.is_none_or(|mark| mark.valid < block.block.length);
     let is_found = || block.is_finished() && board.is_some_and(|own| own.found.contains(id));
+    // A snapshot may need only the beginning of a block whose later version is absent.
+    let is_stored_part = |own: &JobBoard| own.partial.contains(id) && block.backed_up().is_some();
     (block.backed_up().is_some() || is_possible || is_found())
-        && board.is_none_or(|own| !own.absent.contains(id))
+        && board.is_none_or(|own| !own.absent.contains(id) || is_stored_part(own))
 }
 
 /// Whether a replica has the bytes of this version. A newer one may have others.
@@ -79,4 +81,23 @@ pub(crate) fn evictable<'a>(
     let present = holders.iter().filter(|holder| holder.standing.is_live && !holder.is_deleting);
     let (silent, delete): (Vec<_>, _) = present.partition(|holder| holder.standing.is_stale);
     Surplus { delete, keep: Vec::new(), is_postponed: !silent.is_empty() }
+}
+
+#[cfg(test)]
+mod tests {
+    use metafs_namespace::block_backup::Mark;
+
+    use super::*;
+
+    #[test]
+    fn the_stored_beginning_of_a_lost_block_is_in_the_store() {
+        let uploaded = Block { id: 1, generation_stamp: 1, length: 5 };
+        let appended = FileBlock::committed(Block { generation_stamp: 2, length: 9, ..uploaded });
+        let lost = FileBlock { mark: Some(Mark::of(&uploaded, 0)), ..appended };
+        let (part, mut board) = (lost.backed_up_part().unwrap(), JobBoard::default());
+        board.absent.insert(1);
+        assert!(!is_in_store(&part, 2, Some(&board)));
+        board.partial.insert(1);
+        assert!(is_in_store(&part, 2, Some(&board)) && !is_in_store(&lost, 2, Some(&board)));
+    }
 }

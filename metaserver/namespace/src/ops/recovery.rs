@@ -108,9 +108,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let BlockOwner { file: id, index } = self.block_owner(block.id)?;
         let stored = self.block(id, index)?;
         let (file, is_kept) = self.recovered_file(id, block)?;
-        // A cut would not help a block that only snapshots have, because they keep their length.
+        // Snapshots keep their length, so a cut for them alone must leave all their bytes.
         let has_unstored_end = index + 1 == file.inode.block_count()
-            && !is_holder(id)
+            && (!is_holder(id) || stored.is_stored_for_snapshots())
             && stored.backed_up_part().is_some_and(|part| part.block.length < block.length);
         if stored.block != block || !(stored.is_being_written() || has_unstored_end) {
             return fail(ErrorKind::Io, format!("{block} has changed, and was not given up"));

@@ -38,7 +38,7 @@ pub struct Sharing(Option<Box<Shares>>);
 pub(crate) struct Shares {
     /// With the number of saved rows for each.
     pub holds: Vec<(Hold, u32)>,
-    /// No hold needs more bytes.
+    /// The most bytes that a hold needs.
     pub longest: u64,
     /// A truncation makes this block from the beginning of that one.
     pub copy_of: Option<Block>,
@@ -100,7 +100,17 @@ impl FileBlock {
     /// Whether it has lost bytes that a snapshot has recorded.
     #[inline]
     pub fn is_short(&self) -> bool {
-        self.sharing.0.as_ref().is_some_and(|shares| shares.longest > self.block.length)
+        self.longest_hold() > self.block.length
+    }
+
+    /// Whether it has an object with all bytes that snapshots have recorded.
+    pub fn is_stored_for_snapshots(&self) -> bool {
+        self.backed_up_part().is_some_and(|part| part.block.length >= self.longest_hold())
+    }
+
+    #[inline]
+    fn longest_hold(&self) -> u64 {
+        self.sharing.0.as_ref().map_or(0, |shares| shares.longest)
     }
 
     /// Whether it must stay when its file gives it up.

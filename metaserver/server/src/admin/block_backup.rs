@@ -92,7 +92,9 @@ pub async fn lost_ends(
             // A later block is on this cluster's own DataNodes, which may only be down.
             let last = last.filter(|(_, last)| {
                 last.block.generation_stamp <= inherited
-                    && (last.is_being_written() || !is_holder(file))
+                    && (last.is_being_written()
+                        || !is_holder(file)
+                        || last.is_stored_for_snapshots())
                     && !known.is_in_store(last)
                     && (known.is_lost_end(last, Instant::now()) || partial.contains(&last.block.id))
             });

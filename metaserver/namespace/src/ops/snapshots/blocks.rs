@@ -1,5 +1,6 @@
 //! Keeps the blocks that snapshots have; see [`crate::snapshots::sharing`].
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::batch::Batch;
@@ -9,7 +10,7 @@ use crate::keys::{self, table};
 use crate::resolve::Tree as _;
 use crate::rows::Rows;
 use crate::snapshots::covers::CoverFinder;
-use crate::snapshots::keys::inode_of;
+use crate::snapshots::keys::{inode_of, versions};
 use crate::snapshots::saved::{Saved, first_version};
 use crate::snapshots::sharing::{Hold, Shares, holder, is_holder};
 
@@ -27,7 +28,28 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return Ok(());
         }
         let hold = Hold { root, file, replication: saved.replication };
-        self.edit_shares(block.id, |shares| shares.count(hold, block.length, rows))
+        let mut roots = BTreeSet::new();
+        self.edit_shares(block.id, |shares| {
+            shares.count(hold, block.length, rows);
+            // A concat moves the holds of a deleted snapshot. Otherwise all have the same row.
+            let is_in_place = shares.holds.iter().all(|(hold, _)| hold.file == file);
+            if rows < 0 && shares.longest == block.length && is_in_place {
+                roots.extend(shares.holds.iter().map(|(hold, _)| hold.root));
+            }
+        })?;
+        if roots.is_empty() {
+            return Ok(());
+        }
+        // The longest version has gone.
+        let mut longest = 0;
+        for root in roots {
+            for (key, value) in self.overlay.scan_raw(&versions(root, row), usize::MAX)? {
+                let other = keys::decode::<Saved>(&key, &value)?.data(row)?;
+                longest =
+                    longest.max(other.filter(|it| it.id == block.id).map_or(0, |it| it.length));
+            }
+        }
+        self.edit_shares(block.id, |shares| shares.longest = longest)
     }
 
     /// Changes what a block records, and removes it if only a holder is left of it.

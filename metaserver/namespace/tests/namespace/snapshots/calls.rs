@@ -297,6 +297,7 @@ fn the_lost_end_of_a_shared_block_is_not_replaced_by_other_bytes() {
     let mut fs = with_root();
     let block = write(&mut fs, "/r/f", 60);
     upload(&mut fs, block);
+    fs.must(create_snapshot("/r", "early"));
     append(&mut fs, "/r/f", block, 100);
     fs.must(create_snapshot("/r", "s"));
     fs.apply(Op::Blocks(BlockOp::GiveUp(Block { length: 100, ..block }))).unwrap();
@@ -311,16 +312,22 @@ fn the_lost_end_of_a_shared_block_is_not_replaced_by_other_bytes() {
 }
 
 #[test]
-fn a_block_that_only_a_snapshot_has_is_not_cut_to_its_object() {
+fn a_block_that_only_snapshots_have_is_cut_only_to_an_object_with_all_their_bytes() {
     let mut fs = with_root();
     let block = write(&mut fs, "/r/f", 60);
     upload(&mut fs, block);
+    fs.must(create_snapshot("/r", "early"));
     append(&mut fs, "/r/f", block, 100);
     fs.must(create_snapshot("/r", "s"));
     fs.must(delete("/r/f", false));
     let block = Block { length: 100, ..block };
     fs.apply(Op::Blocks(BlockOp::GiveUp(block))).unwrap_err();
     assert_eq!(fs.view().block_by_id(block.id).unwrap().unwrap().block.block, block);
+    fs.must(delete_snapshot("/r", "s"));
+    merge(&mut fs);
+    fs.apply(Op::Blocks(BlockOp::GiveUp(block))).unwrap();
+    let cut = fs.view().block_by_id(block.id).unwrap().unwrap().block;
+    assert!(cut.block.length == 60 && !cut.is_short());
 }
 
 #[test]

@@ -24,6 +24,7 @@ final class BlockBackup {
   Long bytesPerSecond;
   String targetTime;
   int historyHours = 1;
+  boolean uploadsBlocks = true;
   /** More fields of "blocks", with commas. */
   String options = "";
 
@@ -116,9 +117,17 @@ final class BlockBackup {
           replacedBackupRetentionHours: %<s
           takeover: %s
           targetTime: %s
-          blocks: {enabled: true, directory: {path: %s}, maxBytesPerSecond: %s, %s}
+          blocks: {enabled: %s, directory: {path: %s}, maxBytesPerSecond: %s, %s}
         """
         .formatted(
-            mode, namespace, historyHours, takeover, targetTime, store, bytesPerSecond, options);
+            mode,
+            namespace,
+            historyHours,
+            takeover,
+            targetTime,
+            uploadsBlocks,
+            store,
+            bytesPerSecond,
+            options);
   }
 }

@@ -5,6 +5,7 @@ import static dev.metafs.blocks.Conditions.consistently;
 import static dev.metafs.blocks.Conditions.eventually;
 import static dev.metafs.blocks.Servers.assertField;
 import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertNotEquals;
 import static org.junit.Assert.assertTrue;
 
@@ -219,6 +220,51 @@ public class SnapshotTest extends ClusterTest {
     cluster.awaitReports();
     snapshots.verify();
     backup.enable();
+    assertIntact();
+  }
+
+  @Test
+  public void lostAppendsDamageOnlyTheSnapshotsThatHaveThem() throws Exception {
+    addNodes(2);
+    BlockBackup backup = new BlockBackup(cluster);
+    backup.enable();
+    write("/data/live", 700);
+    write("/data/deleted", 700);
+    snapshots.take("stored", files);
+    final Map<String, byte[]> stored = Map.copyOf(files);
+    backup.awaitStored();
+    backup.uploadsBlocks = false;
+    backup.enable();
+    append("/data/live", 300);
+    append("/data/deleted", 300);
+    snapshots.take("lost", files);
+    delete("/data/deleted");
+    backup.awaitNamespace();
+
+    backup.loseEverything();
+    backup.uploadsBlocks = true;
+    backup.restore();
+    assertField(backup.losses(), "filesWithLostBlocks", 2);
+    for (var file : stored.entrySet()) {
+      String path = file.getKey().replace("/data", "/data/.snapshot/stored");
+      client.assertContent(path, file.getValue());
+    }
+    for (Node node : cluster.nodes) {
+      node.start();
+    }
+    backup.enable();
+    eventually(() -> servers.change("recovery cut-lost --yes"));
+    files.put("/data/live", stored.get("/data/live"));
+    eventually(
+        () -> {
+          String listed = client.fsck("/ -list-corruptfileblocks").out();
+          assertTrue(listed, listed.contains("/lost/live") && listed.contains("/lost/deleted"));
+          assertFalse(listed, listed.contains("/stored/"));
+        });
+    snapshots.delete("lost");
+    awaitMerges();
+    eventually(() -> assertTrue(servers.metactl("recovery cut-lost").contains("/stored/deleted")));
+    servers.change("recovery cut-lost --yes");
     assertIntact();
   }
 
