@@ -56,7 +56,10 @@ abstract class Node {
   }
 
   void emptyVolume() {
-    assertTrue(FileUtil.fullyDelete(volume));
+    // A DataNode in this process may still save its usage after it has shut down.
+    File removed = new File(volume + "-removed");
+    assertTrue(!volume.exists() || volume.renameTo(removed));
+    assertTrue(!removed.exists() || FileUtil.fullyDelete(removed));
   }
 
   /** Lists all replicas, also those that are being written. */
