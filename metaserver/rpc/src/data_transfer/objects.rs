@@ -97,6 +97,10 @@ fn stored_part(entry: &Entry, wanted: &ExtendedBlockProto, end: u64) -> Option<F
         return None;
     }
     let may_exist = block.is_finished() && stamp <= entry.eras.inherited_stamp();
-    let mut choices = block.backed_up_part().into_iter().chain(may_exist.then_some(block));
+    let part = block.backed_up_part();
+    // A file in a snapshot may end before an append, whose object may never have been made.
+    let suffices = |part: &FileBlock| end.max(wanted.num_bytes()) <= part.block.length;
+    let whole = Some(block).filter(|_| may_exist && !part.as_ref().is_some_and(suffices));
+    let mut choices = part.into_iter().chain(whole);
     choices.rfind(|choice| end <= choice.block.length)
 }
