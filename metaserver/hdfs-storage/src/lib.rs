@@ -1,0 +1,1 @@
+//! Reads the files of a NameNode: its images, edits and configuration.

@@ -1,0 +1,1 @@
+//! Checks and converts the namespace of an HDFS that moves to metafs.
