@@ -13,6 +13,7 @@ mod export;
 mod format;
 pub mod formation;
 mod health;
+mod move_in;
 mod output;
 mod progress;
 mod render;
@@ -138,6 +139,9 @@ enum Command {
         /// The file. `-` is standard input.
         file: PathBuf,
     },
+    /// Moves a running HDFS to metafs, without copying its data.
+    #[command(subcommand)]
+    MoveIn(move_in::Command),
     /// Shows the state and the progress of a restore from a backup.
     Recovery {
         /// Wait until the restore has ended, and show its progress. Fails if the restore fails.
@@ -218,6 +222,7 @@ async fn run_command(cli: Cli, commit: &str) -> anyhow::Result<String> {
         Command::Version => return version(connection.connect().ok(), commit, output).await,
         Command::Completions { shell } => return completions(shell),
         Command::Backup(command) => return backup::run(connection, command, output).await,
+        Command::MoveIn(command) => return move_in::run(connection, command, output).await,
         Command::IssueCertificate(args) => return output.confirm(certificates::run(args)?),
         Command::Token(args) => return token::run(args).await.map(|()| String::new()),
         command => command,
@@ -347,6 +352,7 @@ async fn run_command(cli: Cli, commit: &str) -> anyhow::Result<String> {
         Command::Events(args) => events::run(cluster, args).await.map(|()| String::new()),
         Command::Credentials => credentials::show(&cluster, output).await,
         Command::Backup(_)
+        | Command::MoveIn(_)
         | Command::IssueCertificate(_)
         | Command::Token(_)
         | Command::Version
