@@ -244,6 +244,7 @@ impl Backend for MemoryBackend {
             last_block: LAST_RESERVED_BLOCK,
             last_generation_stamp: LAST_RESERVED_STAMP,
             gaps: Vec::new(),
+            ..Default::default()
         })))?;
         find()?.ok_or_else(|| FsError::new(ErrorKind::Retriable, "There is no block pool"))
     }

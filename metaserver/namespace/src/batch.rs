@@ -190,7 +190,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         let result = match &command.op {
             Op::Client(caller, mutation) => self.apply_mutation(caller, mutation),
             Op::SetSettings(settings) => self.set_settings(settings),
-            Op::Reap { max_inodes } => self.housekeeping(|batch| batch.reap(*max_inodes)),
+            Op::Reap { max_inodes } => self.upkeep(|batch| batch.reap(*max_inodes)),
             Op::ExpireLeases { max_files } => {
                 self.housekeeping(|batch| batch.expire_leases(*max_files))
             }
@@ -215,7 +215,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             Op::CreateBlockPool(pool) => self.housekeeping(|batch| batch.create_block_pool(pool)),
             Op::Blocks(op) => self.manage_blocks(op),
             Op::RaiseFormat(format) => self.raise_format(*format),
-            Op::Survey(step) => self.housekeeping(|batch| batch.survey(step)),
+            Op::Survey(step) => self.upkeep(|batch| batch.survey(step)),
             Op::RecordAccess { inode } => self.housekeeping(|batch| batch.record_access(*inode)),
             Op::Tokens(op) => self.change_tokens(op),
             Op::RecordTime { jumped_from_ms } => {
@@ -229,8 +229,9 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             Op::ExpireKept => self.housekeeping(Self::expire_kept),
             Op::CloseKept { files } => self.housekeeping(|batch| batch.close_kept(files)),
             Op::MergeSnapshots { max_rows } => {
-                self.housekeeping(|batch| batch.merge_snapshots(*max_rows))
+                self.upkeep(|batch| batch.merge_snapshots(*max_rows))
             }
+            Op::MoveIn(op) => self.change_move(op),
         };
         if !matches!(result, Err(Failure::Rows(_))) {
             self.save_for_snapshots()?;
@@ -296,10 +297,19 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         operation(self)
     }
 
-    /// Runs a step of the leader's housekeeping.
+    /// Runs a step of the leader's housekeeping. It fails while the cluster follows an HDFS.
+    pub(crate) fn housekeeping(
+        &mut self,
+        step: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
+    ) -> Result<Reply, Failure> {
+        self.check_not_following()?;
+        self.upkeep(step)
+    }
+
+    /// Runs a step that changes nothing that HDFS knows, so it may run while the cluster follows.
     ///
     /// It fails during an import: the rows must not change until their checksum is compared.
-    pub(crate) fn housekeeping(
+    pub(crate) fn upkeep(
         &mut self,
         step: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
     ) -> Result<Reply, Failure> {
@@ -330,6 +340,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         let Some(settings) = self.settings.clone() else {
             return Err(not_formed().into());
         };
+        self.check_not_following()?;
         self.check_no_import()?;
         self.check_writable(&settings)?;
         self.check_safe_mode(mutation)?;

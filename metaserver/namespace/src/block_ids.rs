@@ -15,6 +15,9 @@ const FLOOR_PER_MS: u64 = 2000;
 /// Later times count as this one, which is in the year 2109.
 pub(crate) const MAX_TIME_MS: i64 = 1 << 42;
 
+/// The least number of block ids and generation stamps in a gap that does not end at the floor.
+pub(crate) const MIN_GAP: u64 = 1 << 30;
+
 /// Limit of recorded jumps that are no gaps. The oldest one is forgotten first.
 const MAX_JUMPS: usize = 4096;
 

@@ -84,18 +84,35 @@ pub struct FileBlock {
     pub tier: StoragePolicy,
     #[serde(skip)]
     pub sharing: Sharing,
+    /// A NameNode has chosen the pipeline, which its edits do not contain. So `pipeline` is empty,
+    /// and any DataNode may have data of the block.
+    #[serde(skip)]
+    pub has_unknown_pipeline: bool,
 }
 
 impl FileBlock {
     /// Returns a block whose length is final.
     pub fn committed(block: Block) -> Self {
-        let (tier, sharing) = Default::default();
-        Self { block, pipeline: None, recovery: None, mark: None, tier, sharing }
+        let (tier, sharing, has_unknown_pipeline) = Default::default();
+        Self {
+            block,
+            pipeline: None,
+            recovery: None,
+            mark: None,
+            tier,
+            sharing,
+            has_unknown_pipeline,
+        }
     }
 
     /// Returns a block that a client writes.
     pub fn written(block: Block, pipeline: Vec<Target>) -> Self {
         Self { pipeline: Some(pipeline), ..Self::committed(block) }
+    }
+
+    /// Returns a block that a client of HDFS writes.
+    pub fn written_in_hdfs(block: Block) -> Self {
+        Self { has_unknown_pipeline: true, ..Self::written(block, Vec::new()) }
     }
 
     pub fn is_being_written(&self) -> bool {
@@ -104,7 +121,8 @@ impl FileBlock {
 
     /// Whether a client has a pipeline for the block, so that its replicas may have changed.
     pub fn has_targets(&self) -> bool {
-        self.pipeline.as_ref().is_some_and(|pipeline| !pipeline.is_empty())
+        self.has_unknown_pipeline
+            || self.pipeline.as_ref().is_some_and(|pipeline| !pipeline.is_empty())
     }
 }
 
@@ -169,7 +187,7 @@ pub struct Blocks {
 }
 
 /// What identifies the cluster for DataNodes, and the counters of its blocks.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BlockPool {
     /// Positive.
     pub namespace_id: u32,
@@ -182,6 +200,20 @@ pub struct BlockPool {
     /// Block ids that were skipped because a former cluster may have used them, or that were given
     /// up. Such blocks are *orphans*: no file has them, but only an administrator deletes them.
     pub gaps: Vec<RangeInclusive<u64>>,
+    /// The `cTime` of the HDFS that has created the pool, or 0. DataNodes reject a lower one.
+    #[serde(skip)]
+    pub creation_time: u64,
+    /// The last block id of the HDFS from which the cluster has taken over, until the move is
+    /// finalized; otherwise 0.
+    #[serde(skip)]
+    pub held_through: u64,
+}
+
+impl BlockPool {
+    /// Whether a block must stay on the DataNodes, even if no file has it or it has an object.
+    pub fn holds(&self, block: u64) -> bool {
+        self.held_through != 0 && block <= self.held_through
+    }
 }
 
 /// A block that was added to a file, for the client that writes it.

@@ -19,6 +19,7 @@ use crate::blocks::{Block, BlockPool, RECOVERY_HOLDER, Target};
 use crate::caller::{CallId, Caller};
 use crate::differences::SurveyStep;
 use crate::error::{ErrorKind, FsError};
+use crate::move_in::MoveOp;
 use crate::principal::check_name;
 use crate::settings::{DatanodeSettings, DeclaredRole, MAX_XATTR_SIZE, Settings};
 use crate::snapshots::SnapshotOp;
@@ -121,6 +122,7 @@ pub enum Op {
         /// Limit of rows that this step removes.
         max_rows: u32,
     },
+    MoveIn(MoveOp),
 }
 
 /// An operation with which the leader, a DataNode or an administrator manages blocks.

@@ -126,3 +126,6 @@ pub const SNAPSHOT_SCHEDULES: Feature = Feature { format: Format::V5, name: "sna
 
 /// [`crate::Settings::events`].
 pub const EVENTS: Feature = Feature { format: Format::V5, name: "events" };
+
+/// The record and the operations of [`crate::move_in`].
+pub const MOVE_IN: Feature = Feature { format: Format::V5, name: "A move from HDFS" };

@@ -14,13 +14,14 @@ use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ACCOUNT_USERS, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_BACKUP,
-    BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH, EVENTS, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE,
+    BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH, EVENTS, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE, MOVE_IN,
     PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP,
     SNAPSHOT_SCHEDULES, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TEAMS, TIERS, TOKENS,
     TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_WEIGHTS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
+use crate::move_in::MoveIn;
 use crate::reply::{FileStatus, Reply};
 use crate::settings::{
     BackupSettings, BlockBackupSettings, BlockPlace, DatanodeSettings, EventSettings, ProxyUser,
@@ -57,6 +58,7 @@ form!(State {
     2 => keys_version since TOKENS,
     3 => tokens_from_ms since TOKENS,
     4 => drain_started_ms since BLOCK_BACKUP,
+    5 => is_following since MOVE_IN,
 } from_format_1 heads::state);
 form!(Inode {
     1 => storage_policy since STORAGE_POLICY,
@@ -78,7 +80,7 @@ form!(BackupSettings { 1 => s3, 2 => blocks since BLOCK_BACKUP });
 form!(BlockBackupSettings { 1 => s3 });
 form!(BlockPlace { 1 => s3 });
 form!(BlockOwner);
-form!(BlockPool);
+form!(BlockPool { 1 => creation_time since MOVE_IN, 2 => held_through since MOVE_IN });
 form!(DatanodeSettings);
 form!(Deletion);
 form!(Dentry);
@@ -89,6 +91,7 @@ form!(FileBlock {
     1 => mark since BLOCK_BACKUP,
     2 => tier since TIERS,
     3 => sharing since SNAPSHOTS,
+    4 => has_unknown_pipeline since MOVE_IN,
 });
 form!(Era { 1 => place });
 form!(Jump);
@@ -98,6 +101,7 @@ form!(Lease);
 form!(Lost);
 form!(Mark);
 form!(Merge);
+form!(MoveIn);
 form!(ProxyUser);
 form!(RestoreState);
 form!(S3Location { 1 => kms_key_id since KMS_KEY });
@@ -147,6 +151,7 @@ macro_rules! with_content {
             | Op::RecordTime { .. }
             | Op::CloseKept { .. }
             | Op::MergeSnapshots { .. }
+            | Op::MoveIn(_)
             | Op::Blocks(
                 BlockOp::StartRecovery(_)
                 | BlockOp::CommitRecovery(_)
@@ -192,6 +197,7 @@ impl Form for Op {
             Op::RecordTime { .. } => Some(RUNNING_TIME),
             Op::Tokens(_) => Some(TOKENS),
             Op::MergeSnapshots { .. } => Some(SNAPSHOTS),
+            Op::MoveIn(_) => Some(MOVE_IN),
             Op::ExpireKept | Op::CloseKept { .. } => Some(UNDELETE),
             _ => with_content!(self, content => content.needs(), None),
         }

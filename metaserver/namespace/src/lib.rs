@@ -14,6 +14,7 @@
 //! - [`tokens`] has the delegation tokens, and [`token_keys`] the keys that sign tokens.
 //! - [`undelete`] has the records of deleted trees that can be brought back.
 //! - [`snapshots`] has the snapshots of directories, and [`events`] the stream of changes.
+//! - [`move_in`] has the record of a move from HDFS.
 //! - [`format_1`] reads what the first release stored.
 
 pub mod access;
@@ -41,6 +42,7 @@ mod kept_trees;
 pub mod keys;
 mod layout;
 pub mod memory;
+pub mod move_in;
 mod ops;
 mod overlay;
 pub mod path;

@@ -58,6 +58,9 @@ pub struct State {
     /// Set while clients cannot change the namespace, so that the backup can become complete.
     #[serde(skip)]
     pub drain_started_ms: Option<i64>,
+    /// Whether the record of a move has [`crate::move_in::Phase::Following`]. Each call needs it.
+    #[serde(skip)]
+    pub is_following: bool,
 }
 
 /// The current generation of the retry cache.
@@ -123,12 +126,13 @@ impl State {
             keys_version: 0,
             tokens_from_ms: 0,
             drain_started_ms: None,
+            is_following: false,
         }
     }
 
     /// Whether no inode but the root was ever created in a namespace with this checksum.
     pub(crate) fn is_untouched(&self, root: &Inode, checksum: u128) -> Result<bool, RowsError> {
         let only = row_hash(&keys::inode(ROOT), &keys::encode(root)?, &mut Vec::new());
-        Ok(self.next_inode == ROOT + 1 && checksum == only)
+        Ok(self.next_inode == ROOT + 1 && checksum == only && !self.is_following)
     }
 }

@@ -28,7 +28,7 @@ pub(crate) fn position(tree: &mut impl Tree) -> Result<Option<u64>, RowsError> {
 /// # Errors
 /// If rows cannot be read.
 pub fn pending<R: Rows + ?Sized>(view: &View<'_, R>) -> Result<Option<u64>, RowsError> {
-    if !view.format().has(DIFFERENCES) || view.settings().is_none() || view.is_read_only()? {
+    if !view.format().has(DIFFERENCES) || view.settings().is_none() || view.is_frozen()? {
         return Ok(None);
     }
     position(&mut Committed(view.rows()))

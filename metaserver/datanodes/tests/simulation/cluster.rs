@@ -92,6 +92,7 @@ impl Cluster {
             last_block: 0,
             last_generation_stamp: 0,
             gaps: Vec::new(),
+            ..Default::default()
         };
         cluster.form(format);
         cluster.apply(Op::CreateBlockPool(Box::new(pool))).unwrap();

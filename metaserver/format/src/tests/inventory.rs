@@ -136,8 +136,8 @@ fn no_stored_or_sent_form_changes_without_a_format_version() {
 }
 
 /// The variants whose `impl Form` passes the tail of their content on.
-const VARIANTS_WITH_TAIL: [&str; 3] =
-    ["Op 01 SetSettings", "Op 09 RecordUpload", "Reply 02 Opened"];
+const VARIANTS_WITH_TAIL: [&str; 4] =
+    ["Op 01 SetSettings", "Op 09 RecordUpload", "Op 14 CreateBlockPool", "Reply 02 Opened"];
 
 /// Finds the fields that compile, but would be lost: no tail lists them, or the value around them.
 fn lost_fields(lines: &BTreeSet<String>) -> Vec<String> {

@@ -55,6 +55,7 @@ fn add_block_file(rows: &mut MemoryRows) {
         last_block: LAST_RESERVED_BLOCK,
         last_generation_stamp: LAST_RESERVED_STAMP,
         gaps: Vec::new(),
+        ..Default::default()
     };
     apply(rows, Op::CreateBlockPool(Box::new(pool))).unwrap();
     let (path, holder) = ("/blocks".to_owned(), "b".to_owned());

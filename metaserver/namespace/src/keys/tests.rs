@@ -139,6 +139,7 @@ fn values_keep_their_bytes() {
         last_block: LAST_RESERVED_BLOCK,
         last_generation_stamp: 1000,
         gaps: vec![3..=4],
+        ..Default::default()
     };
     let lease = Lease { last_renewed_ms: 300, files: 2 };
     let entry = Dentry { child: 16400, kind: Kind::File };

@@ -2,7 +2,8 @@
 
 use super::fail;
 use crate::batch::{Actor, Batch};
-use crate::block_ids::{self, Counters, Jump, MAX_TIME_MS};
+use crate::block_backup::BlockBackupOp;
+use crate::block_ids::{self, Counters, Jump, MAX_TIME_MS, MIN_GAP};
 use crate::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use crate::command::BlockOp;
 use crate::error::{ErrorKind, Failure, RowsError};
@@ -12,9 +13,6 @@ use crate::permission::check_superuser;
 use crate::reply::Reply;
 use crate::resolve::not_formed;
 use crate::rows::Rows;
-
-/// The least number of block ids and generation stamps in a gap that does not end at the floor.
-pub(super) const MIN_GAP: u64 = 1 << 30;
 
 /// More block ids and generation stamps than a cluster uses in a millisecond, on average.
 const GAP_PER_MS: u64 = 64;
@@ -52,6 +50,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 batch.edit_jumps(|jumps| jumps.retain(|jump| !jump.is_gap))?;
                 Ok(Reply::Done)
             }),
+            BlockOp::Backup(op @ BlockBackupOp::ApplyTiers) => {
+                self.upkeep(|batch| batch.change_block_backup(op))
+            }
             BlockOp::Backup(op) => self.housekeeping(|batch| batch.change_block_backup(op)),
             BlockOp::Jump => self.housekeeping(Self::jump),
             BlockOp::SkipPast(reported) => self.housekeeping(|batch| {
@@ -132,13 +133,17 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// The gap grows with the age of the rows. So it also covers a cluster that was restored from
     /// the same backup earlier, and was lost again.
     pub(super) fn skip_blocks(&mut self, since_ms: i64) -> Result<(), RowsError> {
+        if self.state.is_following {
+            // The counters stay those of HDFS until the takeover.
+            return Ok(());
+        }
         let age_ms = self.now().saturating_sub(since_ms).clamp(0, MAX_AGE_MS);
         self.skip_past(Counters::default(), age_ms.unsigned_abs() * GAP_PER_MS)
     }
 
     /// Adds a gap that covers `reported`. It ends at the floor: beyond it, a later jump could land
     /// on numbers that were given out. If the floor is too low, it has `margin` more numbers.
-    fn skip_past(&mut self, reported: Counters, margin: u64) -> Result<(), RowsError> {
+    pub(super) fn skip_past(&mut self, reported: Counters, margin: u64) -> Result<(), RowsError> {
         if self.find_block_pool()?.is_some() {
             self.raise_state_id();
         }

@@ -235,7 +235,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return fail(ErrorKind::Unsupported, message);
         }
         if !may_follow(previous, file.last.as_ref(), body.block_size) {
-            return self.repeat_add_block(path, &file, previous);
+            return self.repeat_add_block(path, &file, previous, pipeline);
         }
         if count >= MAX_BLOCKS {
             let message = format!(
@@ -281,6 +281,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         path: &str,
         file: &WrittenFile,
         previous: Option<Block>,
+        chosen: &[Target],
     ) -> Result<Reply, Failure> {
         let penultimate = match file.inode.block_count().checked_sub(2) {
             Some(index) => Some(self.block(file.inode.id, index)?.block),
@@ -291,6 +292,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             (previous, penultimate) => previous.is_none() && penultimate.is_none(),
         };
         match &file.last {
+            // The lost reply was that of a NameNode, so no DataNode has the block yet.
+            Some(FileBlock { block, has_unknown_pipeline: true, .. })
+                if repeated && block.length == 0 =>
+            {
+                let (offset, pipeline) = (file.body.length, chosen.to_vec());
+                self.replace_last(file, &FileBlock::written(*block, pipeline.clone()))?;
+                Ok(Reply::BlockAdded(Box::new(AddedBlock { block: *block, offset, pipeline })))
+            }
             Some(FileBlock { block, pipeline: Some(pipeline), .. })
                 if repeated && block.length == 0 =>
             {
@@ -387,12 +396,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         length: u64,
     ) -> Result<Reply, Failure> {
         let file = self.written_file(path, id, holder)?;
-        if let Some(FileBlock { block, pipeline: Some(pipeline), .. }) = &file.last
+        if let Some(FileBlock { block, pipeline: Some(pipeline), has_unknown_pipeline, .. }) =
+            &file.last
             && length > block.length
         {
             check_length(*block, length, file.body.block_size)?;
-            let block = Block { length, ..*block };
-            self.replace_last(&file, &FileBlock::written(block, pipeline.clone()))?;
+            let longer = FileBlock::written(Block { length, ..*block }, pipeline.clone());
+            let has_unknown_pipeline = *has_unknown_pipeline;
+            self.replace_last(&file, &FileBlock { has_unknown_pipeline, ..longer })?;
         }
         Ok(Reply::Done)
     }
@@ -450,7 +461,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if !last.is_being_written() {
             Ok(())
         } else if last.block.length > 0 {
-            self.set_block(id, index, &FileBlock { pipeline: None, ..last })
+            self.set_block(
+                id,
+                index,
+                &FileBlock { pipeline: None, has_unknown_pipeline: false, ..last },
+            )
         } else {
             self.keep_blocks(&[], &inode, index, file.length)
         }

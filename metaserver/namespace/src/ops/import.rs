@@ -8,10 +8,9 @@
 use bytes::Bytes;
 use metafs_format::{Feature, Format};
 
-use super::block_pool::MIN_GAP;
 use super::fail;
 use crate::batch::Batch;
-use crate::block_ids::Counters;
+use crate::block_ids::{Counters, MIN_GAP};
 use crate::command::ImportChunk;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::features::{EMPTY_TRASH, EVENTS, INODE_FLOOR, LARGE_ACL_IN_INODE};
@@ -71,6 +70,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             if **key == *keys::BLOCK_POOL_KEY {
                 self.forget_pool_history()?;
             }
+            self.load_move_in(key, Some(value))?;
             self.import_row(row, key, value)?;
         }
         self.state.import = match (chunk.finish, chunk.rows.last()) {
@@ -106,6 +106,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if self.state.format.has(INODE_FLOOR) {
             // Snapshots may have inodes with higher ids than any live one.
             self.state.next_inode = self.state.next_inode.max(self.snapshot_counters()?.horizon);
+        }
+        // HDFS gives out the next ids as long as the cluster follows it.
+        if self.state.format.has(INODE_FLOOR) && !self.state.is_following {
             self.skip_inodes();
         }
         self.skip_blocks(since_ms)?;
@@ -117,7 +120,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ///
     /// The floor of block ids grows with the clock, so it also covers a cluster that has loaded the
     /// same rows earlier. Ids are above it only after a wrong clock.
-    fn skip_inodes(&mut self) {
+    pub(super) fn skip_inodes(&mut self) {
         let (next, floor) = (self.state.next_inode, Counters::floor(self.now()).block);
         self.state.next_inode = if next <= floor { floor } else { next + MIN_GAP };
     }

@@ -22,6 +22,7 @@ mod import;
 mod keep;
 mod leases;
 mod mkdirs;
+mod move_in;
 mod quota;
 mod reap;
 mod recovery;

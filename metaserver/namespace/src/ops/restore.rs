@@ -289,6 +289,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         value: Option<&Bytes>,
         fresh: bool,
     ) -> Result<(), RowsError> {
+        self.load_move_in(key, value)?;
         match row {
             Row::Inode(id, inode) => self.restore_inode(id, inode, fresh)?,
             Row::Dentry(parent, entry) => {
@@ -356,7 +357,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.overlay.delete_all();
         self.overlay.set_raw(keys::BLOCK_POOL_KEY, None)?;
         self.forget_pool_history()?;
-        for prefix in [keys::CUT_BACK_PREFIX, keys::ROLLING_UPGRADE_KEY] {
+        for prefix in [keys::CUT_BACK_PREFIX, keys::ROLLING_UPGRADE_KEY, keys::MOVE_IN_KEY] {
             for (key, value) in self.overlay.scan_raw(prefix, usize::MAX)? {
                 self.overlay.set_known_raw(&key, Some(value), None);
             }
@@ -379,7 +380,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             keys_version: _,
             tokens_from_ms: _,
             drain_started_ms: _,
+            is_following,
         } = &mut self.state;
+        *is_following = false;
         (*checksum, *backup_checksum, *open_files) = (0, 0, 0);
         (*reap_roots, *reap_from) = (0, u64::MAX);
         let root = Inode::root(settings, self.state.time_ms);

@@ -79,6 +79,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         let settings = self.settings();
         let backup = settings.as_ref().and_then(|own| own.backup.as_ref());
         Ok(backup.is_some_and(|backup| backup.includes_blocks())
+            && !self.is_following()
             && self.tablestore_mode()? == crate::settings::BackupMode::AsyncUpload)
     }
 

@@ -30,6 +30,7 @@ use crate::hidden_names::conceal;
 use crate::inode::{Inode, ROOT};
 use crate::keys;
 use crate::layout::Layout;
+use crate::move_in::MoveIn;
 use crate::permission::{self, Checks};
 use crate::reply::{AclStatus, Content, ContentSummary, FileStatus, Totals, XAttrs};
 use crate::reserved;
@@ -188,12 +189,35 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         self.state.import.is_some()
     }
 
-    /// Whether the namespace must not change: during an import, during and after a restore, and in
-    /// safe mode.
+    /// Whether the cluster follows an HDFS, or imports one. It is then a standby to clients and
+    /// DataNodes.
+    pub fn is_following(&self) -> bool {
+        self.state.is_following
+    }
+
+    /// The record of the move from HDFS; `None`: the namespace does not come from there.
+    ///
+    /// # Errors
+    /// If the row cannot be read.
+    pub fn move_in(&self) -> Result<Option<MoveIn>, RowsError> {
+        crate::rows::read_row(self.rows, keys::MOVE_IN_KEY)
+    }
+
+    /// Whether this cluster must not change the namespace: during an import, during and after a
+    /// restore, in safe mode, and while it follows an HDFS.
     ///
     /// # Errors
     /// If rows cannot be read.
     pub fn is_read_only(&self) -> Result<bool, RowsError> {
+        Ok(self.is_following() || self.is_frozen()?)
+    }
+
+    /// Like [`Self::is_read_only`], but false if the cluster only follows an HDFS. The leader then
+    /// still does the work that edits leave behind, such as the removal of deleted trees.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn is_frozen(&self) -> Result<bool, RowsError> {
         Ok(self.is_importing()
             || self.tablestore_mode()? == TablestoreMode::Recovery
             || self.is_in_safe_mode()?)

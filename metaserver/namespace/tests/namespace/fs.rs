@@ -113,6 +113,7 @@ pub fn block_pool() -> BlockPool {
         last_block: LAST_RESERVED_BLOCK,
         last_generation_stamp: LAST_RESERVED_STAMP,
         gaps: Vec::new(),
+        ..Default::default()
     }
 }
 

@@ -181,6 +181,7 @@ fn new_block_pool() -> BlockPool {
         last_block: LAST_RESERVED_BLOCK,
         last_generation_stamp: LAST_RESERVED_STAMP,
         gaps: Vec::new(),
+        ..Default::default()
     }
 }
 

@@ -204,6 +204,7 @@ fn a_cached_block_follows_its_row() {
         last_block: 1 << 30,
         last_generation_stamp: 1000,
         gaps: Vec::new(),
+        ..Default::default()
     })));
     client(create(path(), holder()));
     let pipeline = vec![Target { datanode: "d".into(), storage: "s".into() }];

@@ -194,6 +194,7 @@ fn a_higher_base_of_the_state_ids_is_no_gap() {
         last_block: LAST_RESERVED_BLOCK,
         last_generation_stamp: LAST_RESERVED_STAMP,
         gaps: Vec::new(),
+        ..Default::default()
     };
     let (create, jump) = (Op::CreateBlockPool(Box::new(pool)), Op::Blocks(BlockOp::Jump));
     let log = log(MAX_BYTES, [create, mkdirs("/a".into()), jump, mkdirs("/b".into())]);

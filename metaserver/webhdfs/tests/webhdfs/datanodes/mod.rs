@@ -31,6 +31,7 @@ fn with_datanodes(server: Server, names: &[&str]) -> Server {
         last_block: 0,
         last_generation_stamp: 0,
         gaps: Vec::new(),
+        ..Default::default()
     };
     server.backend.apply(Op::CreateBlockPool(Box::new(pool))).unwrap();
     let (datanodes, now) = (server.backend.datanodes(), Instant::now());
