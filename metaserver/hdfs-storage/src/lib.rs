@@ -1,1 +1,3 @@
 //! Reads the files of a NameNode: its images, edits and configuration.
+
+pub mod configuration;

@@ -1,0 +1,152 @@
+//! Reads Hadoop's XML configuration with the result that a NameNode gets from it.
+//!
+//! - `xml` reads the files, with their includes. `encoding` and `entities` help it.
+//! - `deprecated` has the former names of keys, and `variables` replaces `${...}`.
+//! - `values` parses numbers, sizes, times and lists.
+//! - `namenodes` finds the NameNodes of a nameservice, and their directories.
+//!
+//! Only local files are read, never a URL.
+
+mod deprecated;
+mod encoding;
+mod entities;
+mod namenodes;
+#[cfg(test)]
+mod tests;
+mod values;
+mod variables;
+mod xml;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+pub use namenodes::{Directories, NameNode, Nameservice};
+pub use variables::Environment;
+
+/// The files that a NameNode reads. The later one wins.
+const FILES: [&str; 2] = ["core-site.xml", "hdfs-site.xml"];
+
+/// Those of Hadoop's defaults that other values commonly refer to.
+const DEFAULTS: [(&str, &str); 3] = [
+    ("hadoop.tmp.dir", "/tmp/hadoop-${user.name}"),
+    ("dfs.namenode.name.dir", "file://${hadoop.tmp.dir}/dfs/name"),
+    ("dfs.namenode.edits.dir", "${dfs.namenode.name.dir}"),
+];
+
+/// Why the configuration cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("{}: {problem}", path.display())]
+    File { path: PathBuf, problem: String },
+    #[error("{key} {problem}")]
+    Key { key: String, problem: String },
+}
+
+impl Error {
+    fn file(path: &Path, problem: impl ToString) -> Self {
+        Self::File { path: path.to_owned(), problem: problem.to_string() }
+    }
+
+    /// `problem` continues a sentence that starts with the key.
+    pub fn key(key: &str, problem: impl Into<String>) -> Self {
+        Self::Key { key: key.to_owned(), problem: problem.into() }
+    }
+}
+
+/// The keys of a configuration directory. It has no `Debug`, because values can be passwords.
+#[derive(Clone)]
+pub struct Configuration {
+    /// Values as they are written, by the present names of their keys.
+    values: BTreeMap<String, String>,
+    environment: Environment,
+    missing_includes: Vec<PathBuf>,
+}
+
+impl Configuration {
+    /// Reads `core-site.xml` and `hdfs-site.xml`. One of them may be missing.
+    ///
+    /// # Errors
+    /// A file or one of its includes cannot be read, or is no configuration.
+    pub fn read(directory: &Path, environment: &Environment) -> Result<Self, Error> {
+        let mut files = Vec::new();
+        for path in FILES.map(|name| directory.join(name)) {
+            // A link without a target is an error, and not a missing file.
+            match path.symlink_metadata() {
+                Ok(_) => files.push(path),
+                Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => {
+                    return Err(Error::file(&path, error));
+                }
+                Err(_) => {}
+            }
+        }
+        if files.is_empty() {
+            let problem = "it is no directory with a core-site.xml or an hdfs-site.xml";
+            return Err(Error::file(directory, problem));
+        }
+        let xml::Contents { properties, missing_includes } = xml::read(directory, &files)?;
+        Ok(Self { missing_includes, ..Self::merge(properties, environment.clone()) })
+    }
+
+    /// A configuration with these keys and values, and an empty environment.
+    pub fn from_pairs<'a>(pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
+        let properties = pairs.into_iter().map(|(name, value)| xml::Property {
+            name: name.to_owned(),
+            value: Some(value.to_owned()),
+            is_final: false,
+        });
+        Self::merge(properties, Environment::default())
+    }
+
+    fn merge(
+        properties: impl IntoIterator<Item = xml::Property>,
+        environment: Environment,
+    ) -> Self {
+        let (mut values, mut finals) = (BTreeMap::new(), BTreeSet::new());
+        for xml::Property { name, value, is_final } in properties {
+            let key = deprecated::present_name(&name);
+            if let Some(value) = value.filter(|_| !finals.contains(key)) {
+                values.insert(key.to_owned(), value);
+            }
+            if is_final {
+                finals.insert(key.to_owned());
+            }
+        }
+        Self { values, environment, missing_includes: Vec::new() }
+    }
+
+    /// The keys that the files give a value, in order, and by their present names.
+    pub fn keys(&self) -> impl Iterator<Item = &str> {
+        self.values.keys().map(String::as_str)
+    }
+
+    /// Included files that do not exist here, and whose fallbacks were read instead.
+    pub fn missing_includes(&self) -> &[PathBuf] {
+        &self.missing_includes
+    }
+
+    /// The value, trimmed and with its variables replaced. `None`: it is missing or empty.
+    ///
+    /// # Errors
+    /// A variable has no value, or refers to itself.
+    pub fn get(&self, key: &str) -> Result<Option<String>, Error> {
+        let value = self.expand(key)?.map(|expanded| expanded.text.trim().to_owned());
+        Ok(value.filter(|text| !text.is_empty()))
+    }
+
+    /// The variables in the value of `key` that come from the [`Environment`], not from the files.
+    pub fn variables_from_environment(&self, key: &str) -> Vec<String> {
+        let expanded = self.expand(key).ok().flatten();
+        expanded.map(|expanded| expanded.from_environment).unwrap_or_default()
+    }
+
+    fn expand(&self, key: &str) -> Result<Option<variables::Expanded>, Error> {
+        let expand = |text| variables::expand(text, &self.environment, |name| self.written(name));
+        self.written(key).map(expand).transpose().map_err(|problem| Error::key(key, problem))
+    }
+
+    fn written(&self, key: &str) -> Option<&str> {
+        let key = deprecated::present_name(key);
+        let default = || DEFAULTS.iter().find(|(name, _)| *name == key).map(|(_, value)| *value);
+        self.values.get(key).map(String::as_str).or_else(default)
+    }
+}
