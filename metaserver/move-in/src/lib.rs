@@ -1,1 +1,3 @@
 //! Checks and converts the namespace of an HDFS that moves to metafs.
+
+pub mod check;

@@ -22,6 +22,9 @@ use crate::storage_policy::StoragePolicy;
 /// The limit of blocks of one file (`dfs.namenode.fs-limits.max-blocks-per-file`).
 pub const MAX_BLOCKS: u32 = 10_000;
 
+/// The limit of a file's replication (`dfs.replication.max`).
+pub const MAX_REPLICATION: u16 = 512;
+
 /// The id before the first block (`SequentialBlockIdGenerator`).
 pub const LAST_RESERVED_BLOCK: u64 = 1 << 30;
 

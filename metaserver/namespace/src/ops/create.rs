@@ -9,6 +9,7 @@ use super::mkdirs::{Leaf, verify_insert, with_implicit_uwx};
 use super::{fail, ids, verify_inline};
 use crate::access::Access;
 use crate::batch::{Actor, Batch};
+use crate::blocks::MAX_REPLICATION;
 use crate::command::{CreateOptions, IfExists};
 use crate::error::{ErrorKind, Failure, FsError};
 use crate::events::Event;
@@ -22,9 +23,6 @@ use crate::resolve::{check_access, resolve_path};
 use crate::rows::Rows;
 use crate::undelete::DeletionCause;
 use crate::usage::{Delta, signed, verify_quota};
-
-/// `dfs.replication.max`.
-const MAX_REPLICATION: u16 = 512;
 
 /// Checks a replication factor (`BlockManager.verifyReplication`).
 pub(super) fn verify_replication(path: &str, replication: u16) -> Result<(), FsError> {

@@ -1,0 +1,3 @@
+//! Decides whether an HDFS can move to metafs.
+
+pub mod obstacle;
