@@ -1,3 +1,5 @@
 //! Reads the files of a NameNode: its images, edits and configuration.
 
 pub mod configuration;
+pub mod directory;
+pub mod image;
