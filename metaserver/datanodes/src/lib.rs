@@ -46,6 +46,7 @@ pub use manager::{Manager, Outcome, Progress};
 pub use metafs_types::{AdminState, BlocksStatus, ExternalAddress};
 pub use registry::Datanodes;
 pub use registry::finder::ReplicaFinder;
+pub use registry::move_in::MoveCounts;
 pub use registry::network::{External, Route};
 pub use state::{FullReportError, RegistrationError};
 

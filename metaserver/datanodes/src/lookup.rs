@@ -88,9 +88,15 @@ impl State {
     pub fn holders_of(&self, stored: &FileBlock, now: Instant) -> Vec<Holder> {
         let mut holders = self.holders(stored.block.id, now);
         for holder in &mut holders {
+            let is_in_pipeline = || match stored.has_unknown_pipeline {
+                true => holder.replica.state == ReplicaState::BeingWritten,
+                false => {
+                    stored.pipeline.iter().flatten().any(|to| to.datanode == self.uuid(holder))
+                }
+            };
             if holder.replica.generation_stamp < stored.block.generation_stamp
                 && holder.replica.state != ReplicaState::WaitingForRecovery
-                && stored.pipeline.iter().flatten().any(|to| to.datanode == self.uuid(holder))
+                && is_in_pipeline()
             {
                 holder.replica.generation_stamp = stored.block.generation_stamp;
                 holder.replica.state = ReplicaState::BeingWritten;

@@ -52,6 +52,7 @@ pub(crate) struct Leadership {
     pub is_behind: bool,
     /// Valid only with a status.
     pub redundancy: Redundancy,
+    pub move_counts: crate::MoveCounts,
 }
 
 /// The orders for one DataNode.

@@ -28,6 +28,7 @@ impl Manager {
         };
         let origin = rules::origin(&round.pool, &round.jumps, id, &holders);
         self.findings.forget(id);
+        self.held.set(id, origin == Origin::Held && stored.is_none() && !holders.is_empty());
         self.first_reports.observe(id, stored, &holders, round.now);
         let tiered = stored.and_then(|own| self.backup.tiered_replicas(state, &own.block));
         self.reserves.record(state, round, id, stored.filter(|_| tiered.is_none()), &holders);
@@ -72,7 +73,7 @@ impl Manager {
                 self.findings.future.insert(id, stamp);
             }
             (Origin::Future(..), _) => self.findings.postponed.insert(id),
-            (Origin::Foreign, None) => {}
+            (Origin::Foreign | Origin::Held, None) => {}
             (Origin::Gap, None) => self.findings.orphaned.set(id, !holders.is_empty()),
             (Origin::Own, None) => self.check_removed(state, round, id, &holders),
             (_, Some(stored)) if recovered.is_some() => {
@@ -80,6 +81,12 @@ impl Manager {
                     self.findings.missing.set(id, is_unreadable(stored));
                     self.findings.postponed.insert(id);
                 }
+            }
+            // HDFS has recorded data of it, so some DataNode must report it.
+            (_, Some(stored)) if stored.block.has_unknown_pipeline => {
+                self.findings
+                    .missing
+                    .set(id, stored.block.block.length > 0 && is_unreadable(stored));
             }
             // Its writer replaces DataNodes that fail.
             (_, Some(stored)) if stored.block.has_targets() => {}

@@ -14,6 +14,7 @@ mod copies;
 mod deletions;
 mod first_reports;
 mod forecast;
+mod held;
 mod recoveries;
 mod removals;
 mod reserves;
@@ -34,11 +35,12 @@ use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Rows, RowsError, View};
 
 use crate::block_set::{BlockQueue, BlockSet};
-use crate::{BlockRisks, BlocksStatus, Datanodes, rules};
+use crate::{BlockRisks, BlocksStatus, Datanodes, MoveCounts, rules};
 use census::{Census, Sieve};
 use copies::Copies;
 use first_reports::FirstReports;
 use forecast::Forecast;
+use held::Held;
 use recoveries::Recoveries;
 use removals::Removals;
 use reserves::Reserves;
@@ -100,6 +102,7 @@ pub struct Manager {
     /// The highest numbers that were reported at the last step. The next view must cover them.
     highest: Counters,
     findings: Findings,
+    held: Held,
     write_offs: WriteOffs,
     /// Exists while the namespace is restored, and not open yet.
     forecast: Option<Forecast>,
@@ -152,6 +155,7 @@ impl Manager {
             gaps: None,
             highest: Counters::default(),
             findings: Findings::default(),
+            held: Held::default(),
             write_offs: WriteOffs::default(),
             forecast: None,
             topology: Topology::default(),
@@ -200,9 +204,13 @@ impl Manager {
         self.urgent.blocks.extend(future.extract_if(.., overtaken).map(|(id, _)| id));
         let highest =
             std::mem::replace(&mut self.highest, self.datanodes.state.read().highest(now));
-        let is_behind = !future.is_empty() || highest.lead(Counters::of(&pool)) > 0;
+        // The reports of DataNodes overtake the edits of HDFS all the time.
+        let is_following = view.is_following();
+        let is_behind =
+            !is_following && (!future.is_empty() || highest.lead(Counters::of(&pool)) > 0);
         let may_command = !is_behind && !view.is_read_only()?;
         let round = Round::new(&self.datanodes, pool, jumps, &settings, progress, may_command, now);
+        let round = Round { is_following, ..round };
 
         let is_restored = view.tablestore_mode()? == BackupMode::Recovery;
         if is_restored != self.forecast.is_some() {
@@ -275,6 +283,7 @@ impl Manager {
             backlog.insert_all(&std::mem::take(&mut bulk_changed));
         }
         backlog.insert_all(&self.removals.release(round, &self.datanodes));
+        self.held.observe(round.pool.held_through, backlog);
         self.files.extend(changes.files);
 
         if changes.overflowed || self.gaps.as_ref() != Some(&round.pool.gaps) {
@@ -396,6 +405,7 @@ impl Manager {
         let Findings { under_replicated, missing, corrupt, orphaned, future, .. } = &self.findings;
         let orphans = orphaned.from(0).take(MAX_LISTED).collect();
         let redundancy = self.reserves.summary(missing, round.has_racks && is_settled);
+        let (held_blocks, held_bytes) = self.held.count(&self.datanodes.state.read());
         let mut state = self.datanodes.state.write();
         self.topology.publish(&mut state, round.now);
         let ordered: usize = state.datanodes.values().map(|d| d.orders.deletions.len()).sum();
@@ -414,7 +424,17 @@ impl Manager {
         if let Some(leadership) = &mut state.leadership {
             // After a start, blocks seem to be missing until their DataNodes have reported.
             let is_reliable = self.is_complete && (missing.is_empty() || !round.awaits_reports);
-            leadership.status = is_reliable.then_some(status);
+            // What is missing here may be fine in HDFS, so it must not raise an alarm.
+            leadership.status = (is_reliable && !round.is_following).then_some(status);
+            let is_current = self.urgent.blocks.is_empty() && is_settled;
+            let before = leadership.move_counts;
+            leadership.move_counts = MoveCounts {
+                missing: (is_reliable && round.is_following).then_some(status.missing),
+                under_replicated: if round.is_following { status.under_replicated } else { 0 },
+                index: if is_current { self.backup.facts.index } else { before.index },
+                held_blocks,
+                held_bytes,
+            };
             leadership.risks = BlockRisks {
                 missing_unreplicated: self.findings.missing_unreplicated.len(),
                 unreported: self.findings.unreported.len(),

@@ -145,6 +145,7 @@ impl Recoveries {
 fn is_deserted(state: &State, round: &Round, stored: &FileBlock) -> bool {
     let is_gone = |target: &Target| !state.datanodes.contains_key(&target.datanode);
     stored.block.length == 0
+        && !stored.has_unknown_pipeline
         && !round.awaits_reports
         && state.live_datanodes(round.now).next().is_some()
         && stored.pipeline.iter().flatten().all(is_gone)

@@ -46,6 +46,8 @@ pub(super) struct Round {
     pub is_short_of_space: bool,
     /// The settings turn tiering on.
     pub is_tiering: bool,
+    /// The cluster follows an HDFS, which looks after the blocks.
+    pub is_following: bool,
 }
 
 impl Round {
@@ -87,6 +89,7 @@ impl Round {
             progress,
             default_replication: settings.default_replication,
             may_command,
+            is_following: false,
             is_tiering: settings.tiers_blocks(),
             awaits_reports: state.awaits_reports(now),
             has_racks: state.has_racks(now),

@@ -4,6 +4,7 @@ mod blocks;
 pub(crate) mod finder;
 mod give_up;
 mod guard;
+pub(crate) mod move_in;
 pub(crate) mod network;
 mod objects;
 

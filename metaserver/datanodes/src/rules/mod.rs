@@ -125,6 +125,8 @@ pub(crate) enum Origin {
     Own,
     /// A former cluster, after the backup that this one was restored from.
     Gap,
+    /// The HDFS that this one has taken over from, and the move is not finalized.
+    Held,
     /// One with a newer namespace. These are the block's id and its highest generation stamp.
     Future(u64, u64),
     /// None of metafs.
@@ -137,6 +139,7 @@ pub(crate) fn origin(pool: &BlockPool, jumps: &[Jump], id: u64, holders: &[Holde
         stamp if is_foreign(id, stamp.unwrap_or(0)) => Origin::Foreign,
         Some(stamp) if is_future(pool, jumps, id, stamp) => Origin::Future(id, stamp),
         _ if is_future(pool, jumps, id, 0) => Origin::Foreign,
+        _ if pool.holds(id) => Origin::Held,
         _ if pool.gaps.iter().any(|gap| gap.contains(&id)) => Origin::Gap,
         _ if jump_over(jumps, id, |counters| counters.block).is_some() => Origin::Gap,
         _ => Origin::Own,

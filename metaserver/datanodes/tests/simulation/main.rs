@@ -9,6 +9,7 @@ mod cluster;
 mod datanode;
 mod deleted;
 mod faults;
+mod move_in;
 mod open_files;
 mod redundancy;
 mod resets;

@@ -17,6 +17,7 @@ mod inode_ids;
 mod inode_paths;
 mod limits;
 mod model;
+mod move_in;
 mod policies;
 mod random;
 mod restore;

@@ -76,6 +76,9 @@ impl Backup {
     /// The replicas that a block keeps because of its tier; `None`: as its file asks for.
     pub fn tiered_replicas(&self, state: &State, block: &FileBlock) -> Option<u16> {
         let replicas = block.tiered_replicas().filter(|_| self.context.is_tiering)?;
+        if block.block.id <= self.context.held_through {
+            return None;
+        }
         let (board, id) = (&state.leadership.as_ref()?.board, block.block.id);
         (!board.absent.contains(id) && !board.held.contains_key(&id)).then_some(replicas)
     }

@@ -44,6 +44,8 @@ struct Context {
     is_detached: bool,
     /// Objects stand in for the replicas of WARM and COLD blocks.
     is_tiering: bool,
+    /// Blocks up to this id keep their replicas, because a move from HDFS is not finalized.
+    held_through: u64,
 }
 
 /// What the manager knows of a block besides its row and its replicas.
@@ -134,7 +136,8 @@ impl Backup {
             era,
             is_reported,
             is_detached: mode == BackupMode::Disabled || self.facts.is_fenced,
-            is_tiering: settings.tiers_blocks() && !self.facts.is_fenced,
+            is_tiering: settings.tiers_blocks() && !self.facts.is_fenced && !view.is_following(),
+            held_through: view.block_pool()?.map_or(0, |pool| pool.held_through),
             is_restored: mode == BackupMode::Recovery,
         };
         let (was_used, differs) = (self.is_used(), self.context != next);

@@ -1,6 +1,8 @@
 //! Orders of events that random histories seldom reach. The world checks its invariants meanwhile.
 
+use metafs_namespace::blocks::BlockPool;
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::keys;
 use metafs_namespace::storage_policy::StoragePolicy;
 
 use super::site::Role;
@@ -147,4 +149,22 @@ fn a_lost_deletion_is_not_repeated_for_an_object_that_is_known_as_damaged() {
     world.run(60);
     assert_eq!(world.replicas(0, id), 1);
     world.settle();
+}
+
+#[test]
+fn a_block_of_hdfs_is_not_evicted_until_the_move_is_finalized() {
+    let (mut world, id) = with_block();
+    let hold_through = |world: &mut World, held_through| {
+        let cluster = &mut world.sites[0].cluster;
+        let pool = BlockPool { held_through, ..cluster.view().block_pool().unwrap().unwrap() };
+        cluster.rows.rows.insert(keys::BLOCK_POOL_KEY.into(), keys::encode(&pool).unwrap());
+    };
+    hold_through(&mut world, id);
+    world.sites[0].set_policy(path(id), StoragePolicy::Cold);
+    let later = world.sites[0].cluster.write(1, &[0], false);
+    world.evict(0, later);
+    world.run(60);
+    assert_eq!(world.replicas(0, id), 1);
+    hold_through(&mut world, 0);
+    world.run_until(|world| world.replicas(0, id) == 0);
 }

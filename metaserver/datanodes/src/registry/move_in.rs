@@ -1,0 +1,52 @@
+//! What the reports of DataNodes say about a move from HDFS.
+
+use std::time::Instant;
+
+use metafs_namespace::block_ids::Counters;
+use metafs_namespace::move_in::Facts;
+use metafs_namespace::{Rows, RowsError, View};
+
+use super::Datanodes;
+
+/// The leader's counts of blocks during a move.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct MoveCounts {
+    /// While the cluster follows: the blocks without a readable replica; `None`: not counted yet.
+    pub missing: Option<u64>,
+    /// While the cluster follows: the blocks with too few replicas.
+    pub under_replicated: u64,
+    /// The counts cover the changes of blocks up to this log index.
+    pub index: u64,
+    /// Blocks of HDFS that no file has, and that stay until the move is finalized.
+    pub held_blocks: u64,
+    /// The size of their replicas.
+    pub held_bytes: u64,
+}
+
+impl Datanodes {
+    /// Returns the counts. A server that does not lead has none.
+    pub fn move_counts(&self) -> MoveCounts {
+        self.state.read().leadership.as_ref().map(|own| own.move_counts).unwrap_or_default()
+    }
+
+    /// Returns what decides about the takeover, beside the record of the move.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn takeover_facts<R: Rows + ?Sized>(
+        &self,
+        view: &View<'_, R>,
+        now: Instant,
+    ) -> Result<Facts, RowsError> {
+        // In this order, the count is never older than the DataNodes' states.
+        let is_checking = self.is_checking(now);
+        let missing_blocks = self.move_counts().missing.filter(|_| !is_checking);
+        Ok(Facts {
+            is_importing: view.is_importing(),
+            is_read_only: view.is_frozen()?,
+            counters: view.block_pool()?.as_ref().map(Counters::of).unwrap_or_default(),
+            reported: self.state.read().highest(now),
+            missing_blocks,
+        })
+    }
+}

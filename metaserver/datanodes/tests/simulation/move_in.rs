@@ -1,0 +1,143 @@
+//! Follows an HDFS, takes over, and finalizes the move. An earlier cluster stands for HDFS.
+
+use metafs_datanodes::ReplicaState;
+use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_namespace::command::BlockOp;
+use metafs_namespace::move_in::{Accepted, MoveIn, MoveOp, Obstacle, Seal};
+use metafs_namespace::settings::BackupMode;
+use metafs_namespace::{MemoryRows, Op, keys};
+
+use crate::cluster::{Cluster, DEAD_AFTER};
+use crate::datanode::replica;
+use crate::restores::{restore, set_mode};
+
+/// Replaces the servers by new ones that have imported `image`, beside sealed NameNodes.
+fn follow(cluster: &mut Cluster, mut image: MemoryRows) {
+    image.rows.insert(keys::MOVE_IN_KEY.into(), keys::encode(&MoveIn::at_image(1, 0)).unwrap());
+    cluster.import(&image);
+    let (name_node, seal) = ("nn".into(), Seal::Directories { txid: 1 });
+    let seal = MoveOp::Seal { name_node, seal, configured: Default::default() };
+    cluster.apply(Op::MoveIn(seal)).unwrap();
+}
+
+/// Replaces the row of a block by that of an image, which has no pipeline.
+fn forget_pipeline(cluster: &mut Cluster, block: Block) {
+    let stored = cluster.stored(block.id).unwrap();
+    let row = FileBlock { recovery: stored.block.recovery, ..FileBlock::written_in_hdfs(block) };
+    cluster.rows.rows.insert(keys::block(stored.file, 0).to_vec(), keys::encode(&row).unwrap());
+}
+
+fn obstacles(cluster: &Cluster) -> Vec<Obstacle> {
+    let facts = cluster.known().takeover_facts(&cluster.view(), cluster.now).unwrap();
+    cluster.view().move_in().unwrap().unwrap().obstacles(&facts, Accepted::default())
+}
+
+fn take_over(cluster: &mut Cluster) {
+    cluster.apply(Op::MoveIn(MoveOp::TakeOver { reported: Default::default() })).unwrap();
+}
+
+fn held(cluster: &Cluster) -> (u64, u64) {
+    let counts = cluster.known().move_counts();
+    (counts.held_blocks, counts.held_bytes)
+}
+
+#[test]
+fn a_following_leader_gives_no_command_and_raises_no_alarm() {
+    let mut cluster = Cluster::new(3);
+    let [too_few, too_many, deleted] = [(3, &[0][..]), (1, &[0, 1]), (1, &[2])]
+        .map(|(replication, datanodes)| cluster.write(replication, datanodes, false));
+    cluster.delete(deleted);
+    let unrecovered = cluster.write(1, &[0], true);
+    let (image, commands) = (cluster.rows.clone(), cluster.commands);
+    follow(&mut cluster, image);
+    cluster.run(2 * DEAD_AFTER);
+    assert_eq!((cluster.commands, cluster.known().blocks_status()), (commands, None));
+    assert_eq!((obstacles(&cluster), cluster.known().move_counts().under_replicated), (vec![], 1));
+
+    take_over(&mut cluster);
+    cluster.run(DEAD_AFTER);
+    assert_eq!([too_few, too_many, deleted].map(|id| cluster.holders(id).len()), [3, 1, 1]);
+    assert!(!cluster.stored(unrecovered).unwrap().block.is_being_written());
+}
+
+#[test]
+fn unreported_and_newer_blocks_prevent_the_takeover() {
+    let mut cluster = Cluster::new(2);
+    cluster.write(1, &[0], false);
+    let image = cluster.rows.clone();
+    cluster.datanodes[0].kill();
+    follow(&mut cluster, image);
+    assert_eq!(obstacles(&cluster), [Obstacle::Counting]);
+    cluster.run(2 * DEAD_AFTER);
+    assert_eq!(obstacles(&cluster), [Obstacle::MissingBlocks { count: 1, accepted: 0 }]);
+    cluster.datanodes[0].is_down = false;
+    cluster.run(5);
+    assert_eq!(obstacles(&cluster), []);
+
+    let id = cluster.view().block_pool().unwrap().unwrap().last_block + 1;
+    let newer = Block { id, generation_stamp: 1001, length: 1 };
+    cluster.datanodes[1].store(replica(newer, ReplicaState::Finalized));
+    cluster.run(2);
+    assert!(matches!(obstacles(&cluster)[..], [Obstacle::NewerBlocks(at)] if at.block == id));
+    assert!(!cluster.known().is_namespace_behind());
+}
+
+#[test]
+fn deleted_blocks_of_hdfs_stay_until_the_move_is_finalized_even_after_a_restore() {
+    for is_restored in [false, true] {
+        let mut cluster = Cluster::new(2);
+        let [before, after] = [(); 2].map(|()| cluster.write(2, &[0, 1], false));
+        cluster.delete(before);
+        let image = cluster.rows.clone();
+        follow(&mut cluster, image);
+        cluster.run(20);
+        take_over(&mut cluster);
+        let own = cluster.write(2, &[0, 1], false);
+        [after, own].into_iter().for_each(|id| cluster.delete(id));
+        cluster.run(20);
+        if is_restored {
+            let backup = cluster.rows.clone();
+            restore(&mut cluster, &backup);
+            set_mode(&mut cluster, BackupMode::Disabled);
+        }
+        cluster.manage(BlockOp::DeleteOrphans);
+        cluster.run(2 * DEAD_AFTER);
+        let replicas = |cluster: &Cluster| [before, after, own].map(|id| cluster.holders(id).len());
+        assert_eq!((replicas(&cluster), held(&cluster)), ([2, 2, 0], (2, 400)));
+        assert_eq!(cluster.status().orphaned, 0);
+
+        cluster.apply(Op::MoveIn(MoveOp::Finalize)).unwrap();
+        cluster.run(20);
+        assert_eq!((replicas(&cluster), held(&cluster)), ([0; 3], (0, 0)));
+    }
+}
+
+#[test]
+fn a_block_with_an_unknown_pipeline_waits_for_its_datanode_and_keeps_its_data() {
+    let mut cluster = Cluster::new(2);
+    let id = cluster.write(1, &[0], true);
+    let block = cluster.stored(id).unwrap().block.block;
+    forget_pipeline(&mut cluster, block);
+    cluster.datanodes[0].kill();
+    cluster.reset(cluster.rows.clone());
+    cluster.known().request_close(id);
+    cluster.run(3 * DEAD_AFTER);
+    assert!(cluster.stored(id).unwrap().block.has_unknown_pipeline);
+    cluster.datanodes[0].is_down = false;
+    cluster.run(DEAD_AFTER);
+    let row = cluster.stored(id).unwrap().block;
+    assert_eq!(row, FileBlock::committed(Block { length: 100, ..row.block }));
+}
+
+#[test]
+fn a_replica_that_is_being_written_belongs_to_an_unknown_pipeline_with_a_newer_stamp() {
+    let mut cluster = Cluster::new(2);
+    let id = cluster.write(1, &[0], true);
+    cluster.report(0, cluster.leader);
+    let block = cluster.stored(id).unwrap().block.block;
+    let recovered = Block { generation_stamp: block.generation_stamp + 1, ..block };
+    let has_data = |row| cluster.known().has_more_data(&row, 0, cluster.now);
+    let longer = Block { length: 1, ..recovered };
+    assert!(has_data(FileBlock::written_in_hdfs(longer)));
+    assert!(!has_data(FileBlock::written(longer, Vec::new())));
+}
