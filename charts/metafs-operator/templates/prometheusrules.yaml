@@ -321,6 +321,7 @@ spec:
           (list "StoredBlocksUnreadable" "critical" "1m" "block-backup" "Blocks are only in a store that fails")
           (list "BlockTransferFailing" "warning" "10m" "block-backup" "The block backup cannot read or write replicas")
           (list "BlocksBorrowed" "warning" "60m" "block-backup" "Blocks depend on another backup or a former store")
+          (list "FollowingStopped" "warning" "15m" "following-stopped" "The edits of the HDFS that moves in do not arrive")
           (list "SnapshotScheduleFailing" "warning" "15m" "snapshot-schedule" "A snapshot schedule fails or is overdue")
           (list "Draining" "warning" "30m" "draining" "A drain rejects all changes")
           (list "DataNodeStale" "warning" "15m" "datanode-dead" "A DataNode sends no heartbeats") }}

@@ -34,9 +34,9 @@ use crate::signature::{RequestLine, is_token, sign};
 use crate::{
     ApiError, Authentication, CHALLENGE_HEADER, CompactRequest, ContinueRequest, DatanodesStatus,
     Done, ErrorCode, Format, FormatRequest, GiveUpRequest, GivenUp, HaltRequest, InitRequest,
-    LearnerRequest, LogLevel, LostEnds, NodeId, NoticeRequest, Orphans, RoleRequest, SafeMode,
-    SetAsideRequest, Status, StoredBackup, Top, TransferRequest, VERSION, VERSION_HEADER,
-    VotersRequest,
+    LearnerRequest, LogLevel, LostEnds, MoveInStatus, NodeId, NoticeRequest, Orphans, RoleRequest,
+    SafeMode, SealRequest, SetAsideRequest, Status, StoredBackup, TakeOverRequest, Top,
+    TransferRequest, UnsealRequest, VERSION, VERSION_HEADER, VotersRequest,
 };
 
 /// Maximum size of a response in bytes.
@@ -352,6 +352,31 @@ impl Client {
     /// Lets the DataNodes delete these blocks.
     pub async fn delete_orphans(&self) -> Result<Done, ClientError> {
         self.call(Method::DELETE, "/v1/orphans", None::<&()>).await
+    }
+
+    /// Returns how far the move from HDFS is.
+    pub async fn move_in(&self) -> Result<MoveInStatus, ClientError> {
+        self.call(Method::GET, "/v1/move-in", None::<&()>).await
+    }
+
+    /// Records that a NameNode cannot run again.
+    pub async fn seal(&self, request: &SealRequest) -> Result<Done, ClientError> {
+        self.call(Method::POST, "/v1/move-in/seal", Some(request)).await
+    }
+
+    /// Forgets the seal of a NameNode. It fails after the takeover.
+    pub async fn unseal(&self, name_node: String) -> Result<Done, ClientError> {
+        self.call(Method::POST, "/v1/move-in/unseal", Some(&UnsealRequest { name_node })).await
+    }
+
+    /// Makes the cluster serve in place of HDFS. The error lists all obstacles.
+    pub async fn take_over(&self, request: &TakeOverRequest) -> Result<Done, ClientError> {
+        self.call(Method::POST, "/v1/move-in/take-over", Some(request)).await
+    }
+
+    /// Lets the cluster delete and evict the blocks of HDFS.
+    pub async fn finalize_move(&self) -> Result<Done, ClientError> {
+        self.call(Method::POST, "/v1/move-in/finalize", None::<&()>).await
     }
 
     /// Closes an open file without its last block, which must be missing.

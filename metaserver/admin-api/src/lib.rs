@@ -45,6 +45,11 @@
 //! | POST /v1/deletions/undelete | [`UndeleteRequest`] -> [`DeletedTree`] | the leader |
 //! | POST /v1/deletions/release | [`ReleaseRequest`] -> [`Released`] | the leader |
 //! | POST /v1/events | [`EventsRequest`] -> [`Events`] | the leader |
+//! | GET /v1/move-in | -> [`MoveInStatus`] | the leader |
+//! | POST /v1/move-in/seal | [`SealRequest`] -> [`Done`] | the leader |
+//! | POST /v1/move-in/unseal | [`UnsealRequest`] -> [`Done`] | the leader |
+//! | POST /v1/move-in/take-over | [`TakeOverRequest`] -> [`Done`] | the leader |
+//! | POST /v1/move-in/finalize | -> [`Done`] | the leader |
 //! | GET /v1/log-level, PUT /v1/log-level | [`LogLevel`] | every server |
 //! | POST /v1/relay | [`RelayRequest`] -> [`Relayed`] | the leader |
 //! | GET /v1/export | -> the export as a byte stream | the leader |

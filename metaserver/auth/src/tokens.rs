@@ -76,9 +76,17 @@ pub async fn password(
     backend: &dyn Backend,
     identifier: &[u8],
 ) -> Result<(Identity, Vec<u8>), FsError> {
+    check_not_following(backend)?;
     let identifier = Identifier::decode(identifier)?;
     let lag = backend.catch_up(Freshness::Relayed).await.err();
     look_up(backend, &identifier).map_err(|error| lag.unwrap_or(error))
+}
+
+/// The token is one of HDFS as long as the cluster follows that. After InvalidToken, its client
+/// would not try the NameNodes.
+fn check_not_following(backend: &dyn Backend) -> Result<(), FsError> {
+    let message = "This server is a standby: it follows an HDFS, and knows none of its tokens";
+    if backend.is_following() { Err(FsError::new(ErrorKind::Standby, message)) } else { Ok(()) }
 }
 
 /// Like [`password`], in the applied state.
@@ -105,6 +113,7 @@ fn look_up(backend: &dyn Backend, identifier: &Identifier) -> Result<(Identity, 
 /// # Errors
 /// InvalidToken.
 pub async fn verify(backend: &dyn Backend, token: &Token) -> Result<Identity, FsError> {
+    check_not_following(backend)?;
     let identifier = Identifier::decode(&token.identifier)?;
     backend.catch_up(Freshness::Relayed).await?;
     let (identity, password) = look_up(backend, &identifier)?;

@@ -99,6 +99,11 @@ pub trait Backend: HaService + 'static {
     /// Returns the current HA state of this server.
     fn ha_state(&self) -> Role;
 
+    /// Whether the cluster follows an HDFS. Even its leader is then a standby.
+    fn is_following(&self) -> bool {
+        false
+    }
+
     /// Returns the state id: a replicated base plus the log index of the last applied entry.
     ///
     /// Earlier responses never show a later state.
@@ -116,7 +121,7 @@ pub trait Backend: HaService + 'static {
     /// Returns what this server knows about DataNodes.
     fn datanodes(&self) -> &Datanodes;
 
-    /// Returns Raft's term if this server is the active one.
+    /// Returns Raft's term if this server leads. It is then active, unless it follows an HDFS.
     fn leader_term(&self) -> Option<u64>;
 
     /// Replicates the result of a block's recovery.

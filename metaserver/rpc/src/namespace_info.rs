@@ -15,10 +15,6 @@ const SOFTWARE_VERSION: &str = "3.4.2";
 /// their own.
 const LAYOUT_VERSION: u32 = (-67_i32).cast_unsigned();
 
-/// The creation time of the storage. DataNodes with a smaller one run an upgrade, and those with a
-/// larger one refuse the server, so it never changes.
-pub(crate) const CREATION_TIME: u64 = 0;
-
 /// `DataNodeLayoutVersion` capability `STORAGE_BLOCK_REPORT_BUFFERS`: DataNodes send full reports
 /// in the short form.
 const CAPABILITIES: u64 = 1;
@@ -28,7 +24,8 @@ const CAPABILITIES: u64 = 1;
 /// # Errors
 /// Standby or Retriable if the cluster has no block pool yet.
 pub(crate) async fn namespace_info(backend: &dyn Backend) -> Result<NamespaceInfoProto, FsError> {
-    let BlockPool { namespace_id, cluster_id, pool_id, .. } = backend.block_pool().await?;
+    let BlockPool { namespace_id, cluster_id, pool_id, creation_time, .. } =
+        backend.block_pool().await?;
     Ok(NamespaceInfoProto {
         build_version: format!("metafs-{}", env!("CARGO_PKG_VERSION")),
         unused: 0,
@@ -37,7 +34,7 @@ pub(crate) async fn namespace_info(backend: &dyn Backend) -> Result<NamespaceInf
             layout_version: LAYOUT_VERSION,
             namespce_id: namespace_id,
             cluster_id,
-            c_time: CREATION_TIME,
+            c_time: creation_time,
         },
         software_version: SOFTWARE_VERSION.to_owned(),
         capabilities: Some(CAPABILITIES),

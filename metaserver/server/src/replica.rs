@@ -135,6 +135,11 @@ impl Replica {
         self.store.state_id()
     }
 
+    /// Whether the cluster follows an HDFS, as far as this replica has applied the log.
+    pub fn is_following(&self) -> bool {
+        self.store.is_following()
+    }
+
     /// The state id of log index 0.
     pub fn state_id_base(&self) -> u64 {
         self.store.state_id_base()

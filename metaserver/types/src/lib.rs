@@ -16,6 +16,7 @@ mod continuation;
 mod datanodes;
 mod integrity;
 pub mod moment;
+mod move_in;
 mod network;
 mod node_id;
 mod redundancy;
@@ -45,6 +46,7 @@ pub use datanodes::{
 };
 pub use integrity::{Integrity, Verification};
 pub use metafs_format::{Feature, Format, FormatRange};
+pub use move_in::{MoveInStatus, MovePhase, SealRequest, TakeOverRequest, UnsealRequest};
 pub use network::{ExternalAddress, ExternalAddresses, Machine, MachinesUpdate};
 pub use node_id::NodeId;
 pub use redundancy::Redundancy;

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::datanodes::StorageSpace;
 use crate::datanodes::{AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus};
+use crate::move_in::MoveInStatus;
 use crate::schedules::ScheduleFailure;
 use crate::security::SecurityProblem;
 
@@ -41,6 +42,9 @@ pub struct Vitals {
     /// The snapshot schedules that do not work, by name (leader only).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub failing_schedules: BTreeMap<String, ScheduleFailure>,
+    /// The move from HDFS, if the namespace comes from there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub move_in: Option<MoveInStatus>,
 }
 
 /// How clients connect to one server.

@@ -72,6 +72,7 @@ REASONS = {
     "BlocksBorrowed": 60,
     "Draining": 30,
     "SnapshotScheduleFailing": 15,
+    "FollowingStopped": 15,
 }
 COUNTS |= {f'health_problems{{reason="{name}"}}': (name, wait) for name, wait in REASONS.items()}
 HEALTHY |= dict.fromkeys(COUNTS, 0)

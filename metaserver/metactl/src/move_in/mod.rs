@@ -1,12 +1,28 @@
 //! Runs `metactl move-in`, the steps by which a running HDFS moves to metafs.
 
+mod status;
+mod take_over;
+
 use clap::Subcommand;
 
 use crate::cluster_client::ConnectionOptions;
 use crate::output::Output;
 
 #[derive(Subcommand, Debug)]
-pub enum Command {}
+pub enum Command {
+    /// Shows the phase of the move, the lag, and what is still missing for the takeover.
+    Status,
+    /// Makes the cluster serve in place of HDFS. This cannot be undone.
+    ///
+    /// It is refused until every NameNode is sealed, and no edit and no block is missing.
+    TakeOver(take_over::Options),
+    /// Ends the move, so that blocks of HDFS can be deleted, and evicted to the object store.
+    Finalize {
+        /// Confirms that the blocks of HDFS that no file has are deleted for good.
+        #[arg(long)]
+        yes: bool,
+    },
+}
 
 /// Runs one step. Each step that needs a cluster connects by itself.
 pub async fn run(
@@ -14,6 +30,9 @@ pub async fn run(
     command: Command,
     output: Output,
 ) -> anyhow::Result<String> {
-    let _ = (&connection, output);
-    match command {}
+    match command {
+        Command::Status => status::run(&connection.connect()?, output).await,
+        Command::TakeOver(options) => take_over::run(&connection.connect()?, options, output).await,
+        Command::Finalize { yes } => take_over::finalize(&connection.connect()?, yes, output).await,
+    }
 }

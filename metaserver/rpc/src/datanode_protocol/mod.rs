@@ -24,7 +24,7 @@ use crate::call::{Call, CallResult, decode_nested, encode};
 use crate::datanodes;
 use crate::error::RpcError;
 use crate::method_table::method_table;
-use crate::namespace_info::{CREATION_TIME, ha_state, namespace_info};
+use crate::namespace_info::{ha_state, namespace_info};
 use crate::proto::hdfs::datanode::{
     CommitBlockSynchronizationRequestProto, DatanodeCommandProto, DatanodeRegistrationProto,
     ErrorReportRequestProto, HeartbeatRequestProto, HeartbeatResponseProto,
@@ -64,10 +64,11 @@ async fn check_cluster(
     call: &Call<'_>,
     registration: &DatanodeRegistrationProto,
 ) -> Result<String, RpcError> {
-    let BlockPool { namespace_id, cluster_id, pool_id, .. } = call.backend().block_pool().await?;
+    let BlockPool { namespace_id, cluster_id, pool_id, creation_time, .. } =
+        call.backend().block_pool().await?;
     let StorageInfoProto { namespce_id, cluster_id: theirs, c_time, layout_version: _ } =
         &registration.storage_info;
-    if (*namespce_id, theirs, *c_time) == (namespace_id, &cluster_id, CREATION_TIME) {
+    if (*namespce_id, theirs, *c_time) == (namespace_id, &cluster_id, creation_time) {
         return Ok(pool_id);
     }
     let uuid = &registration.datanode_id.datanode_uuid;
@@ -111,8 +112,11 @@ async fn heartbeat(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let reports = request.request_full_block_report_lease();
     // DataNodes follow the active server with the highest state id. The id must include an entry of
     // this server's term, and none of a later one.
-    let (before, txid) = (backend.leader_term(), backend.state_id());
-    let term = backend.leader_term().filter(|term| before == Some(*term));
+    let (is_following, before) = (backend.is_following(), backend.leader_term());
+    let txid = backend.state_id();
+    let leading = backend.leader_term().filter(|term| before == Some(*term));
+    // DataNodes take block keys from a standby too, and need them before the takeover from HDFS.
+    let term = leading.filter(|_| !is_following);
     let heartbeat = Heartbeat {
         term,
         transfers: request.xceiver_count(),
@@ -128,7 +132,7 @@ async fn heartbeat(call: &mut Call<'_>, request: &[u8]) -> CallResult {
                 backend.query(Freshness::Confirmed, |_| Ok(())).await?;
             }
             // The keys come first, because a copy needs them.
-            let keys = term.and_then(|term| key_update(backend, uuid, term));
+            let keys = leading.and_then(|term| key_update(backend, uuid, term));
             (
                 keys.into_iter().chain(commands::to_protos(call, commands, &pool)).collect(),
                 report_lease,
@@ -137,7 +141,11 @@ async fn heartbeat(call: &mut Call<'_>, request: &[u8]) -> CallResult {
         Err(NotRegistered) => (vec![register_command()], 0),
     };
     // A report lease of this answer proves that the DataNode has seen this server as active.
-    let state = if term.is_some() { State::Active } else { ha_state(backend) };
+    let state = match term {
+        Some(_) => State::Active,
+        None if is_following => State::Standby,
+        None => ha_state(backend),
+    };
     let upgrade = call.server.upgrade_status.for_heartbeat(backend, &pool, reports);
     encode(&HeartbeatResponseProto {
         cmds,

@@ -13,6 +13,7 @@ mod format;
 mod give_up;
 mod key_in_clear;
 mod members;
+mod move_in;
 mod network;
 mod relay;
 mod roles;
@@ -173,6 +174,11 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/deletions/undelete", post(undelete::restore))
         .route("/v1/deletions/release", post(undelete::release))
         .route("/v1/events", post(events::post))
+        .route("/v1/move-in", get(move_in::get))
+        .route("/v1/move-in/seal", post(move_in::seal))
+        .route("/v1/move-in/unseal", post(move_in::unseal))
+        .route("/v1/move-in/take-over", post(move_in::take_over))
+        .route("/v1/move-in/finalize", post(move_in::finalize))
         .route("/v1/log-level", get(log_level).put(set_log_level))
         .route("/v1/relay", post(relay::post))
         .route("/v1/export", get(export::export))

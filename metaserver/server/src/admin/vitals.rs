@@ -26,6 +26,7 @@ pub(super) fn vitals(server: &ServerState) -> Vitals {
         storage: storage(server),
         client_access: Some(client_access(server.config())),
         failing_schedules: server.failing_schedules().lock().clone(),
+        move_in: server.node().and_then(|node| super::move_in::status(server, node).ok()?),
     }
 }
 

@@ -14,6 +14,7 @@ pub(super) struct Assessment;
 
 impl Duty for Assessment {
     const NAME: &'static str = "the verdict on health";
+    const RUNS_BEFORE_TAKEOVER: bool = true;
 
     async fn lead(&mut self, Member { server, .. }: &Member, _: Term) -> Step {
         let this = server.clone();

@@ -46,6 +46,7 @@ pub(super) struct Blocks(Option<Manager>);
 
 impl Duty for Blocks {
     const NAME: &'static str = "the block manager";
+    const RUNS_BEFORE_TAKEOVER: bool = true;
     const ERROR_PAUSE: Duration = Duration::from_secs(5);
 
     async fn lead(&mut self, Member { server, node }: &Member, term: Term) -> Step {

@@ -44,9 +44,9 @@ struct Observed {
 fn next_task(observed: Observed) -> Option<Op> {
     let Observed { standing, reap_pending, merge_pending, leases_expired, kept_expired, is_idle } =
         observed;
-    if standing.is_read_only {
+    if standing.is_read_only && !standing.only_follows {
         None
-    } else if leases_expired {
+    } else if leases_expired && !standing.only_follows {
         Some(Op::ExpireLeases { max_files: LEASE_BATCH })
     } else if reap_pending {
         Some(Op::Reap { max_inodes: REAP_BATCH })
@@ -129,6 +129,7 @@ pub(super) struct Housekeeping {
 
 impl Duty for Housekeeping {
     const NAME: &'static str = "housekeeping";
+    const RUNS_BEFORE_TAKEOVER: bool = true;
 
     async fn lead(&mut self, member @ Member { server, node }: &Member, _: Term) -> Step {
         loop {
@@ -182,5 +183,8 @@ mod tests {
         assert_eq!(next_task(Observed { standing, ..only_kept }), None);
         let standing = Standing { is_read_only: true, ..all.standing };
         assert_eq!(next_task(Observed { standing, ..all }), None);
+        let standing = Standing { only_follows: true, ..standing };
+        assert!(matches!(next_task(Observed { standing, ..all }), Some(Op::Reap { .. })));
+        assert_eq!(next_task(Observed { standing, reap_pending: false, ..all }), None);
     }
 }

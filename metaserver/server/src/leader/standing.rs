@@ -7,6 +7,8 @@ pub(super) struct Standing {
     pub is_loading: bool,
     /// The namespace must not change.
     pub is_read_only: bool,
+    /// It is read-only only because it follows an HDFS, whose edits leave rows to remove.
+    pub only_follows: bool,
     /// The reports are due that show whether the namespace is older than the DataNodes.
     pub awaits_reports: bool,
     /// The namespace is older than the DataNodes. Users may since have taken back what it shows as
@@ -22,7 +24,7 @@ impl Standing {
 
     /// Whether the leader may destroy what a user could still get back.
     pub fn may_destroy(self) -> bool {
-        let Self { is_loading, is_read_only, awaits_reports, is_behind } = self;
+        let Self { is_loading, is_read_only, only_follows: _, awaits_reports, is_behind } = self;
         !(is_loading || is_read_only || awaits_reports || is_behind)
     }
 }

@@ -12,6 +12,7 @@ pub(super) struct Survey;
 
 impl Duty for Survey {
     const NAME: &'static str = "the survey";
+    const RUNS_BEFORE_TAKEOVER: bool = true;
 
     async fn lead(&mut self, member: &Member, _: Term) -> Step {
         let start = Instant::now();

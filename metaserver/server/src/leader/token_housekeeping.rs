@@ -15,6 +15,7 @@ pub(super) struct Tokens(pub Arc<dyn Backend>);
 
 impl Duty for Tokens {
     const NAME: &'static str = "the housekeeping of tokens";
+    const RUNS_BEFORE_TAKEOVER: bool = true;
 
     async fn lead(&mut self, member: &Member, _: Term) -> Step {
         let backend = &*self.0;

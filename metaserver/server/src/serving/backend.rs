@@ -97,7 +97,7 @@ impl RaftBackend {
 
     /// Waits until this server may answer a read. An observer waits for the state that the client
     /// has seen. Other servers confirm that they lead (ReadIndex).
-    async fn wait_until_readable(&self, freshness: Freshness) -> Result<(), FsError> {
+    pub(super) async fn wait_until_readable(&self, freshness: Freshness) -> Result<(), FsError> {
         if let Freshness::AtLeast(seen) = freshness
             && self.ha_state() == Role::Observer
         {
@@ -125,13 +125,26 @@ impl RaftBackend {
         closed.map_or(Ok(()), |reason| Err(FsError::new(ErrorKind::Standby, reason)))
     }
 
-    fn check_serving(&self) -> Result<(), FsError> {
+    pub(super) fn check_serving(&self) -> Result<(), FsError> {
         self.check_authentication()?;
         // Clients then try another server.
         self.server
             .stopped_reason()
             .filter(|_| !self.is_salvage)
             .map_or(Ok(()), |reason| Err(FsError::new(ErrorKind::Standby, reason)))
+    }
+
+    /// Sends clients on to the NameNodes as long as the cluster follows them.
+    fn check_not_following(&self, category: Category) -> Result<(), FsError> {
+        if !self.node.is_following() {
+            return Ok(());
+        }
+        let message = format!(
+            "Operation category {} is not supported in state standby. This server follows an HDFS, \
+             and has not taken over",
+            category.name()
+        );
+        Err(FsError::new(ErrorKind::Standby, message))
     }
 
     fn check_writable(&self) -> Result<(), FsError> {
@@ -180,8 +193,7 @@ fn new_block_pool() -> BlockPool {
         pool_id: format!("BP-{}-127.0.0.1-{}", random(), now_ms()),
         last_block: LAST_RESERVED_BLOCK,
         last_generation_stamp: LAST_RESERVED_STAMP,
-        gaps: Vec::new(),
-        ..Default::default()
+        ..BlockPool::default()
     }
 }
 
@@ -192,6 +204,15 @@ enum Category {
     Write,
 }
 
+impl Category {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Read => "READ",
+            Self::Write => "WRITE",
+        }
+    }
+}
+
 /// Returns the error for a client when this server cannot answer.
 ///
 /// After a StandbyException, Hadoop's clients try the next server at once. After a
@@ -200,10 +221,7 @@ enum Category {
 fn unavailable(error: ProposeError, category: Category, state: Role) -> FsError {
     let (kind, message) = match error {
         ProposeError::NotLeader { leader: Some(_) } => {
-            let category = match category {
-                Category::Read => "READ",
-                Category::Write => "WRITE",
-            };
+            let category = category.name();
             // A former leader may not know yet that it was replaced.
             let state = if state == Role::Active { Role::Standby } else { state };
             let message = format!(
@@ -233,7 +251,8 @@ impl Backend for RaftBackend {
     }
 
     fn read_barrier(&self, freshness: Freshness) -> Option<BoxFuture<'_, Result<(), FsError>>> {
-        if let Err(error) = self.check_serving() {
+        let serves = self.check_serving().and_then(|()| self.check_not_following(Category::Read));
+        if let Err(error) = serves {
             return Some(Box::pin(std::future::ready(Err(error))));
         }
         if freshness != Freshness::Confirmed && self.node.leased_read().is_some() {
@@ -252,6 +271,7 @@ impl Backend for RaftBackend {
         mutation: Mutation,
         call: Option<CallId>,
     ) -> Result<Reply, FsError> {
+        self.check_not_following(Category::Write)?;
         self.check_writable()?;
         mutation.check()?;
         let removal = subtree_removal::removed_path(&caller, &mutation).map(|path| Removal {
@@ -296,6 +316,7 @@ impl Backend for RaftBackend {
     }
 
     async fn mutate_or_relay(&self, caller: &Caller, mutation: Mutation) -> Result<Reply, FsError> {
+        self.check_not_following(Category::Write)?;
         self.check_writable()?;
         mutation.check()?;
         let permit = self.admit(caller, &mutation).await;
@@ -322,12 +343,20 @@ impl Backend for RaftBackend {
     }
 
     fn ha_state(&self) -> Role {
-        roles::ha_state(self.node.raft_role(), roles::declared(&self.node))
+        match roles::ha_state(self.node.raft_role(), roles::declared(&self.node)) {
+            Role::Active | Role::Observer if self.is_following() => Role::Standby,
+            role => role,
+        }
+    }
+
+    fn is_following(&self) -> bool {
+        self.node.is_following()
     }
 
     fn state_id(&self) -> u64 {
         // Clients and DataNodes would expect the ids of the temporary log from later servers.
-        if self.is_salvage { 0 } else { self.node.state_id() }
+        // Likewise, they would expect those of a following cluster from the NameNodes.
+        if self.is_salvage || self.is_following() { 0 } else { self.node.state_id() }
     }
 
     fn events(&self, from: u64, limit: usize) -> Result<EventPage, FsError> {

@@ -13,6 +13,8 @@ use metafs_namespace::{ErrorKind, FsError, Op, Settings};
 use crate::serving::backend::RaftBackend;
 use crate::state::notice;
 
+const FOLLOWING: &str = "This server follows an HDFS until `metactl move-in take-over`";
+
 /// What to do for a transition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Transition {
@@ -78,6 +80,7 @@ fn forced_role(settings: &Settings, name: &str, role: DeclaredRole) -> Option<De
 impl HaService for RaftBackend {
     fn not_ready_reason(&self) -> Option<String> {
         match self.ha_state() {
+            _ if self.is_following() => Some(FOLLOWING.to_owned()),
             Role::Active | Role::Standby => None,
             state => Some(format!("State is {state}")),
         }
@@ -90,6 +93,9 @@ impl HaService for RaftBackend {
 
     async fn transition(&self, to: Role, forced: bool) -> Result<(), HaError> {
         let settings = self.settings().map_err(HaError::Refused)?;
+        if self.is_following() {
+            return (to == Role::Standby).then_some(()).ok_or(HaError::Failed(FOLLOWING.into()));
+        }
         let node = self.node();
         let status = node.status();
         let is_voter = status.members.get(&node.id()).is_some_and(|member| member.voter);

@@ -99,7 +99,11 @@ impl Host for PageHost {
     }
 
     fn catch_up(&self) -> BoxFuture<'_, Result<(), FsError>> {
-        Box::pin(self.backend().catch_up(Freshness::Relayed))
+        Box::pin(async {
+            // Unlike clients, the page also reads while the cluster follows an HDFS.
+            self.0.check_serving()?;
+            self.0.wait_until_readable(Freshness::Relayed).await
+        })
     }
 
     fn mutate<'a>(

@@ -84,12 +84,14 @@ struct Summary {
     observers: Option<Observers>,
     /// See [`metafs_namespace::state::State::state_id_base`].
     state_id_base: u64,
+    is_following: bool,
 }
 
 impl Summary {
     fn update(&mut self, current: &Current) {
         self.applied = current.meta.last_log_id;
         self.state_id_base = current.counters.state_id_base;
+        self.is_following = current.counters.is_following;
         if self.settings.as_ref().map(Arc::as_ptr) != current.settings.as_ref().map(Arc::as_ptr) {
             self.settings.clone_from(&current.settings);
             self.observers = self.settings.as_deref().map(observers);
@@ -174,6 +176,11 @@ impl Store {
     pub fn state_id(&self) -> u64 {
         let Summary { applied, state_id_base, .. } = &*self.summary.read();
         state_id_base.saturating_add(applied.map_or(0, |id| id.index))
+    }
+
+    /// See [`metafs_namespace::View::is_following`].
+    pub fn is_following(&self) -> bool {
+        self.summary.read().is_following
     }
 
     /// The state id of log index 0.

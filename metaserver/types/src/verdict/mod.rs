@@ -5,6 +5,7 @@
 
 mod backup;
 mod block_backup;
+mod move_in;
 mod reason;
 mod schedules;
 mod servers;
@@ -111,6 +112,7 @@ pub fn assess(facts: &Facts<'_>) -> Verdict {
     servers::check(facts, &mut found);
     storage::check(facts, &mut found);
     schedules::check(facts, &mut found);
+    move_in::check(facts, &mut found);
     facts.best().into_iter().for_each(|best| backup::check(best, &mut found));
     let sentence = headline(facts, &found);
     let Found(mut problems) = found;
@@ -141,6 +143,12 @@ fn headline(facts: &Facts<'_>, found: &Found) -> String {
         }
         _ if found.0.iter().any(|problem| problem.level == Level::Critical) => {
             "The cluster runs, but has a critical problem."
+        }
+        _ if found.has_any(&[Reason::FollowingStopped]) => {
+            "The cluster does not follow HDFS at the moment, and serves no client."
+        }
+        _ if found.has_any(&[Reason::Following]) => {
+            "The cluster follows HDFS, and serves no client until it takes over."
         }
         _ if found.has_any(&[Reason::Draining]) => "The cluster refuses writes because of a drain.",
         _ => "The cluster runs, but needs attention.",

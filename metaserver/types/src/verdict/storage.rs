@@ -1,5 +1,6 @@
 //! The problems of blocks and DataNodes.
 
+use super::move_in::is_following;
 use super::{Facts, Found, Reason, is_below};
 
 /// Runs after the checks of the servers, whose volumes also hold deleted files.
@@ -22,7 +23,7 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
             found.add(reason, format!("{count} {} {rest}.", subject[usize::from(count > 1)]));
         }
     }
-    let is_unchecked = storage.blocks.is_none() || storage.checking;
+    let is_unchecked = (storage.blocks.is_none() || storage.checking) && !is_following(facts);
     if facts.leader().is_some() && storage.expects_blocks() && is_unchecked {
         let text = "The leader has not checked all blocks yet, so a loss may not show.";
         found.add(Reason::BlocksUnchecked, text);

@@ -265,6 +265,27 @@ fn failing_schedules_of_the_leader_are_named_with_their_causes() {
 }
 
 #[test]
+fn a_cluster_that_moves_in_is_neither_healthy_nor_blamed_for_the_blocks_of_hdfs() {
+    let with_move = |changes: Value| {
+        let mut status = json!({
+            "phase": "Following", "importing": false, "blockPool": "BP", "txid": 9, "lag": 0,
+            "followedSecondsAgo": 59, "nameNodes": {}, "dataNodes": 0, "missingBlocks": 7,
+            "underReplicatedBlocks": 0, "obstacles": [], "heldBlocks": 0, "heldBytes": 0,
+        });
+        merge(&mut status, &changes);
+        let storage = json!({"hasBlockPool": true, "blocks": null});
+        with_leader(json!({"vitals": {"moveIn": status, "storage": storage}}))
+    };
+    assert_eq!(with_move(json!({})), [Following]);
+    assert_eq!(with_move(json!({"importing": true, "followedSecondsAgo": null})), [Following]);
+    for changes in [json!({"followedSecondsAgo": 60}), json!({"stopped": "a gap"})] {
+        assert_eq!(with_move(changes), [FollowingStopped, Following]);
+    }
+    assert_eq!(with_move(json!({"phase": "TakenOver"})), [BlocksUnchecked, MoveNotFinalized]);
+    assert_eq!(with_move(json!({"phase": "Finalized"})), [BlocksUnchecked]);
+}
+
+#[test]
 fn each_reason_is_in_the_manual_and_its_runbook_exists() {
     let docs = std::path::Path::new("../../docs");
     let page = std::fs::read_to_string(docs.join("operate/health.md")).unwrap();

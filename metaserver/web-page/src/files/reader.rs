@@ -7,6 +7,7 @@ use axum::response::Response;
 use metafs_auth::{Visitor, audit};
 use metafs_datanodes::Datanodes;
 use metafs_frontend::{CommittedView, groups};
+use metafs_namespace::permission::check_superuser;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError};
 use serde::Serialize;
 use tokio::sync::{Mutex, Semaphore};
@@ -96,6 +97,13 @@ impl Reader {
             let (started, mut found) = (Instant::now(), None);
             let result = host.scan(Box::new(|view| {
                 view.check_readable()?;
+                if view.is_following() && view.is_importing() {
+                    return Err(not_now("The image of HDFS is being imported.").into());
+                }
+                if view.is_following() {
+                    // The groups and the rules of this cluster are not in force yet.
+                    check_superuser(&caller, Some("browsing before the takeover from HDFS"))?;
+                }
                 let (datanodes, is_secure) = (host.datanodes(), host.security().is_on());
                 let (caller, path) = (&caller, path.as_str());
                 found = Some(read(Scope { view, datanodes, caller, path, is_secure })?);

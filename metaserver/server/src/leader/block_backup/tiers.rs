@@ -12,10 +12,11 @@ pub(in crate::leader) struct Tiers;
 
 impl Duty for Tiers {
     const NAME: &'static str = "the changes of storage policies";
+    const RUNS_BEFORE_TAKEOVER: bool = true;
 
     async fn lead(&mut self, Member { server, node }: &Member, _: Term) -> Step {
-        let (totals, is_read_only) = node.view(|view| (view.tier_totals(), view.is_read_only()))?;
-        if is_read_only? || totals?.queued == 0 {
+        let (totals, is_frozen) = node.view(|view| (view.tier_totals(), view.is_frozen()))?;
+        if is_frozen? || totals?.queued == 0 {
             return Ok(IDLE_PAUSE);
         }
         let start = Instant::now();

@@ -43,6 +43,7 @@ pub(super) struct Healing {
 
 impl Duty for Healing {
     const NAME: &'static str = "healing";
+    const RUNS_BEFORE_TAKEOVER: bool = true;
 
     async fn lead(&mut self, Member { server, node }: &Member, _: Term) -> runner::Step {
         Ok(Healer { server, node }.step(&mut self.passed).await)

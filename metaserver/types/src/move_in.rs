@@ -1,0 +1,82 @@
+//! The state of a move from HDFS (`GET /v1/move-in`), and the requests that advance it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+pub use metafs_namespace::move_in::Phase as MovePhase;
+use serde::{Deserialize, Serialize};
+
+/// A cluster without a report of a follower for this long does not follow any more.
+const SILENT_SECONDS: u64 = 60;
+
+/// How far a move is. The counts of blocks and the obstacles are valid only from the leader.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MoveInStatus {
+    /// Who serves the clients, and whether the blocks of HDFS are kept.
+    pub phase: MovePhase,
+    /// The image is not completely imported.
+    pub importing: bool,
+    /// The id of the block pool, which is that of HDFS.
+    pub block_pool: String,
+    /// The last transaction of HDFS that the namespace contains.
+    pub txid: u64,
+    /// The checksum of that transaction's edit; `None`: it came with the image.
+    pub checksum: Option<u32>,
+    /// The number of transactions that HDFS is known to have, and the namespace lacks.
+    pub lag: u64,
+    /// Seconds since a follower has reported; `None`: none ever has.
+    pub followed_seconds_ago: Option<u64>,
+    /// Why no further edit can be applied.
+    pub stopped: Option<String>,
+    /// Whether each NameNode is sealed. The first seal names all of them.
+    pub name_nodes: BTreeMap<String, bool>,
+    /// Live DataNodes that have sent a full report.
+    pub data_nodes: u64,
+    /// While following: the blocks without a readable replica; `None`: they are not counted yet.
+    pub missing_blocks: Option<u64>,
+    /// While following: the blocks with too few replicas on those DataNodes.
+    pub under_replicated_blocks: u64,
+    /// What prevents the takeover, as sentences with their remedies.
+    pub obstacles: Vec<String>,
+    /// Blocks of HDFS that no file has, and that stay until the move is finalized.
+    pub held_blocks: u64,
+    /// The size of their replicas.
+    pub held_bytes: u64,
+}
+
+impl MoveInStatus {
+    /// Whether a follower has reported lately.
+    pub fn has_follower(&self) -> bool {
+        self.followed_seconds_ago.is_some_and(|seconds| seconds < SILENT_SECONDS)
+    }
+}
+
+/// The body of `POST /v1/move-in/seal`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct SealRequest {
+    /// The id of the NameNode.
+    pub name_node: String,
+    /// The last transaction in its sealed directories; `None`: its directories do not exist.
+    pub txid: Option<u64>,
+    /// All NameNodes in its `hdfs-site.xml`.
+    pub configured: BTreeSet<String>,
+}
+
+/// The body of `POST /v1/move-in/unseal`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct UnsealRequest {
+    /// The id of the NameNode.
+    pub name_node: String,
+}
+
+/// The body of `POST /v1/move-in/take-over`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct TakeOverRequest {
+    /// So many blocks may be missing, because HDFS misses them too.
+    pub missing_in_hdfs: u64,
+    /// Blocks that are newer than the last edit become orphans, and are no obstacle.
+    pub orphan_newer_blocks: bool,
+}

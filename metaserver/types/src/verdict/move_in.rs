@@ -1,0 +1,44 @@
+//! The problems of a move from HDFS.
+
+use super::{Facts, Found, Reason};
+use crate::{MoveInStatus, MovePhase};
+
+fn status<'a>(facts: &Facts<'a>) -> Option<&'a MoveInStatus> {
+    facts.best()?.vitals.as_ref()?.move_in.as_ref()
+}
+
+/// Whether HDFS still serves the clients, and looks after the blocks.
+pub(super) fn is_following(facts: &Facts<'_>) -> bool {
+    status(facts).is_some_and(|status| status.phase == MovePhase::Following)
+}
+
+pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
+    let Some(status) = status(facts) else { return };
+    match status.phase {
+        MovePhase::Following if status.importing => {
+            found.add(Reason::Following, "The image of HDFS is being imported.");
+        }
+        MovePhase::Following => {
+            let (txid, lag) = (status.txid, status.lag);
+            let text =
+                format!("The namespace has the edits of HDFS up to {txid}; the lag is {lag}.");
+            found.add(Reason::Following, text);
+            if status.stopped.is_some() {
+                // The reason may name a file.
+                let text = "An edit of HDFS cannot be applied. `metactl move-in status` says why.";
+                found.add(Reason::FollowingStopped, text);
+            } else if !status.has_follower() {
+                found.add(Reason::FollowingStopped, "No `metactl move-in follow` reports.");
+            }
+        }
+        MovePhase::TakenOver => {
+            let (blocks, bytes) = (status.held_blocks, status.held_bytes);
+            let text = format!(
+                "Blocks of HDFS stay until `metactl move-in finalize`. Deleted blocks: {blocks}, \
+                 with {bytes} bytes."
+            );
+            found.add(Reason::MoveNotFinalized, text);
+        }
+        MovePhase::Finalized => {}
+    }
+}
