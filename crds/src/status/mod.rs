@@ -60,6 +60,8 @@ pub mod condition {
     pub const TRASH_EMPTIED: &str = "TrashEmptied";
     /// Each team has its directory, with the declared owner, mode and quotas.
     pub const TEAMS_READY: &str = "TeamsReady";
+    /// The cluster serves in place of the HDFS that it has imported. Absent without such an import.
+    pub const TAKEN_OVER: &str = "TakenOver";
     /// All pods have the declared security, and nothing is wrong with it.
     pub const SECURITY_READY: &str = "SecurityReady";
     /// The declared image is in the pod template.

@@ -9,7 +9,8 @@ pub mod events;
 mod external;
 mod health;
 mod integrity;
-pub mod observers;
+pub mod move_in;
+mod observers;
 mod security;
 mod storage;
 mod summary;
@@ -87,6 +88,7 @@ pub fn status(
     );
     values
         .extend(teams::condition(cluster, view).map(|value| (condition_type::TEAMS_READY, value)));
+    values.extend(move_in::condition(view).map(|value| (condition_type::TAKEN_OVER, value)));
     let security = security::condition(&cluster.security, view);
     values.extend(security.map(|value| (condition_type::SECURITY_READY, value)));
     values.extend(warnings::conditions(cluster, view));
@@ -196,6 +198,10 @@ fn available(
         Some(RestoreLimit::ReadOnly) | None if !leader.status.health.ready => {
             ConditionValue::new(false, "LeaderNotReady", why_unready(leader.member))
         }
+        _ if move_in::is_following(view) => {
+            let message = "The cluster follows an HDFS, and serves no client until it takes over.";
+            ConditionValue::new(false, "Following", message)
+        }
         Some(RestoreLimit::ReadOnly) => {
             let message =
                 format!("The leader {name} serves clients. {}", RestoreLimit::ReadOnly.message());
@@ -265,6 +271,7 @@ pub fn stalled(
         (condition_type::CONTINUED, None, false),
         (condition_type::TRASH_EMPTIED, None, true),
         (condition_type::TEAMS_READY, None, true),
+        (condition_type::TAKEN_OVER, None, true),
         (condition_type::SECURITY_READY, None, true),
         (condition_type::IMAGE_ACCEPTED, None, true),
         (condition_type::FORMAT_CURRENT, None, true),
@@ -406,6 +413,7 @@ fn without_volatile_numbers(status: &MetadataClusterStatus) -> MetadataClusterSt
     status.data_nodes.iter_mut().for_each(datanodes::remove_volatile_numbers);
     status.health.iter_mut().for_each(health::remove_volatile_numbers);
     trash::remove_volatile_numbers(&mut status);
+    move_in::remove_volatile_numbers(&mut status);
     backup_status::remove_volatile_numbers(&mut status);
     status
 }

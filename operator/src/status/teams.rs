@@ -19,7 +19,10 @@ fn report(view: &View) -> Option<&TeamsStatus> {
 
 /// Whether the leader is about to report.
 pub fn is_pending(cluster: &ValidatedCluster, view: &View) -> bool {
-    !cluster.settings.teams.is_empty() && view.format().has(TEAMS) && report(view).is_none()
+    !cluster.settings.teams.is_empty()
+        && view.format().has(TEAMS)
+        && report(view).is_none()
+        && !super::move_in::is_following(view)
 }
 
 /// Returns the condition. `None`: the cluster has no teams.
