@@ -3,7 +3,7 @@
 //! Use it only as a dev-dependency, so that no program contains it.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use async_trait::async_trait;
@@ -34,6 +34,7 @@ pub struct MemoryBackend {
     events: RwLock<Tail>,
     /// `None`: [`Role::Active`].
     state: RwLock<Option<Role>>,
+    is_following: AtomicBool,
     applied: AtomicU64,
     state_id_base: AtomicU64,
     queries: AtomicU64,
@@ -79,6 +80,11 @@ impl MemoryBackend {
     /// Changes the state. [`Role::None`] means that there is no leader.
     pub fn set_state(&self, state: Role) {
         *self.state.write() = Some(state);
+    }
+
+    /// Sets only [`Backend::is_following`].
+    pub fn set_following(&self, is_following: bool) {
+        self.is_following.store(is_following, Ordering::SeqCst);
     }
 
     /// Returns the number of queries so far.
@@ -201,6 +207,10 @@ impl Backend for MemoryBackend {
 
     fn ha_state(&self) -> Role {
         self.state.read().unwrap_or(Role::Active)
+    }
+
+    fn is_following(&self) -> bool {
+        self.is_following.load(Ordering::SeqCst)
     }
 
     fn state_id(&self) -> u64 {

@@ -137,3 +137,14 @@ async fn a_user_at_the_limit_waits_for_the_expiry_which_takes_steps() {
     assert_eq!(backend.state_id(), before + 2);
     issued(&backend).await;
 }
+
+#[tokio::test]
+async fn a_server_that_follows_an_hdfs_sends_the_holder_of_any_token_to_the_next_one() {
+    let backend = backend();
+    let own = issued(&backend).await;
+    backend.set_following(true);
+    for token in [Token { identifier: vec![0xff], ..own.clone() }, own] {
+        assert_fails(verify(&backend, &token).await, Standby, "follows an HDFS");
+        assert_fails(password(&backend, &token.identifier).await, Standby, "follows an HDFS");
+    }
+}

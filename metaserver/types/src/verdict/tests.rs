@@ -269,7 +269,7 @@ fn a_cluster_that_moves_in_is_neither_healthy_nor_blamed_for_the_blocks_of_hdfs(
     let with_move = |changes: Value| {
         let mut status = json!({
             "phase": "Following", "importing": false, "blockPool": "BP", "txid": 9, "lag": 0,
-            "followedSecondsAgo": 59, "nameNodes": {}, "dataNodes": 0, "missingBlocks": 7,
+            "followedSecondsAgo": 59, "nameNodes": {"a": false}, "dataNodes": 0, "missingBlocks": 7,
             "underReplicatedBlocks": 0, "obstacles": [], "heldBlocks": 0, "heldBytes": 0,
         });
         merge(&mut status, &changes);

@@ -357,3 +357,17 @@ fn a_worker_looks_for_an_object_only_with_the_token_to_read_its_block() {
         assert_eq!(checksum(&server, &refused, None), Some(Status::ErrorAccessToken));
     }
 }
+
+#[test]
+fn a_leader_that_follows_an_hdfs_is_a_standby_that_sends_block_keys() {
+    use metafs_rpc::proto::hdfs::nnha_status_heartbeat_proto::State;
+    let (server, mut datanode) = with_datanode();
+    server.backend.set_following(true);
+    server.backend.advance_time(Duration::from_hours(11));
+    block_on(housekeeping::update_keys(&*server.backend)).unwrap();
+    let answer = datanode.heartbeat();
+    assert_eq!(answer.ha_status.state(), State::Standby);
+    assert!(matches!(&answer.cmds[..], [command] if command.key_update_cmd.is_some()));
+    server.backend.set_following(false);
+    assert_eq!(datanode.heartbeat().ha_status.state(), State::Active);
+}
