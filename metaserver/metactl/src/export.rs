@@ -7,8 +7,9 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
-use futures::{StreamExt as _, TryStreamExt as _};
+use futures::{Stream, StreamExt as _, TryStreamExt as _};
 use indicatif::HumanBytes;
+use metafs_admin_api::{Client, ClientError};
 use tempfile::NamedTempFile;
 use tokio::fs::File;
 use tokio::io::AsyncWriteExt as _;
@@ -18,6 +19,8 @@ use crate::progress::Progress;
 
 /// Stands for standard output in an export, and for standard input in an import.
 const STANDARD: &str = "-";
+/// An import reads so many bytes at once.
+pub const PART: usize = 1 << 18;
 
 /// Opens a standard stream as a file, without the buffer of the standard library.
 fn open_standard(stream: &impl AsFd) -> io::Result<File> {
@@ -113,21 +116,31 @@ pub async fn export(cluster: &ClusterClient, file: &Path) -> anyhow::Result<Stri
     Ok(destination.finish(&summary)?.unwrap_or_default())
 }
 
+/// Sends an export of `total` bytes to the leader.
+pub async fn upload(
+    leader: &Client,
+    parts: impl Stream<Item = io::Result<Vec<u8>>> + Send + 'static,
+    total: u64,
+    progress: &Progress,
+) -> Result<(), ClientError> {
+    let (mut done, progress) = (0, progress.clone());
+    let counted = parts.inspect_ok(move |part| {
+        done += part.len() as u64;
+        progress.set(imported(done, total));
+    });
+    leader.import(reqwest::Body::wrap_stream(counted)).await.map(drop)
+}
+
 /// Runs `metactl import`.
 pub async fn import(cluster: &ClusterClient, file: &Path) -> anyhow::Result<String> {
     let standard = file == Path::new(STANDARD);
     let input = if standard { open_standard(&io::stdin()) } else { File::open(file).await };
     let input = input.with_context(|| format!("cannot read {}", file.display()))?;
-    let (mut done, total) = (0, input.metadata().await?.len());
-    let progress = Progress::new(imported(done, total));
-    let shown = progress.clone();
+    let total = input.metadata().await?.len();
+    let progress = Progress::new(imported(0, total));
     let (_, client) = cluster.leader().await?;
-    let stream =
-        tokio_util::io::ReaderStream::with_capacity(input, 1 << 18).inspect_ok(move |chunk| {
-            done += chunk.len() as u64;
-            shown.set(imported(done, total));
-        });
-    progress.during(client.import(reqwest::Body::wrap_stream(stream))).await?;
+    let parts = tokio_util::io::ReaderStream::with_capacity(input, PART).map_ok(Vec::from);
+    progress.during(upload(&client, parts, total, &progress)).await?;
     let (status, _) = cluster.leader().await?;
     Ok(format!(
         "imported {} directories and {} files\n",

@@ -1,3 +1,4 @@
 //! Checks and converts the namespace of an HDFS that moves to metafs.
 
 pub mod check;
+pub mod convert;

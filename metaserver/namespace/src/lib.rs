@@ -15,6 +15,7 @@
 //! - [`undelete`] has the records of deleted trees that can be brought back.
 //! - [`snapshots`] has the snapshots of directories, and [`events`] the stream of changes.
 //! - [`move_in`] has the record of a move from HDFS.
+//! - [`build`] computes the rows of a tree that comes from another file system.
 //! - [`format_1`] reads what the first release stored.
 
 pub mod access;
@@ -25,6 +26,7 @@ mod batch;
 pub mod block_backup;
 pub mod block_ids;
 pub mod blocks;
+pub mod build;
 pub mod caller;
 mod checksum;
 pub mod command;

@@ -9,9 +9,9 @@ use bytes::Bytes;
 use metafs_namespace::RowsError;
 use metafs_namespace::export::Writer;
 use metafs_namespace::keys::{self, row_hash, table};
+use metafs_sort::{Sorted, Sorter};
 
 use super::error::Stop;
-use super::sort::{Sorted, Sorter};
 use crate::frame::{DamagedRow, read_commit, read_part, read_segment};
 use crate::store::{Area, Key, Row};
 

@@ -9,7 +9,6 @@
 mod error;
 mod merge;
 mod reader;
-mod sort;
 
 use std::io::{self, Write};
 

@@ -4,10 +4,10 @@ use std::io;
 use std::path::PathBuf;
 
 use futures::{StreamExt as _, TryStreamExt as _};
+use metafs_sort::Sorter;
 
 use super::error::Stop;
 use super::merge::{Export, Journal};
-use super::sort::Sorter;
 use crate::damage::parity::{self, Parity};
 use crate::damage::unreadable::read_row;
 use crate::frame::{Commit, DamagedRow, decode};

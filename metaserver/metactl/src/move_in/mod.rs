@@ -1,5 +1,6 @@
 //! Runs `metactl move-in`, the steps by which a running HDFS moves to metafs.
 
+mod import;
 mod status;
 mod take_over;
 
@@ -10,6 +11,11 @@ use crate::output::Output;
 
 #[derive(Subcommand, Debug)]
 pub enum Command {
+    /// Loads an image of a NameNode into a new cluster, which then follows that HDFS.
+    ///
+    /// A damaged image or an obstacle leaves the cluster unchanged. After an interruption, the same
+    /// command continues the import.
+    Import(import::Options),
     /// Shows the phase of the move, the lag, and what is still missing for the takeover.
     Status,
     /// Makes the cluster serve in place of HDFS. This cannot be undone.
@@ -31,6 +37,7 @@ pub async fn run(
     output: Output,
 ) -> anyhow::Result<String> {
     match command {
+        Command::Import(options) => import::run(&connection.connect()?, options, output).await,
         Command::Status => status::run(&connection.connect()?, output).await,
         Command::TakeOver(options) => take_over::run(&connection.connect()?, options, output).await,
         Command::Finalize { yes } => take_over::finalize(&connection.connect()?, yes, output).await,

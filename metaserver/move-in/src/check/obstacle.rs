@@ -25,6 +25,7 @@ pub enum Obstacle {
     LongPath,
     TooManyBlocks,
     HighReplication,
+    NestedSnapshots,
     RollingUpgrade,
     UnfinalizedUpgrade,
 }
@@ -94,6 +95,11 @@ impl Obstacle {
                 "HighReplication",
                 "A file can have at most 512 replicas",
                 "Lower the replication with `hadoop fs -setrep`",
+            ),
+            Self::NestedSnapshots => (
+                "NestedSnapshots",
+                "A directory that allows snapshots cannot be below another one",
+                "Move it out, or delete its snapshots and run `hdfs dfsadmin -disallowSnapshot`",
             ),
             Self::RollingUpgrade => (
                 "RollingUpgrade",

@@ -9,7 +9,7 @@ use crate::blocks::{Block, FileBlock};
 use crate::error::RowsError;
 use crate::keys::{self, table};
 use crate::resolve::Tree;
-use crate::usage::Delta;
+use crate::usage::{Delta, signed};
 
 /// What a row was before its first change after a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,6 +52,37 @@ pub(crate) fn data(row: &[u8], value: Option<&Bytes>) -> Result<Option<Block>, R
         }
         _ => None,
     })
+}
+
+fn space(bytes: u64, replication: u16) -> Delta {
+    Delta { space: signed(bytes.saturating_mul(replication.into())), ..Delta::default() }
+}
+
+/// The space of a saved block or content with `length` bytes that its file no longer counts.
+pub(crate) fn given_up(saved: &Saved, length: u64, fate: Fate) -> Delta {
+    match fate {
+        Fate::Shared(replication) => space(length, saved.replication.saturating_sub(replication)),
+        Fate::Cut(_) | Fate::Deleted(_) | Fate::Abandoned { .. } => {
+            space(length, saved.replication)
+        }
+    }
+}
+
+/// What was appended to a block with `length` bytes before its file gave it up.
+pub(crate) fn appended(saved: &Saved, length: u64, fate: Fate) -> Held {
+    let deleted = |last: u64, full: u64| {
+        let space = space(full.saturating_sub(length), saved.replication);
+        Held { all: Delta { length: signed(last.saturating_sub(length)), ..space }, cut: 0 }
+    };
+    match fate {
+        Fate::Shared(_) => Held::default(),
+        Fate::Cut(last) => {
+            let all = space(last.saturating_sub(length), saved.replication);
+            Held { all, cut: all.space }
+        }
+        Fate::Deleted(last) => deleted(last, last),
+        Fate::Abandoned { length, full } => deleted(length, full),
+    }
 }
 
 /// Finds the first version of a row that was saved for this snapshot or a later one, and that id.

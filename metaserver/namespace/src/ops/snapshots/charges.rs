@@ -15,39 +15,8 @@ use crate::rows::Rows;
 use crate::snapshots::SnapshotRef;
 use crate::snapshots::fields::Held;
 use crate::snapshots::keys::{inode_of, lost, old};
-use crate::snapshots::saved::{Fate, Lost, Saved, first_version};
-use crate::usage::{Delta, signed};
-
-fn space(bytes: u64, replication: u16) -> Delta {
-    Delta { space: signed(bytes.saturating_mul(replication.into())), ..Delta::default() }
-}
-
-/// The space of a saved block or content with `length` bytes that its file no longer counts.
-fn given_up(saved: &Saved, length: u64, fate: Fate) -> Delta {
-    match fate {
-        Fate::Shared(replication) => space(length, saved.replication.saturating_sub(replication)),
-        Fate::Cut(_) | Fate::Deleted(_) | Fate::Abandoned { .. } => {
-            space(length, saved.replication)
-        }
-    }
-}
-
-/// What was appended to a block with `length` bytes before its file gave it up.
-fn appended(saved: &Saved, length: u64, fate: Fate) -> Held {
-    let deleted = |last: u64, full: u64| {
-        let space = space(full.saturating_sub(length), saved.replication);
-        Held { all: Delta { length: signed(last.saturating_sub(length)), ..space }, cut: 0 }
-    };
-    match fate {
-        Fate::Shared(_) => Held::default(),
-        Fate::Cut(last) => {
-            let all = space(last.saturating_sub(length), saved.replication);
-            Held { all, cut: all.space }
-        }
-        Fate::Deleted(last) => deleted(last, last),
-        Fate::Abandoned { length, full } => deleted(length, full),
-    }
-}
+use crate::snapshots::saved::{Fate, Lost, Saved, appended, first_version, given_up};
+use crate::usage::Delta;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Like [`first_version`], but usually without a scan.

@@ -1,4 +1,4 @@
-//! Sorts the changes of a journal by key in bounded memory, and keeps the last one of each key.
+//! Sorts changes of rows by key in bounded memory, and keeps the last one of each key.
 //!
 //! When the memory is full, its changes go to a temporary file as one sorted *pile*. At the end all
 //! piles are merged. A change is the length of its key, 0 for a deletion or else the length of the
@@ -31,19 +31,21 @@ struct Entry {
     length: u32,
 }
 
-/// Collects changes in the order of the journal.
+/// Collects changes, the oldest first.
 pub struct Sorter {
     memory: usize,
     directory: PathBuf,
     changes: Vec<u8>,
     entries: Vec<Entry>,
     piles: Vec<FileRange>,
+    repeated: Option<Vec<u8>>,
 }
 
 impl Sorter {
     /// Keeps up to `memory` bytes, and the rest in a file without a name in `directory`.
     pub fn new(memory: usize, directory: PathBuf) -> Self {
-        Self { memory, directory, changes: Vec::new(), entries: Vec::new(), piles: Vec::new() }
+        let (changes, entries, piles) = Default::default();
+        Self { memory, directory, changes, entries, piles, repeated: None }
     }
 
     /// Adds a change; `None` is a deletion.
@@ -51,7 +53,7 @@ impl Sorter {
         if self.changes.len() + size_of_val(&self.entries[..]) > self.memory {
             self.spill().map_err(|error| {
                 let directory = self.directory.display();
-                io::Error::other(format!("cannot sort the journal in {directory}: {error}"))
+                io::Error::other(format!("cannot sort rows in {directory}: {error}"))
             })?;
         }
         let (start, key_length) = (self.changes.len(), key.len() as u32);
@@ -70,7 +72,7 @@ impl Sorter {
     pub fn finish(mut self) -> io::Result<Sorted> {
         let mut newest = Vec::with_capacity(self.changes.len());
         self.write_pile(&mut newest)?;
-        let mut sorted = Sorted::default();
+        let mut sorted = Sorted { repeated: self.repeated, ..Sorted::default() };
         for pile in self.piles {
             sorted.add(Box::new(BufReader::with_capacity(BUFFER, pile)))?;
         }
@@ -100,7 +102,13 @@ impl Sorter {
         self.entries.sort_unstable_by(|a, b| {
             a.head.cmp(&b.head).then_with(|| key(a).cmp(key(b)).then(b.start.cmp(&a.start)))
         });
-        self.entries.dedup_by(|a, b| a.head == b.head && key(a) == key(b));
+        self.entries.dedup_by(|a, b| {
+            let is_same = a.head == b.head && key(a) == key(b);
+            if is_same {
+                self.repeated.get_or_insert_with(|| key(a).to_vec());
+            }
+            is_same
+        });
         for entry in self.entries.drain(..) {
             out.write_all(&self.changes[entry.start..][..entry.length as usize])?;
         }
@@ -139,12 +147,18 @@ pub struct Sorted {
     key: Vec<u8>,
     value: Vec<u8>,
     outdated: Vec<u8>,
+    repeated: Option<Vec<u8>>,
 }
 
 impl Sorted {
     /// The key of the next change.
     pub fn peek(&self) -> Option<&[u8]> {
         self.next.peek().map(|next| &next.key.0[..])
+    }
+
+    /// A key with several changes. `None` is only certain after the last change.
+    pub fn repeated(&self) -> Option<&[u8]> {
+        self.repeated.as_deref()
     }
 
     /// Takes the next change. Returns key and value, unless it is a deletion.
@@ -156,6 +170,7 @@ impl Sorted {
         while self.peek() == Some(&self.key)
             && let Some(old) = self.next.pop()
         {
+            self.repeated.get_or_insert_with(|| self.key.clone());
             read(&mut self.piles[old.pile], old.value_length.unwrap_or(0), &mut self.outdated)?;
             self.advance(old.pile, old.key.0)?;
         }
@@ -206,12 +221,17 @@ mod tests {
                 prop_assert!(sorter.changes.len() < memory + 200);
             }
             let mut sorted = sorter.finish()?;
-            for (key, value) in &BTreeMap::from_iter(changes) {
+            for (key, value) in &BTreeMap::from_iter(changes.clone()) {
                 prop_assert_eq!(sorted.peek(), Some(key.as_bytes()));
                 let expected = value.as_ref().map(|value| (key.as_bytes(), value.as_bytes()));
                 prop_assert_eq!(sorted.pop()?, expected);
             }
             prop_assert_eq!(sorted.peek(), None);
+            let count = |key: &[u8]| changes.iter().filter(|(other, _)| other.as_bytes() == key).count();
+            match sorted.repeated() {
+                Some(key) => prop_assert!(count(key) > 1),
+                None => prop_assert!(changes.iter().all(|(key, _)| count(key.as_bytes()) == 1)),
+            }
         }
     }
 }

@@ -1,0 +1,175 @@
+//! Converts one inode of an image, unless it is an obstacle.
+
+use metafs_hdfs_storage::image::{self, AclKind, Body, Info};
+use metafs_namespace::acl::{AclEntry, AclScope, AclType};
+use metafs_namespace::blocks::{Block, FileBlock, RECOVERY_HOLDER, Recovery};
+use metafs_namespace::build::{Attributes, Item};
+use metafs_namespace::inode::{FileBody, OpenFile};
+use metafs_namespace::storage_type::StorageType;
+use metafs_namespace::xattr::{XAttrName, XAttrNamespace};
+
+use super::Flaw;
+use crate::check::obstacle::{self, Obstacle, XattrUse};
+
+const RECOVERY: Recovery = Recovery { stamp: None, truncates: false };
+
+/// How much of a file counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Extent {
+    Live,
+    /// In a snapshot, where it is closed. A writer of a deleted file cannot finish its last block.
+    Saved {
+        length: u64,
+        abandoned_block: Option<u64>,
+    },
+}
+
+/// The bytes of a file's blocks; 0 for other inodes.
+pub fn length(inode: &image::Inode) -> u64 {
+    let Body::File(file) = &inode.body else { return 0 };
+    file.blocks.iter().fold(0, |sum, block| block.length.saturating_add(sum))
+}
+
+/// The id of the block that a client writes.
+///
+/// An image does not say whether the last block of an open file is complete. One that is full
+/// counts as complete, because an append then continues with a new block.
+pub fn written_block(inode: &image::Inode) -> Option<u64> {
+    let Body::File(file) = &inode.body else { return None };
+    let last = file.blocks.last().filter(|_| file.holder.is_some())?;
+    (last.length < file.block_size).then_some(last.id)
+}
+
+pub fn name(id: u64, bytes: &[u8]) -> Result<&str, Flaw> {
+    let name = obstacle::name(bytes).map_err(|obstacle| Flaw::Obstacle(id, obstacle))?;
+    if name.contains('/') || name.is_empty() != (id == image::ROOT) {
+        return Err(Flaw::Damaged(format!("inode {id} has the name {name:?}")));
+    }
+    Ok(name)
+}
+
+pub fn item(inode: &image::Inode, extent: Extent, info: &Info) -> Result<Item, Flaw> {
+    let stops = |obstacle| Flaw::Obstacle(inode.id, obstacle);
+    match &inode.body {
+        Body::Symlink => Err(stops(Obstacle::SymbolicLink)),
+        Body::Directory(directory) => {
+            let attributes = attributes(inode, 0, directory.storage_policy).map_err(stops)?;
+            let by_type = directory.type_quotas.iter();
+            let by_type = by_type.filter_map(|(kind, quota)| Some((storage_type(*kind)?, *quota)));
+            Ok(Item::directory(attributes, (directory.quota, directory.space_quota), by_type))
+        }
+        Body::File(file) => {
+            check_blocks(file, info).map_err(stops)?;
+            let attributes = attributes(inode, file.atime, file.storage_policy).map_err(stops)?;
+            let (length, lease, blocks) = match extent {
+                Extent::Live => {
+                    let lease = file.holder.as_deref().map(|it| lease(inode.id, it)).transpose()?;
+                    let recovers = lease.as_ref().is_some_and(|it| it.holder == RECOVERY_HOLDER);
+                    (length(inode), lease, blocks(&file.blocks, written_block(inode), recovers))
+                }
+                Extent::Saved { length, abandoned_block } => {
+                    let mut start = 0_u64;
+                    let needed = file.blocks.iter().take_while(|block| {
+                        let is_needed = start < length;
+                        start = start.saturating_add(block.length);
+                        is_needed
+                    });
+                    (length, None, blocks(&file.blocks[..needed.count()], abandoned_block, true))
+                }
+            };
+            let (replication, block_size) = (file.replication, file.block_size);
+            Ok(Item::file(attributes, FileBody { length, replication, block_size, lease }, blocks)?)
+        }
+    }
+}
+
+fn check_blocks(file: &image::File, info: &Info) -> Result<(), Obstacle> {
+    if file.is_striped {
+        return Err(Obstacle::ErasureCoding);
+    }
+    obstacle::file(file.replication.into(), file.blocks.len())?;
+    file.blocks.iter().try_for_each(|block| {
+        obstacle::block(block.id, block.stamp, info.last_block, info.legacy_stamp_limit)
+    })
+}
+
+fn blocks(stored: &[image::Block], written: Option<u64>, recovers: bool) -> Vec<FileBlock> {
+    let convert = |&image::Block { id, stamp, length }: &image::Block| {
+        let block = Block { id, generation_stamp: stamp, length };
+        if written != Some(id) {
+            return FileBlock::committed(block);
+        }
+        FileBlock { recovery: recovers.then_some(RECOVERY), ..FileBlock::written_in_hdfs(block) }
+    };
+    stored.iter().map(convert).collect()
+}
+
+fn lease(id: u64, holder: &str) -> Result<OpenFile, Flaw> {
+    if holder.contains('\0') {
+        return Err(Flaw::Damaged(format!("the writer of inode {id} has the name {holder:?}")));
+    }
+    // The NameNode adds a time to its own name.
+    let holder = if holder.starts_with(RECOVERY_HOLDER) { RECOVERY_HOLDER } else { holder };
+    Ok(OpenFile { holder: holder.to_owned(), append: true })
+}
+
+/// `None` for `RAM_DISK`, whose quota has no effect.
+fn storage_type(number: u32) -> Option<StorageType> {
+    match number {
+        1 => Some(StorageType::Disk),
+        2 => Some(StorageType::Ssd),
+        3 => Some(StorageType::Archive),
+        5 => Some(StorageType::Provided),
+        6 => Some(StorageType::Nvdimm),
+        _ => None,
+    }
+}
+
+fn attributes(inode: &image::Inode, atime: i64, policy: u8) -> Result<Attributes, Obstacle> {
+    obstacle::owner(&inode.owner)?;
+    obstacle::owner(&inode.group)?;
+    let mut xattrs = Vec::new();
+    for xattr in &inode.xattrs {
+        let name = xattr_name(xattr);
+        if obstacle::xattr(&name, &xattr.value)? == XattrUse::Keep {
+            xattrs.push((name, xattr.value.clone()));
+        }
+    }
+    Ok(Attributes {
+        id: inode.id,
+        owner: (*inode.owner).into(),
+        group: (*inode.group).into(),
+        permission: inode.mode & 0o1777,
+        mtime: inode.mtime,
+        atime,
+        acl: inode.acl.iter().map(acl_entry).collect::<Result<_, _>>()?,
+        xattrs,
+        storage_policy: obstacle::storage_policy(policy)?,
+    })
+}
+
+fn acl_entry(entry: &image::AclEntry) -> Result<AclEntry, Obstacle> {
+    entry.name.as_deref().map(obstacle::owner).transpose()?;
+    Ok(AclEntry {
+        scope: if entry.is_default { AclScope::Default } else { AclScope::Access },
+        kind: match entry.kind {
+            AclKind::User => AclType::User,
+            AclKind::Group => AclType::Group,
+            AclKind::Mask => AclType::Mask,
+            AclKind::Other => AclType::Other,
+        },
+        name: entry.name.as_deref().map(str::to_owned),
+        permission: entry.permission,
+    })
+}
+
+fn xattr_name(xattr: &image::XAttr) -> XAttrName {
+    let namespace = match xattr.namespace {
+        image::XAttrNamespace::User => XAttrNamespace::User,
+        image::XAttrNamespace::Trusted => XAttrNamespace::Trusted,
+        image::XAttrNamespace::Security => XAttrNamespace::Security,
+        image::XAttrNamespace::System => XAttrNamespace::System,
+        image::XAttrNamespace::Raw => XAttrNamespace::Raw,
+    };
+    XAttrName { namespace, name: (*xattr.name).to_owned() }
+}

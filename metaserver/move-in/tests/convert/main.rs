@@ -1,0 +1,8 @@
+//! Converts the images in e2e/samples/hdfs, and imports them into a namespace in memory.
+
+mod answers;
+mod cluster;
+mod damage;
+mod fuzz;
+mod samples;
+mod snapshots;
