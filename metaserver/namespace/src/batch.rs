@@ -232,6 +232,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
                 self.upkeep(|batch| batch.merge_snapshots(*max_rows))
             }
             Op::MoveIn(op) => self.change_move(op),
+            Op::Follow(edits) => self.follow(edits),
         };
         if !matches!(result, Err(Failure::Rows(_))) {
             self.save_for_snapshots()?;

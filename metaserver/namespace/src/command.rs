@@ -19,6 +19,7 @@ use crate::blocks::{Block, BlockPool, RECOVERY_HOLDER, Target};
 use crate::caller::{CallId, Caller};
 use crate::differences::SurveyStep;
 use crate::error::{ErrorKind, FsError};
+use crate::follow::Edits;
 use crate::move_in::MoveOp;
 use crate::principal::check_name;
 use crate::settings::{DatanodeSettings, DeclaredRole, MAX_XATTR_SIZE, Settings};
@@ -123,6 +124,8 @@ pub enum Op {
         max_rows: u32,
     },
     MoveIn(MoveOp),
+    /// Applies edits of the HDFS that the cluster follows; see [`crate::follow`].
+    Follow(Edits),
 }
 
 /// An operation with which the leader, a DataNode or an administrator manages blocks.

@@ -152,6 +152,7 @@ macro_rules! with_content {
             | Op::CloseKept { .. }
             | Op::MergeSnapshots { .. }
             | Op::MoveIn(_)
+            | Op::Follow(_)
             | Op::Blocks(
                 BlockOp::StartRecovery(_)
                 | BlockOp::CommitRecovery(_)
@@ -197,7 +198,7 @@ impl Form for Op {
             Op::RecordTime { .. } => Some(RUNNING_TIME),
             Op::Tokens(_) => Some(TOKENS),
             Op::MergeSnapshots { .. } => Some(SNAPSHOTS),
-            Op::MoveIn(_) => Some(MOVE_IN),
+            Op::MoveIn(_) | Op::Follow(_) => Some(MOVE_IN),
             Op::ExpireKept | Op::CloseKept { .. } => Some(UNDELETE),
             _ => with_content!(self, content => content.needs(), None),
         }

@@ -35,6 +35,7 @@ pub mod error;
 pub mod events;
 pub mod export;
 pub mod features;
+pub mod follow;
 pub mod format_1;
 mod forms;
 mod hidden_names;

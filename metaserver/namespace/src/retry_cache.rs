@@ -51,7 +51,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(reply)
     }
 
-    fn cached_reply(&self, call: CallId) -> Result<Option<Reply>, RowsError> {
+    pub(crate) fn cached_reply(&self, call: CallId) -> Result<Option<Reply>, RowsError> {
         let current = self.state.retry_cache.current;
         for generation in [Some(current), current.checked_sub(1)].into_iter().flatten() {
             let key = keys::retry(generation, call);
@@ -62,7 +62,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(None)
     }
 
-    fn cache_reply(&mut self, call: CallId, reply: &Reply) -> Result<(), RowsError> {
+    pub(crate) fn cache_reply(&mut self, call: CallId, reply: &Reply) -> Result<(), RowsError> {
         let now_ms = self.state.time_ms;
         if self.state.retry_cache.is_over(now_ms) {
             let current = self.state.retry_cache.current + 1;

@@ -58,7 +58,7 @@ impl StoredTypeQuotas {
     }
 
     #[inline]
-    pub(crate) fn get(&self, storage_type: StorageType) -> Option<u64> {
+    pub fn get(&self, storage_type: StorageType) -> Option<u64> {
         self.0.as_ref()?.get(storage_type)
     }
 

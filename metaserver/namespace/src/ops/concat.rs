@@ -9,7 +9,7 @@ use super::{fail, ids, verify_inline};
 use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::blocks::MAX_BLOCKS;
-use crate::error::{ErrorKind, Failure, FsError};
+use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::events::Event;
 use crate::inode::{FileBody, Inode};
 use crate::path;
@@ -62,19 +62,33 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let added: u64 = parts.iter().map(|part| part.usage().length).sum();
         let length = body.length + added;
         verify_contents(actor.settings, target, inode, &parts, length)?;
-        let removed =
-            parts.iter().fold(Delta::default(), |sum, part| sum.plus(Delta::of(part).negated()));
-        let delta = removed.plus(Delta::resize(inode, length));
+        let delta = removal_of(&parts).plus(Delta::resize(inode, length));
         verify_quota(to.ancestors(), 0, delta)?;
         verify_total(to.ancestors(), delta)?;
 
-        let above = ids(to.ancestors());
+        self.join_files(&ids(to.ancestors()), inode, &parts)?;
+        self.emit(|_| Event::Append { path: target.into(), new_block: false });
+        for path in sources {
+            self.emit(|time_ms| Event::Unlink { path: path.clone(), time_ms });
+        }
+        self.emit(|time_ms| Event::Close { path: target.into(), length: None, time_ms });
+        Ok(Reply::Done)
+    }
+
+    /// Moves the contents of `parts` to the end of `inode`, and removes them from its directory.
+    pub(super) fn join_files(
+        &mut self,
+        above: &[u64],
+        inode: &Arc<Inode>,
+        parts: &[Arc<Inode>],
+    ) -> Result<(), RowsError> {
+        let length = parts.iter().chain([inode]).map(|file| file.usage().length).sum();
         let mut blocks = inode.block_count();
         let mut content = Vec::new();
-        for part in [inode].into_iter().chain(&parts).filter(|part| part.is_inline()) {
+        for part in [inode].into_iter().chain(parts).filter(|part| part.is_inline()) {
             content.extend_from_slice(&self.content(part)?);
         }
-        for part in &parts {
+        for part in parts {
             self.overlay.set_dentry(part.parent, part.name.as_bytes(), None)?;
             let emptied = self.move_blocks(part, inode.id, blocks)?;
             blocks += part.block_count();
@@ -87,22 +101,17 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         let now = self.now();
         // There may be many directories above, so they are updated once for all sources.
-        self.add_usage(&above, removed)?;
+        self.add_usage(above, removal_of(parts))?;
         let count = i32::try_from(parts.len()).unwrap_or(i32::MAX);
         self.touch_directory(inode.parent, -count, now)?;
         if blocks > 0 {
-            self.add_usage(&above, Delta::resize(inode, length))?;
+            self.add_usage(above, Delta::resize(inode, length))?;
             self.overlay.edit(inode.id)?.set_blocks(blocks, length)?;
         } else {
-            self.replace_content(&above, inode, &content)?;
+            self.replace_content(above, inode, &content)?;
         }
         self.overlay.edit(inode.id)?.mtime = now;
-        self.emit(|_| Event::Append { path: target.into(), new_block: false });
-        for path in sources {
-            self.emit(|time_ms| Event::Unlink { path: path.clone(), time_ms });
-        }
-        self.emit(|time_ms| Event::Close { path: target.into(), length: None, time_ms });
-        Ok(Reply::Done)
+        Ok(())
     }
 
     /// Finds a source, and checks that the caller may read and remove it.
@@ -142,6 +151,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         Ok(source)
     }
+}
+
+fn removal_of(parts: &[Arc<Inode>]) -> Delta {
+    parts.iter().fold(Delta::default(), |sum, part| sum.plus(Delta::of(part).negated()))
 }
 
 /// Checks that the contents fit together, and that the result is not too large.

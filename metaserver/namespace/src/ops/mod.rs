@@ -18,6 +18,7 @@ mod create;
 mod delete;
 mod differences;
 mod events;
+mod follow;
 mod import;
 mod keep;
 mod leases;

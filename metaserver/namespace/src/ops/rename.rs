@@ -135,23 +135,19 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         to: &ResolvedPath<'_>,
         source: &Inode,
     ) -> Result<(), Failure> {
-        let (above_from, above_to) = (from.ancestors(), to.ancestors());
+        let above_to = to.ancestors();
         let Some(parent) = to.parent() else {
             return Err(not_found("Parent", to.path).into());
         };
         Self::verify_not_nested(source, above_to, ("rename", from.path, to.path))?;
-        let same_directory = source.parent == parent.id;
         // A directory does not grow if the source is in it already.
-        let growing = (!same_directory).then_some(&**parent);
+        let growing = (source.parent != parent.id).then_some(&**parent);
         let parent_path = path::parent(to.path).unwrap_or("/");
         verify_entry(actor.settings, parent_path, growing, to.name())?;
-        let common = above_from.iter().zip(above_to).take_while(|(a, b)| a.id == b.id).count();
-        let added = Delta::of(source);
         let replaced = to.target().cloned();
         let freed = replaced.as_ref().map_or(Ok(Delta::NONE), |inode| self.freed_by(inode))?;
-        verify_quota(above_to, common, added.plus(freed))?;
+        verify_quota(above_to, common_ancestors(from, to), Delta::of(source).plus(freed))?;
 
-        let now = self.now();
         self.emit(|time_ms| Event::Rename {
             path: from.path.into(),
             destination: to.path.into(),
@@ -161,6 +157,19 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.unlink(&ids(above_to), replaced)?;
             self.keep_or_discard(actor, replaced, to.path, DeletionCause::Overwritten)?;
         }
+        self.move_entry(from, to, source, parent)
+    }
+
+    /// Moves the source to a free place in `parent`, and updates counts and times.
+    pub(super) fn move_entry(
+        &mut self,
+        from: &ResolvedPath<'_>,
+        to: &ResolvedPath<'_>,
+        source: &Inode,
+        parent: &Inode,
+    ) -> Result<(), Failure> {
+        let (above_from, above_to) = (from.ancestors(), to.ancestors());
+        let (common, added, now) = (common_ancestors(from, to), Delta::of(source), self.now());
         self.overlay.set_dentry(source.parent, source.name.as_bytes(), None)?;
         let left = self.add_usage(&ids(&above_from[common..]), added.negated())?;
         let arrived = self.add_usage(&ids(&above_to[common..]), added)?;
@@ -172,11 +181,16 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.touch_directory(parent.id, 1, now.max(source.mtime))?;
         let moved = self.link_at(source.id, parent.id, to.name())?;
         self.queue_moved((above_from, source), (above_to, &moved))?;
-        if !same_directory {
+        if source.parent != parent.id {
             self.mark_moved(parent, &moved)?;
         }
         self.entry_added(&ids(above_to), moved.id, &ids(above_from))
     }
+}
+
+/// Counts the directories that are above both paths.
+fn common_ancestors(from: &ResolvedPath<'_>, to: &ResolvedPath<'_>) -> usize {
+    from.ancestors().iter().zip(to.ancestors()).take_while(|(a, b)| a.id == b.id).count()
 }
 
 /// Checks the source (`validateRenameSource`).

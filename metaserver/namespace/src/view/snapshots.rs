@@ -45,6 +45,11 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         Version { rows: self.rows, snapshot: inode.snapshot() }
     }
 
+    /// The rows of the snapshot that an inode was read from, or else the live ones.
+    pub fn version_of(&self, inode: &Inode) -> impl Rows + use<'a, R> {
+        self.rows_of(inode)
+    }
+
     pub(super) fn snapshot(&self, snapshot: SnapshotRef) -> Result<Option<Snapshot>, RowsError> {
         read_row(self.rows, &by_id(snapshot))
     }
@@ -96,8 +101,12 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         Ok(())
     }
 
-    /// Up to `limit` snapshots of a root, sorted by name, each with its directory.
-    pub(super) fn snapshots_of(
+    /// Up to `limit` snapshots of a root, sorted by name, each with its directory. It checks no
+    /// permission.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn snapshots_of(
         &self,
         root: u64,
         after: &[u8],

@@ -8,6 +8,7 @@ mod check;
 mod differences;
 mod events;
 mod files;
+mod follow;
 mod format_1;
 mod formats;
 mod fs;

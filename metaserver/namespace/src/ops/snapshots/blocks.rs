@@ -121,8 +121,20 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Replaces a block of a file by a new one, which DataNodes will copy from it.
     pub(in crate::ops) fn start_copy(&mut self, file: u64, index: u32) -> Result<(), Failure> {
-        let (mut source, pool) = (self.block(file, index)?, self.block_pool()?);
-        let block = Block { length: source.block.length, ..self.next_block(pool)? };
+        let pool = self.block_pool()?;
+        let block = self.next_block(pool)?;
+        self.start_copy_as(file, index, block)
+    }
+
+    /// Like [`Self::start_copy`], with the id and the generation stamp of `block`.
+    pub(in crate::ops) fn start_copy_as(
+        &mut self,
+        file: u64,
+        index: u32,
+        block: Block,
+    ) -> Result<(), Failure> {
+        let mut source = self.block(file, index)?;
+        let block = Block { length: source.block.length, ..block };
         let mut copy = FileBlock { tier: source.tier, ..FileBlock::committed(block) };
         copy.sharing.edit(|shares| shares.copy_of = Some(source.block));
         let replication = self.overlay.edit(file)?.file_mut()?.replication;

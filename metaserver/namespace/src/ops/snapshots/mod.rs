@@ -87,7 +87,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(self.overlay.inode(ROOT)?.map(|top| top.snapshots.get().counters).unwrap_or_default())
     }
 
-    fn allow_snapshots(&mut self, at: &ResolvedPath<'_>) -> Result<(), Failure> {
+    pub(super) fn allow_snapshots(&mut self, at: &ResolvedPath<'_>) -> Result<(), Failure> {
         let directory = at.directory()?;
         if directory.is_snapshottable() {
             return Ok(());
@@ -109,7 +109,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(self.set_snapshottable(at, directory, true)?)
     }
 
-    fn disallow_snapshots(&mut self, at: &ResolvedPath<'_>) -> Result<(), Failure> {
+    pub(super) fn disallow_snapshots(&mut self, at: &ResolvedPath<'_>) -> Result<(), Failure> {
         let directory = at.directory()?;
         if !directory.is_snapshottable() {
             return Ok(());
@@ -136,7 +136,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.overlay.set_raw(&Section::Roots.key(directory.id), is_root.then_some(keys::PRESENT))
     }
 
-    fn create_snapshot(
+    pub(super) fn create_snapshot(
         &mut self,
         at: &ResolvedPath<'_>,
         name: &str,
@@ -173,7 +173,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(())
     }
 
-    fn rename_snapshot(
+    pub(super) fn rename_snapshot(
         &mut self,
         at: &ResolvedPath<'_>,
         old: &str,
@@ -199,14 +199,18 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(self.store_snapshot(root, &Snapshot { name: new.into(), schedule: None, ..snapshot })?)
     }
 
-    fn store_snapshot(&mut self, root: u64, snapshot: &Snapshot) -> Result<(), RowsError> {
+    pub(super) fn store_snapshot(
+        &mut self,
+        root: u64,
+        snapshot: &Snapshot,
+    ) -> Result<(), RowsError> {
         let Snapshot { id, name, .. } = snapshot;
         self.overlay.set_raw(&by_name(root, name.as_bytes()), Some(keys::encode(id)?))?;
         self.overlay.set_raw(&by_id(SnapshotRef { root, id: *id }), Some(keys::encode(snapshot)?))
     }
 
     /// Hides a snapshot at once, and leaves its rows to the merge.
-    fn delete_snapshot(
+    pub(super) fn delete_snapshot(
         &mut self,
         at: &ResolvedPath<'_>,
         snapshot: &Snapshot,
