@@ -13,6 +13,7 @@ use futures::stream::BoxStream;
 use futures::{Stream, StreamExt as _, TryStreamExt as _};
 use http_body_util::BodyExt as _;
 use metafs_cluster_key::{ClusterKey, Purpose, Secret};
+use metafs_namespace::follow::Edits;
 use metafs_namespace::settings::DatanodeSettings;
 use metafs_tls::Tls;
 use metafs_types::{
@@ -29,6 +30,7 @@ use crate::block_jobs::{WorkReply, WorkRequest};
 use crate::body::{CODING, Chain, sign_stream, verify_stream};
 use crate::credentials::Credentials;
 use crate::events::{Events, EventsRequest};
+use crate::follow::Followed;
 use crate::relay::{RelayRequest, Relayed};
 use crate::signature::{RequestLine, is_token, sign};
 use crate::{
@@ -463,6 +465,11 @@ impl Client {
         update: &crate::MachinesUpdate,
     ) -> Result<Done, ClientError> {
         self.call(Method::PUT, "/v1/machines", Some(update)).await
+    }
+
+    /// Applies edits of the HDFS that the cluster follows.
+    pub async fn follow(&self, edits: &Edits) -> Result<Followed, ClientError> {
+        self.call(Method::POST, "/v1/move-in/edits", Some(edits)).await
     }
 
     /// Starts an export of the namespace and returns its content.

@@ -45,6 +45,7 @@
 //! | POST /v1/deletions/undelete | [`UndeleteRequest`] -> [`DeletedTree`] | the leader |
 //! | POST /v1/deletions/release | [`ReleaseRequest`] -> [`Released`] | the leader |
 //! | POST /v1/events | [`EventsRequest`] -> [`Events`] | the leader |
+//! | POST /v1/move-in/edits | [`metafs_namespace::follow::Edits`] -> [`Followed`] | the leader |
 //! | GET /v1/move-in | -> [`MoveInStatus`] | the leader |
 //! | POST /v1/move-in/seal | [`SealRequest`] -> [`Done`] | the leader |
 //! | POST /v1/move-in/unseal | [`UnsealRequest`] -> [`Done`] | the leader |
@@ -63,6 +64,7 @@ mod body;
 mod client;
 mod credentials;
 mod events;
+mod follow;
 mod give_up;
 mod relay;
 mod server;
@@ -71,6 +73,7 @@ mod signature;
 pub use client::{Client, ClientError, sign_request};
 pub use credentials::{Authentication, Credentials, TlsStatus};
 pub use events::{EventLine, Events, EventsFrom, EventsRequest, Txid};
+pub use follow::Followed;
 pub use give_up::{GiveUpRequest, GivenUp, LostEnds};
 pub use metafs_cluster_key::ClusterKey;
 pub use metafs_types::*;

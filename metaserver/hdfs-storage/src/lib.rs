@@ -2,4 +2,5 @@
 
 pub mod configuration;
 pub mod directory;
+pub mod edits;
 pub mod image;

@@ -2,3 +2,5 @@
 
 pub mod check;
 pub mod convert;
+pub mod edits;
+pub mod rehearsal;

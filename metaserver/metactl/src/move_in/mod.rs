@@ -1,5 +1,6 @@
 //! Runs `metactl move-in`, the steps by which a running HDFS moves to metafs.
 
+mod follow;
 mod import;
 mod status;
 mod take_over;
@@ -16,6 +17,9 @@ pub enum Command {
     /// A damaged image or an obstacle leaves the cluster unchanged. After an interruption, the same
     /// command continues the import.
     Import(import::Options),
+    /// Sends the edits of a NameNode to the cluster, until that takes over. Run it on the host of
+    /// each NameNode. It changes nothing in HDFS.
+    Follow(follow::Options),
     /// Shows the phase of the move, the lag, and what is still missing for the takeover.
     Status,
     /// Makes the cluster serve in place of HDFS. This cannot be undone.
@@ -38,6 +42,9 @@ pub async fn run(
 ) -> anyhow::Result<String> {
     match command {
         Command::Import(options) => import::run(&connection.connect()?, options, output).await,
+        Command::Follow(options) => {
+            output.confirm(follow::run(&connection.connect()?, options).await?)
+        }
         Command::Status => status::run(&connection.connect()?, output).await,
         Command::TakeOver(options) => take_over::run(&connection.connect()?, options, output).await,
         Command::Finalize { yes } => take_over::finalize(&connection.connect()?, yes, output).await,

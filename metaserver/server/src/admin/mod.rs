@@ -9,6 +9,7 @@ mod catalog;
 mod datanodes;
 mod events;
 mod export;
+mod follow;
 mod format;
 mod give_up;
 mod key_in_clear;
@@ -187,6 +188,10 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route(
             "/v1/machines",
             put(network::put_machines).layer(DefaultBodyLimit::max(network::MAX_UPDATE)),
+        )
+        .route(
+            "/v1/move-in/edits",
+            post(follow::post).layer(DefaultBodyLimit::max(follow::MAX_EDITS)),
         )
         .route("/v1/import", post(export::import).layer(DefaultBodyLimit::disable()))
         .fallback(|| async {

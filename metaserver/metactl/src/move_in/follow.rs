@@ -1,0 +1,244 @@
+//! Runs `metactl move-in follow`, which sends the edits of a NameNode's directory to the cluster.
+//!
+//! It keeps no state and writes no file. Each answer says how far the cluster is.
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use anyhow::bail;
+use clap::Args;
+use metafs_admin_api::{Client, ErrorCode, Followed};
+use metafs_hdfs_storage::edits::{Tail, last_txid};
+use metafs_move_in::edits::{Found, Source};
+use metafs_namespace::follow::Edits;
+
+use crate::cluster_client::ClusterClient;
+use crate::progress::Progress;
+
+/// How long it waits for new edits, and for a new leader.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How often it looks for the end of the log while it is behind.
+const END_INTERVAL: Duration = Duration::from_secs(1);
+/// How often it reports without edits. A gap counts when the cluster has not moved for so long.
+const REPORT_INTERVAL: Duration = Duration::from_secs(10);
+/// How often it prints how far it is.
+const PRINT_INTERVAL: Duration = Duration::from_secs(60);
+/// How long a command that should end waits for a leader.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+#[derive(Args, Debug)]
+pub struct Options {
+    /// A directory of `dfs.namenode.edits.dir`, which is `dfs.namenode.name.dir` by default. To fill
+    /// a gap: the directory of the nameservice at a JournalNode.
+    directory: PathBuf,
+    /// Exits when the cluster has all edits that the directory has now.
+    #[arg(long)]
+    once: bool,
+}
+
+/// Sends edits to whichever server leads.
+struct Sender {
+    cluster: ClusterClient,
+    leader: Option<Client>,
+    patience: Duration,
+}
+
+impl Sender {
+    fn new(cluster: &ClusterClient, patience: Duration) -> Self {
+        Self { cluster: cluster.clone(), leader: None, patience }
+    }
+
+    /// Repeats the request until a leader has answered. The cluster skips edits that it has.
+    async fn send(&mut self, edits: &Edits) -> anyhow::Result<Followed> {
+        let (started, mut printed) = (Instant::now(), None::<Instant>);
+        loop {
+            let error = match self.attempt(edits).await {
+                Ok(answer) => return check(edits, answer?),
+                Err(error) if started.elapsed() >= self.patience => return Err(error),
+                Err(error) => error,
+            };
+            if printed.is_none_or(|printed| printed.elapsed() >= REPORT_INTERVAL) {
+                eprintln!("waiting for the cluster: {error:#}");
+                printed = Some(Instant::now());
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// The outer error may pass, and the inner one stays.
+    async fn attempt(&mut self, edits: &Edits) -> anyhow::Result<anyhow::Result<Followed>> {
+        use ErrorCode::{Internal, NotLeader, Unavailable};
+        let leader = match self.leader.take() {
+            Some(leader) => leader,
+            None => {
+                let (status, leader) = self.cluster.leader().await?;
+                self.cluster.add_members(&status);
+                leader
+            }
+        };
+        match leader.follow(edits).await {
+            Ok(answer) => {
+                self.leader = Some(leader);
+                Ok(Ok(answer))
+            }
+            Err(error) => match error.api_error().map(|error| error.code) {
+                None | Some(NotLeader | Unavailable | Internal) => Err(error.into()),
+                Some(_) => Ok(Err(error.into())),
+            },
+        }
+    }
+}
+
+/// Fails if the cluster cannot apply an edit that was sent.
+fn check(sent: &Edits, answer: Followed) -> anyhow::Result<Followed> {
+    let end = sent.first_txid + sent.edits.len() as u64;
+    let is_refused = answer.has_diverged || (!sent.edits.is_empty() && answer.txid + 1 < end);
+    match &answer.stopped {
+        Some(reason) if answer.is_following && is_refused => bail!("following stops: {reason}"),
+        _ => Ok(answer),
+    }
+}
+
+/// Sends all edits that a directory has. Returns its last transaction, if it has any.
+///
+/// # Errors
+/// If the cluster does not have that transaction afterwards.
+pub async fn send_all(cluster: &ClusterClient, directory: &Path) -> anyhow::Result<Option<u64>> {
+    let last = last_txid(directory)?;
+    send_until(cluster, directory, last.unwrap_or(0)).await?;
+    Ok(last)
+}
+
+/// Sends the edits up to the transaction `until`. Returns the cluster's last one, which may be later.
+pub(super) async fn send_until(
+    cluster: &ClusterClient,
+    directory: &Path,
+    until: u64,
+) -> anyhow::Result<u64> {
+    let (mut source, mut sender) = (Source::open(directory)?, Sender::new(cluster, PATIENCE));
+    let progress = Progress::new("sending edits");
+    let work = async {
+        let mut answer = sender.send(&source.empty()).await?;
+        while answer.is_following {
+            source.continue_after(answer.txid);
+            progress.set(format!("sent the edits up to {} of {until}", answer.txid));
+            let (edits, is_last) = match source.read(until)? {
+                Found::Edits(edits) => (edits, false),
+                _ if answer.txid >= until => break,
+                Found::Gap(_) | Found::End => (source.empty(), true),
+            };
+            let before = answer.txid;
+            answer = sender.send(&Edits { known_txid: until, ..edits }).await?;
+            if is_last && answer.txid == before {
+                break;
+            }
+        }
+        anyhow::Ok(answer)
+    };
+    let Followed { is_following, txid, .. } = progress.during(work).await?;
+    match (txid >= until, is_following) {
+        (true, _) => Ok(txid),
+        (false, true) => bail!(
+            "the cluster needs the edit {} next, which {} does not have. Follow the directory of \
+             another NameNode, or of a JournalNode",
+            txid + 1,
+            directory.display()
+        ),
+        (false, false) => bail!(
+            "the cluster has taken over after the edit {txid}, but {} has edits up to {until}",
+            directory.display()
+        ),
+    }
+}
+
+/// Runs `metactl move-in follow`.
+pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<String> {
+    let Options { directory, once } = options;
+    if once {
+        let last = send_all(cluster, &directory).await?.unwrap_or(0);
+        return Ok(format!("the cluster has all edits of this directory, up to {last}\n"));
+    }
+    let (mut source, mut end) = (Source::open(&directory)?, Tail::open(&directory)?);
+    // A wrong address or key should end the command, and a later outage should not.
+    let mut sender = Sender::new(cluster, PATIENCE);
+    let mut answer = sender.send(&source.empty()).await?;
+    sender.patience = Duration::MAX;
+    eprintln!("following {} after the edit {}", directory.display(), answer.txid);
+    let mut known_txid = 0;
+    let [mut looked, mut reported] = [END_INTERVAL, REPORT_INTERVAL].map(Timer::expired);
+    let [mut stalled, mut printed] = [REPORT_INTERVAL, PRINT_INTERVAL].map(Timer::started);
+    while answer.is_following {
+        source.continue_after(answer.txid);
+        let found = source.read(u64::MAX)?;
+        if found != Found::End && looked.is_due() {
+            // Damage is reported when the edits before it are applied.
+            known_txid = known_txid.max(end.skip_to_end().ok().flatten().unwrap_or(0));
+        }
+        let request = match found {
+            Found::Edits(edits) => {
+                known_txid = known_txid.max(edits.known_txid);
+                Edits { known_txid, ..edits }
+            }
+            Found::Gap(first_txid) if stalled.is_due() => {
+                eprintln!("waiting for the edits {} to {}", answer.txid + 1, first_txid - 1);
+                Edits { first_txid, known_txid: known_txid.max(first_txid - 1), ..source.empty() }
+            }
+            // The follower of the former active NameNode may still be sending.
+            Found::Gap(_) => {
+                tokio::time::sleep(POLL_INTERVAL).await;
+                Edits {
+                    known_txid: if reported.is_due() { known_txid } else { 0 },
+                    ..source.empty()
+                }
+            }
+            // The report of a standby would hide that nobody follows the active NameNode.
+            Found::End if reported.is_due() => {
+                let known_txid = if source.is_in_progress() { answer.txid } else { 0 };
+                Edits { known_txid, ..source.empty() }
+            }
+            Found::End => {
+                stalled.restart();
+                tokio::time::sleep(POLL_INTERVAL).await;
+                continue;
+            }
+        };
+        let before = answer.txid;
+        answer = sender.send(&request).await?;
+        if answer.txid != before {
+            stalled.restart();
+            if printed.is_due() {
+                let lag = known_txid.saturating_sub(answer.txid);
+                eprintln!("the cluster has the edits up to {}, and lacks {lag}", answer.txid);
+            }
+        }
+    }
+    Ok(format!("the cluster has taken over after the edit {}\n", answer.txid))
+}
+
+struct Timer {
+    interval: Duration,
+    due: Instant,
+}
+
+impl Timer {
+    fn started(interval: Duration) -> Self {
+        Self { interval, due: Instant::now() + interval }
+    }
+
+    fn expired(interval: Duration) -> Self {
+        Self { interval, due: Instant::now() }
+    }
+
+    fn restart(&mut self) {
+        *self = Self::started(self.interval);
+    }
+
+    /// Restarts it if it is due.
+    fn is_due(&mut self) -> bool {
+        let is_due = Instant::now() >= self.due;
+        if is_due {
+            self.restart();
+        }
+        is_due
+    }
+}

@@ -1,0 +1,86 @@
+//! Reads the edits of a NameNode's directory in batches for [`metafs_namespace::Op::Follow`].
+
+mod decode;
+
+use std::path::Path;
+
+use metafs_hdfs_storage::edits::{EditsError, Next, Tail};
+use metafs_namespace::follow::Edits;
+
+pub(crate) use self::decode::SNAPSHOT_TIMES;
+pub use self::decode::decode;
+
+/// A batch ends with so many edits, or so many bytes of records.
+const MAX_EDITS: usize = 2048;
+const MAX_BYTES: usize = 256 << 10;
+
+/// What a directory has for a cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Found {
+    Edits(Edits),
+    /// No later edits yet.
+    End,
+    /// Only later edits than the next one, from this on.
+    Gap(u64),
+}
+
+pub struct Source {
+    tail: Tail,
+    /// The last transaction that the cluster is known to have.
+    applied: u64,
+}
+
+impl Source {
+    /// Opens the directory of a NameNode or a JournalNode.
+    ///
+    /// # Errors
+    /// If it is no such directory.
+    pub fn open(directory: &Path) -> Result<Self, EditsError> {
+        Ok(Self { tail: Tail::open(directory)?, applied: 0 })
+    }
+
+    /// A batch without edits.
+    pub fn empty(&self) -> Edits {
+        Edits { namespace_id: self.tail.namespace_id(), ..Edits::default() }
+    }
+
+    /// See [`Tail::is_in_progress`].
+    pub fn is_in_progress(&self) -> bool {
+        self.tail.is_in_progress()
+    }
+
+    /// Continues for a cluster whose last transaction is `txid`.
+    ///
+    /// Unless this source has just read that one, it comes again, for the check of its checksum.
+    pub fn continue_after(&mut self, txid: u64) {
+        self.applied = txid;
+        if self.tail.position() != txid.saturating_add(1) {
+            self.tail.seek(txid);
+        }
+    }
+
+    /// Reads the next edits, up to the transaction `until`.
+    ///
+    /// # Errors
+    /// If the next edit cannot be read.
+    pub fn read(&mut self, until: u64) -> Result<Found, EditsError> {
+        let (mut batch, mut bytes) = (self.empty(), 0);
+        while self.tail.position() <= until && batch.edits.len() < MAX_EDITS && bytes < MAX_BYTES {
+            match self.tail.read() {
+                Ok(Next::Record(record)) => {
+                    batch.first_txid = record.txid - batch.edits.len() as u64;
+                    batch.known_txid = record.txid;
+                    batch.edits.push(decode(&record));
+                    bytes += record.body.len();
+                }
+                // The next call finds the same, after the edits before it are applied.
+                _ if !batch.edits.is_empty() => break,
+                Ok(Next::Gap(first)) if first - 1 <= self.applied => self.tail.seek(first),
+                Ok(Next::Gap(first)) => return Ok(Found::Gap(first)),
+                Ok(Next::End) => break,
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(if batch.edits.is_empty() { Found::End } else { Found::Edits(batch) })
+    }
+}
