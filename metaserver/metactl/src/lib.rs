@@ -35,6 +35,7 @@ use metafs_admin_api::{Format, LearnerRequest, LogLevel, NodeId, Status, Transfe
 use serde_json::json;
 
 use cluster_client::{ClusterClient, ConnectionOptions, find_member};
+pub use move_in::NotPossible;
 use output::{Output, pretty};
 use progress::Progress;
 

@@ -1,5 +1,6 @@
 //! Runs `metactl move-in`, the steps by which a running HDFS moves to metafs.
 
+mod check;
 mod follow;
 mod import;
 mod status;
@@ -7,11 +8,18 @@ mod take_over;
 
 use clap::Subcommand;
 
+pub use check::NotPossible;
+
 use crate::cluster_client::ConnectionOptions;
 use crate::output::Output;
 
 #[derive(Subcommand, Debug)]
 pub enum Command {
+    /// Says whether an HDFS can move, and writes the settings of the new cluster.
+    ///
+    /// It needs no cluster, and changes nothing in HDFS. The exit status is 0 if the move is
+    /// possible, 3 if there are obstacles, and 1 if the files cannot be read.
+    Check(check::Args),
     /// Loads an image of a NameNode into a new cluster, which then follows that HDFS.
     ///
     /// A damaged image or an obstacle leaves the cluster unchanged. After an interruption, the same
@@ -41,6 +49,7 @@ pub async fn run(
     output: Output,
 ) -> anyhow::Result<String> {
     match command {
+        Command::Check(args) => check::run(args, output).await,
         Command::Import(options) => import::run(&connection.connect()?, options, output).await,
         Command::Follow(options) => {
             output.confirm(follow::run(&connection.connect()?, options).await?)

@@ -1,3 +1,118 @@
-//! Decides whether an HDFS can move to metafs.
+//! Decides whether an HDFS can move to metafs, and writes the settings of the new cluster.
+//!
+//! - [`obstacle`] says what metafs cannot take over, and `survey` looks for it in an image, with
+//!   `inodes` and `path_lengths`.
+//! - `plan` translates Hadoop's configuration, and `keys` accounts for the keys that are left.
+//! - `datanodes` checks the versions of the DataNodes, and `sizes` sizes the servers.
 
+mod datanodes;
+mod finding;
+mod inodes;
+mod keys;
 pub mod obstacle;
+mod path_lengths;
+mod plan;
+mod sizes;
+mod survey;
+#[cfg(test)]
+mod survey_tests;
+#[cfg(test)]
+mod tests;
+
+use metafs_hdfs_storage::configuration::{Configuration, Error, Nameservice};
+use serde::Serialize;
+
+pub use datanodes::DataNodes;
+pub use finding::{Finding, Findings};
+pub use keys::{Key, KeyResult};
+pub use plan::{File, Target};
+pub use sizes::Sizes;
+pub use survey::{Counts, Survey, SurveyError};
+
+/// What is known about an HDFS.
+pub struct Hdfs<'a> {
+    pub survey: &'a Survey,
+    pub configuration: &'a Configuration,
+    pub nameservice: &'a Nameservice,
+    pub datanodes: Option<&'a DataNodes>,
+    /// The user who runs the NameNodes. No file of Hadoop has it.
+    pub superuser: Option<&'a str>,
+}
+
+/// The result of a check. Its JSON form is `metactl`'s output.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Report {
+    pub possible: bool,
+    pub namespace: Counts,
+    /// For each server.
+    pub sizes: Sizes,
+    #[serde(flatten)]
+    pub findings: Findings,
+    pub keys: Vec<Key>,
+    #[serde(skip)]
+    pub files: Vec<File>,
+}
+
+/// # Errors
+/// A value that is needed cannot be parsed, or has a variable without a value.
+pub fn check(hdfs: &Hdfs<'_>, target: &Target) -> Result<Report, Error> {
+    let Hdfs { survey, configuration, nameservice, datanodes, superuser } = *hdfs;
+    let mut findings = survey.findings.clone();
+    check_edits_directories(configuration, nameservice, &mut findings)?;
+    let missing = configuration.missing_includes();
+    if !missing.is_empty() {
+        let finding = Finding::new(
+            "MissingInclude",
+            "These included files do not exist here, so their fallbacks were read",
+            "If the NameNodes have them, run the check on a NameNode's host",
+        );
+        findings.warn(finding.of(missing.iter().map(|path| path.display().to_string())));
+    }
+    if superuser.is_none() {
+        let problem = format!("The owner of /, {:?}, becomes the superuser", survey.root_owner);
+        let remedy = "If another user runs the NameNodes, pass --superuser";
+        findings.warn(Finding::new("Superuser", problem, remedy));
+    }
+
+    let mut principals = Vec::new();
+    for namenode in &nameservice.namenodes {
+        let own = configuration.of(nameservice, namenode);
+        principals.extend(own.get("dfs.namenode.kerberos.principal").transpose());
+    }
+    let first = configuration.of(nameservice, &nameservice.namenodes[0]);
+    let mut plan = plan::Plan::new(&first, target, &mut findings);
+    plan.translate(nameservice, principals, superuser.unwrap_or(&survey.root_owner))?;
+    let (has_kerberos, carried) = (plan.has_kerberos(), plan.carried.clone());
+    let sizes = Sizes::of(&survey.counts);
+    let files = plan.files(sizes, datanodes.map(DataNodes::commands).unwrap_or_default());
+
+    datanodes::check(datanodes, has_kerberos, &mut findings);
+    let keys = keys::check(configuration, &carried, &mut findings);
+    let possible = findings.obstacles.is_empty();
+    Ok(Report { possible, namespace: survey.counts, sizes, findings, keys, files })
+}
+
+/// metafs follows the edits in the NameNodes' own directories. With shared edits, a NameNode goes
+/// on without a directory that has failed, and the takeover could not notice the last edits.
+fn check_edits_directories(
+    configuration: &Configuration,
+    nameservice: &Nameservice,
+    findings: &mut Findings,
+) -> Result<(), Error> {
+    for namenode in &nameservice.namenodes {
+        let own = configuration.directories(nameservice, namenode)?;
+        let is_complete = own.edits.iter().any(|local| own.required_edits.contains(local));
+        if own.edits.is_empty() || !own.shared_edits.is_empty() && !is_complete {
+            let finding = Finding::new(
+                "EditsDirectory",
+                "These NameNodes would go on if their local edits directory failed, and metafs \
+                 would miss their edits",
+                "Set dfs.namenode.edits.dir.required to the directory that metafs will follow, and \
+                 restart the NameNodes one by one",
+            );
+            findings.stop(finding.of([namenode.name()]));
+        }
+    }
+    Ok(())
+}

@@ -5,7 +5,7 @@ use std::io::{ErrorKind, Write as _};
 
 use anyhow::Context as _;
 use clap::{CommandFactory as _, FromArgMatches as _};
-use metafs_metactl::Cli;
+use metafs_metactl::{Cli, NotPossible};
 
 /// Returns the arguments. `-detail` becomes `--detail`, as JindoFS has it with one dash.
 fn arguments() -> impl Iterator<Item = OsString> {
@@ -26,8 +26,12 @@ fn print(text: String) -> anyhow::Result<()> {
 fn main() -> std::process::ExitCode {
     let matches = Cli::command().version(metafs_version::long!()).get_matches_from(arguments());
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    match metafs_metactl::run(cli, metafs_version::commit!()).and_then(print) {
-        Ok(()) => std::process::ExitCode::SUCCESS,
+    let printed = match metafs_metactl::run(cli, metafs_version::commit!()) {
+        Ok(text) => print(text).map(|()| 0),
+        Err(error) => error.downcast().and_then(|NotPossible { report }| print(report)).map(|()| 3),
+    };
+    match printed {
+        Ok(status) => std::process::ExitCode::from(status),
         Err(error) => {
             eprintln!("metactl: {error:#}");
             std::process::ExitCode::FAILURE

@@ -1,0 +1,169 @@
+//! Runs `metactl move-in check`, which needs no cluster.
+
+use std::fmt::Write as _;
+use std::io::{Read as _, Write as _};
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use metafs_hdfs_storage::configuration::{Configuration, Environment};
+use metafs_move_in::check::{self, DataNodes, File, Hdfs, KeyResult, Report, Survey, Target};
+
+use crate::output::Output;
+use crate::progress::Progress;
+use crate::render::{self, counted};
+
+/// Limit of a saved answer of `/jmx`, and of `krb5.conf`, bytes.
+const MAX_TEXT: u64 = 64 << 20;
+
+#[derive(clap::Args, Debug)]
+pub struct Args {
+    /// A directory of dfs.namenode.name.dir, whose newest image is read, or one fsimage file.
+    image: PathBuf,
+    /// The directory with the NameNodes' core-site.xml and hdfs-site.xml.
+    #[arg(long, value_name = "DIR", env = "HADOOP_CONF_DIR", hide_env_values = true)]
+    conf: PathBuf,
+    /// The nameservice that moves, if the configuration has several.
+    #[arg(long, value_name = "ID")]
+    nameservice: Option<String>,
+    /// A saved answer of the active NameNode's /jmx, for the versions and racks of the DataNodes.
+    #[arg(long, value_name = "FILE")]
+    datanodes: Option<PathBuf>,
+    /// The user who runs the NameNodes. The default is the owner of the root directory.
+    #[arg(long, value_name = "USER")]
+    superuser: Option<String>,
+    /// Check for servers on Kubernetes, and not for standalone servers.
+    #[arg(long)]
+    kubernetes: bool,
+    /// The krb5.conf that a MetadataCluster with Kerberos gets.
+    #[arg(long, value_name = "FILE", requires = "kubernetes")]
+    krb5_conf: Option<PathBuf>,
+    /// Write the files for the new cluster into this directory. No file is overwritten.
+    #[arg(long, value_name = "DIR")]
+    write: Option<PathBuf>,
+    /// Also list what becomes of each key of the configuration.
+    #[arg(long)]
+    keys: bool,
+}
+
+/// The error of a check that has run to its end.
+#[derive(Debug, thiserror::Error)]
+#[error("the move is not possible yet")]
+pub struct NotPossible {
+    /// The output of the command.
+    pub report: String,
+}
+
+pub async fn run(args: Args, output: Output) -> anyhow::Result<String> {
+    // The small files come first, so that a mistake in them shows before the image is read.
+    let configuration = Configuration::read(&args.conf, &Environment::of_process())?;
+    let nameservice = configuration.nameservice(args.nameservice.as_deref())?;
+    let datanodes = args.datanodes.as_deref().map(read_datanodes).transpose()?;
+    let target = match args.kubernetes {
+        true => Target::Kubernetes { krb5_conf: args.krb5_conf.as_deref().map(read).transpose()? },
+        false => Target::Standalone,
+    };
+    let hdfs = |survey| Hdfs {
+        survey,
+        configuration: &configuration,
+        nameservice: &nameservice,
+        datanodes: datanodes.as_ref(),
+        superuser: args.superuser.as_deref(),
+    };
+    let empty = Survey::default();
+    check::check(&hdfs(&empty), &target)?;
+
+    let progress = Progress::new("opening the image");
+    let (path, shown) = (args.image.clone(), progress.clone());
+    let reading =
+        tokio::task::spawn_blocking(move || Survey::at(&path, &mut |text| shown.set(text)));
+    let survey = progress.during(reading).await??;
+    let report = check::check(&hdfs(&survey), &target)?;
+
+    let written = match &args.write {
+        Some(directory) if report.possible => write(directory, &report.files)?,
+        _ => Vec::new(),
+    };
+    let mut json = serde_json::to_value(&report)?;
+    json["files"] = written.iter().map(|path| path.display().to_string()).collect();
+    let text = output.show(&json, text(&report, &written, args.keys))?;
+    if report.possible { Ok(text) } else { Err(NotPossible { report: text }.into()) }
+}
+
+fn read(path: &Path) -> anyhow::Result<String> {
+    let mut text = String::new();
+    std::fs::File::open(path)
+        .and_then(|file| file.take(MAX_TEXT).read_to_string(&mut text))
+        .with_context(|| format!("cannot read {}", path.display()))?;
+    Ok(text)
+}
+
+fn read_datanodes(path: &Path) -> anyhow::Result<DataNodes> {
+    DataNodes::parse(&read(path)?)
+        .map_err(|problem| anyhow::anyhow!("{}: {problem}", path.display()))
+}
+
+/// Writes all files or none. One that exists with the same text is no error, so a check can repeat.
+fn write(directory: &Path, files: &[File]) -> anyhow::Result<Vec<PathBuf>> {
+    let paths: Vec<_> = files.iter().map(|file| directory.join(file.name)).collect();
+    let (present, missing): (Vec<_>, Vec<_>) =
+        paths.iter().zip(files).partition(|(path, _)| path.exists());
+    for (path, file) in present {
+        anyhow::ensure!(
+            read(path)? == file.text,
+            "{} exists with other contents: remove it, or pass another directory to --write",
+            path.display()
+        );
+    }
+    for (path, file) in missing {
+        std::fs::create_dir_all(directory)
+            .and_then(|()| std::fs::File::create_new(path)?.write_all(file.text.as_bytes()))
+            .with_context(|| format!("cannot write {}", path.display()))?;
+    }
+    Ok(paths)
+}
+
+fn text(report: &Report, written: &[PathBuf], lists_keys: bool) -> String {
+    let Report { namespace, sizes, findings, keys, .. } = report;
+    let count = |result| keys.iter().filter(|key| key.result == result).count();
+    let mut text = format!(
+        "Image:  transaction {}, with {}, {} ({} open), {} and {}\n\
+         Keys:   {} carried over, {} not needed, {} reported below\n\
+         Server: {} GiB of memory and a volume of {} GiB, for each one\n",
+        namespace.txid,
+        counted(namespace.directories, "directory").replace("ys", "ies"),
+        counted(namespace.files, "file"),
+        namespace.open_files,
+        counted(namespace.blocks, "block"),
+        counted(namespace.snapshots, "snapshot"),
+        count(KeyResult::CarriedOver),
+        count(KeyResult::NotNeeded),
+        count(KeyResult::Reported),
+        sizes.memory_gib,
+        sizes.volume_gib,
+    );
+    if lists_keys {
+        let row = |key: &check::Key| {
+            let result = match key.result {
+                KeyResult::CarriedOver => "carried over",
+                KeyResult::NotNeeded => "not needed",
+                KeyResult::Reported => "reported",
+            };
+            vec![key.key.clone(), result.to_owned(), key.note.clone()]
+        };
+        let rows: Vec<_> = keys.iter().map(row).collect();
+        text = text + "\n" + &render::table(&["KEY", "RESULT", "NOTE"], &rows);
+    }
+    // The obstacles come last, where a terminal still shows them.
+    for (label, list) in [("Warning", &findings.warnings), ("OBSTACLE", &findings.obstacles)] {
+        for finding in list {
+            let _ = writeln!(text, "\n{label} {finding}");
+        }
+    }
+    text.push('\n');
+    for path in written {
+        let _ = writeln!(text, "Wrote {}", path.display());
+    }
+    let (obstacles, warnings) = (findings.obstacles.len(), findings.warnings.len());
+    let verdict = if report.possible { "possible" } else { "not possible yet" };
+    text + &format!("The move is {verdict}. Obstacles: {obstacles}. Warnings: {warnings}.\n")
+}

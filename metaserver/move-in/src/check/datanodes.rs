@@ -1,0 +1,112 @@
+//! Checks the DataNodes in a saved answer of a NameNode's `/jmx`. No image or XML file has them.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::finding::{Finding, Findings};
+
+/// Older DataNodes have no leases for their reports.
+const OLDEST: (u32, u32) = (2, 10);
+
+/// Older DataNodes cannot read the block tokens of metafs.
+const OLDEST_WITH_KERBEROS: (u32, u32) = (3, 1);
+
+const SAVE: &str = "Save the active NameNode's answer to \
+                    /jmx?qry=Hadoop:service=NameNode,name=NameNodeInfo, and pass it as --datanodes";
+
+/// The DataNodes that a NameNode knows, by `HOST:PORT`.
+#[derive(Clone, Debug)]
+pub struct DataNodes {
+    live: BTreeMap<String, DataNode>,
+    dead: BTreeMap<String, DataNode>,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct DataNode {
+    version: Option<String>,
+    /// `IP:PORT`.
+    xferaddr: Option<String>,
+    /// The rack. Older NameNodes leave it out.
+    location: Option<String>,
+    admin_state: String,
+    decommissioned: bool,
+}
+
+impl DataNodes {
+    /// # Errors
+    /// The text is no answer of `/jmx` with the bean `NameNodeInfo`.
+    pub fn parse(jmx: &str) -> Result<Self, String> {
+        let answer: Value = serde_json::from_str(jmx.trim_start_matches('\u{feff}'))
+            .map_err(|error| format!("it is not JSON ({error}). {SAVE}"))?;
+        let beans = answer["beans"].as_array().into_iter().flatten();
+        let mut with_nodes = beans.filter(|bean| bean["LiveNodes"].is_string());
+        let bean = with_nodes.next().ok_or_else(|| format!("it has no LiveNodes. {SAVE}"))?;
+        // The bean has JSON within strings.
+        let nodes = |name: &str| {
+            serde_json::from_str(bean[name].as_str().unwrap_or("{}"))
+                .map_err(|error| format!("its {name} are invalid: {error}"))
+        };
+        Ok(Self { live: nodes("LiveNodes")?, dead: nodes("DeadNodes")? })
+    }
+
+    /// The lines of a shell script that gives a cluster the racks and the states of the DataNodes.
+    pub(super) fn commands(&self) -> Vec<String> {
+        let mut commands = Vec::new();
+        for (name, node) in self.live.iter().chain(&self.dead) {
+            let host = quoted(node.xferaddr.as_ref().unwrap_or(name));
+            let rack = node.location.as_ref().filter(|rack| *rack != "/default-rack");
+            commands
+                .extend(rack.map(|rack| format!("metactl datanodes rack {} {host}", quoted(rack))));
+            if node.is_leaving() {
+                commands.push(format!("metactl datanodes decommission {host}"));
+            } else if node.admin_state.contains("Maintenance") {
+                commands.push(format!("metactl datanodes maintenance {host}"));
+            }
+        }
+        commands
+    }
+}
+
+impl DataNode {
+    fn is_leaving(&self) -> bool {
+        self.decommissioned || self.admin_state.starts_with("Decommission")
+    }
+}
+
+fn quoted(text: &str) -> String {
+    format!("'{}'", text.replace('\'', r"'\''"))
+}
+
+/// The first two numbers of a version such as `3.1.1.7.1.7.0-551` or `2.6.0-cdh5.16.2`.
+fn release(version: &str) -> Option<(u32, u32)> {
+    let mut numbers = version.split(['.', '-']).map(str::parse);
+    Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
+}
+
+/// Reports the DataNodes that are too old, and those whose version is unknown.
+pub(super) fn check(datanodes: Option<&DataNodes>, has_kerberos: bool, findings: &mut Findings) {
+    let oldest = if has_kerberos { OLDEST_WITH_KERBEROS } else { OLDEST };
+    let with = if has_kerberos { " with Kerberos" } else { "" };
+    let rule = format!("DataNodes need Hadoop {}.{} or newer{with}", oldest.0, oldest.1);
+    let unknown = |remedy| {
+        let problem = format!("{rule}, and their versions are unknown");
+        Finding::new("DataNodeVersionUnknown", problem, remedy)
+    };
+    let Some(DataNodes { live, dead }) = datanodes.filter(|all| !all.live.is_empty()) else {
+        return findings.warn(unknown(SAVE));
+    };
+    for (name, node) in live.iter().chain(dead.iter().filter(|(_, node)| !node.is_leaving())) {
+        let version = node.version.as_deref().unwrap_or_default();
+        match release(version) {
+            Some(release) if release >= oldest => {}
+            Some(_) => findings.stop(
+                Finding::new("DataNodeTooOld", &rule, "Upgrade HDFS first")
+                    .of([format!("{name} has {version}")]),
+            ),
+            None => findings.warn(unknown("Run `hdfs version` on these hosts").of([name])),
+        }
+    }
+}

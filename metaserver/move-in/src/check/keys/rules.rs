@@ -1,0 +1,231 @@
+//! What the keys mean for metafs that the plan does not carry over.
+
+pub(super) enum Rule {
+    NotNeeded(&'static str),
+    /// A warning, unless the value is one of the words in `unless`.
+    Differs {
+        unless: &'static str,
+        problem: &'static str,
+        remedy: &'static str,
+    },
+    /// An obstacle, unless the value is one of the words in `unless`.
+    Stops {
+        unless: &'static str,
+        code: &'static str,
+        problem: &'static str,
+        remedy: &'static str,
+    },
+}
+
+use Rule::{Differs, NotNeeded, Stops};
+
+/// metafs has no setting for the key, and behaves as with one of the values in `unless`.
+const fn fixed(unless: &'static str) -> Rule {
+    Differs {
+        unless,
+        problem: "metafs has no setting for these keys, and behaves as with another value",
+        remedy: "Make sure that you do not depend on their values. Most then have Hadoop's default",
+    }
+}
+
+/// Patterns of keys, with their rule. The first pattern that fits decides.
+pub(super) const RULES: &[(&str, Rule)] = &[
+    (
+        "dfs.namenode.inode.attributes.provider.class dfs.namenode.authorization.provider.class
+         hadoop.security.impersonation.provider.class",
+        Stops {
+            unless: "DefaultINodeAttributesProvider DefaultAuthorizationProvider
+                     DefaultImpersonationProvider",
+            code: "Authorizer",
+            problem: "metafs runs no authorizer such as Ranger or Sentry, so its rules would be lost",
+            remedy: "Turn the rules into permissions and ACLs, and remove the key",
+        },
+    ),
+    (
+        "dfs.namenode.provided.enabled",
+        Stops {
+            unless: "false",
+            code: "ProvidedStorage",
+            problem: "metafs has no provided storage",
+            remedy: "Copy these files to DataNodes, and remove the key",
+        },
+    ),
+    (
+        "hadoop.security.authorization",
+        Differs {
+            unless: "false",
+            problem: "metafs reads no hadoop-policy.xml, so each principal with a user may connect",
+            remedy: "If that file restricts anything, use auth_to_local rules or the network instead",
+        },
+    ),
+    (
+        "dfs.hosts dfs.hosts.exclude dfs.namenode.hosts.provider.classname",
+        Differs {
+            unless: "HostFileManager",
+            problem: "metafs reads no host files, and admits each DataNode that can connect",
+            remedy: "Restrict the network. With --datanodes, datanodes.sh has the excluded hosts",
+        },
+    ),
+    (
+        "net.topology.script.file.name net.topology.table.file.name
+         net.topology.node.switch.mapping.impl",
+        Differs {
+            unless: "ScriptBasedMapping",
+            problem: "metafs runs no topology script, and reads no table of racks",
+            remedy: "Assign the racks with `metactl datanodes rack`, unless datanodes.sh has them",
+        },
+    ),
+    (
+        "fs.protected.directories dfs.protected.subdirectories.enable",
+        Differs {
+            unless: "false",
+            problem: "metafs does not protect directories from deletion",
+            remedy: "Use permissions, a snapshot or undelete",
+        },
+    ),
+    (
+        "hadoop.security.key.provider.path",
+        Differs {
+            unless: "",
+            problem: "metafs has no encryption zones, and tells clients that there is no KMS",
+            remedy: "Create no zone before the takeover",
+        },
+    ),
+    (
+        "dfs.namenode.plugins dfs.namenode.audit.loggers",
+        Differs {
+            unless: "default",
+            problem: "metafs runs no plugin of the NameNode",
+            remedy: "Use its audit log, its metrics or its stream of changes",
+        },
+    ),
+    (
+        "dfs.ha.tail-edits.in-progress dfs.namenode.state.context.enabled
+         dfs.namenode.observer.enabled",
+        Differs {
+            unless: "false",
+            problem: "HDFS may have observers, and the new cluster has none",
+            remedy: "Set `observers` if you need them",
+        },
+    ),
+    (
+        "ipc.*decay-scheduler.service-users",
+        Differs {
+            unless: "",
+            problem: "metafs shares a busy server fairly between all users",
+            remedy: "Favour these services with `userWeights`",
+        },
+    ),
+    (
+        "dfs.namenode.acls.enabled dfs.namenode.xattrs.enabled dfs.webhdfs.enabled
+         dfs.support.append dfs.storage.policy.enabled dfs.quota.by.storage.type.enabled
+         dfs.namenode.posix.acl.inheritance.enabled dfs.namenode.enable.retrycache
+         dfs.namenode.snapshot.capture.openfiles dfs.namenode.snapshotdiff.allow.snap-root-descendant
+         dfs.webhdfs.rest-csrf.enabled hadoop.caller.context.enabled",
+        fixed("true"),
+    ),
+    (
+        "dfs.permissions.allow.owner.set.quota dfs.permissions.ContentSummary.subAccess
+         dfs.storage.policy.permissions.superuser-only dfs.namenode.snapshot.trashroot.enabled
+         dfs.namenode.snapshot.deletion.ordered dfs.namenode.delegation.token.always-use
+         dfs.namenode.reject-unresolved-dn-topology-mapping dfs.ha.allow.stale.reads
+         dfs.namenode.send.qop.enabled hadoop.security.instrumentation.requires.admin
+         hadoop.ssl.require.client.cert dfs.client.https.need-auth hadoop.http.cross-origin.enabled
+         fs.trash.clean.trashroot.enable",
+        fixed("false"),
+    ),
+    ("dfs.namenode.replication.min dfs.namenode.maintenance.replication.min", fixed("1")),
+    ("dfs.namenode.max.objects dfs.namenode.file.close.num-committed-allowed
+         dfs.namenode.startup.delay.block.deletion.sec", fixed("0")),
+    ("dfs.replication.max dfs.bytes-per-checksum", fixed("512")),
+    ("dfs.namenode.fs-limits.max-component-length", fixed("255")),
+    ("dfs.namenode.fs-limits.max-blocks-per-file", fixed("10000")),
+    ("dfs.namenode.snapshot.max.limit dfs.namenode.snapshot.filesystem.limit", fixed("65536")),
+    ("dfs.checksum.type", fixed("CRC32C")),
+    ("dfs.storage.default.policy", fixed("HOT")),
+    ("dfs.storage.policy.satisfier.mode", fixed("none")),
+    ("dfs.user.home.dir.prefix", fixed("/user")),
+    ("hadoop.security.auth_to_local.mechanism", fixed("hadoop")),
+    ("dfs.block.replicator.classname", fixed("BlockPlacementPolicyDefault")),
+    ("dfs.encrypt.data.transfer.algorithm", fixed("3des")),
+    (
+        "dfs.cluster.administrators hadoop.proxyservers dfs.namenode.ip-proxy-users
+         dfs.namenode.rpc-address.auxiliary-ports dfs.trustedchannel.resolver.class
+         *.saslproperties.resolver.class hadoop.security.group.mapping.ldap.conversion.rule
+         hadoop.security.group.mapping.ldap.search.attr.memberof
+         hadoop.security.group.mapping.ldap.group.search.filter.pattern",
+        fixed("none"),
+    ),
+    (
+        "dfs.client* dfs.http.client.* dfs.datanode.* dfs.domain.socket.* dfs.block.scanner.*
+         dfs.block.local-path-access.user dfs.blockreport.* dfs.cachereport.* dfs.data.transfer.*tcpnodelay
+         dfs.data.transfer.max.packet.size dfs.encrypt.data.transfer.cipher.* dfs.checksum.*
+         dfs.balancer.* dfs.mover.* dfs.disk.balancer.* dfs.pipeline.* dfs.short.circuit.*
+         dfs.stream-buffer-size dfs.webhdfs.socket.* dfs.webhdfs.netty.* dfs.webhdfs.oauth2.*
+         dfs.namenode.kerberos.principal.pattern dfs.federation.router.* dfs.nfs* nfs.* httpfs.*
+         fs.* file.* ftp.* s3.* s3native.* adl.* io.* seq.io.* tfile.* ipc.client.* ipc.ping.interval
+         mapred* yarn.* hadoop.registry.* hadoop.shell.* hadoop.fuse.* hadoop.rpc.socket.factory.*
+         hadoop.socks.server hadoop.security.kms.* hadoop.security.crypto.* hadoop.security.key.*
+         hadoop.security.token.service.use_ip hadoop.ssl.client.conf",
+        NotNeeded("it is for clients, DataNodes or other services, which keep it"),
+    ),
+    (
+        "dfs.ha.* ha.* hadoop.zk.* dfs.journalnode.* dfs.qjournal.* dfs.qjm.* dfs.image.*
+         dfs.edit.log.* dfs.secondary.* dfs.namenode.secondary.* dfs.namenode.backup.*
+         dfs.namenode.checkpoint.* dfs.namenode.edit* dfs.namenode.shared.edits.dir*
+         dfs.namenode.name.dir* dfs.namenode.num.*.retained dfs.namenode.max.extra.edits.*
+         dfs.namenode.legacy-oiv-image.dir dfs.namenode.resource.* dfs.namenode.support.allow.format
+         dfs.namenode.storage.dir.perm dfs.reformat.disabled hadoop.tmp.dir",
+        NotNeeded("Raft and RocksDB replace images, edits, JournalNodes and ZooKeeper"),
+    ),
+    (
+        "dfs.nameservice.id dfs.internal.nameservices dfs.namenode.*-address* dfs.namenode.*-bind-host*
+         dfs.http.port dfs.https.port",
+        NotNeeded("the servers have their own addresses"),
+    ),
+    (
+        "dfs.namenode.keytab.file* dfs.web.authentication.kerberos.keytab hadoop.kerberos.*
+         dfs.https.server.keystore.resource hadoop.ssl.* ssl.* hadoop.security.credential.*
+         hadoop.security.credstore.* hadoop.security.group.mapping.ldap.bind.password*
+         hadoop.security.group.mapping.ldap.ssl.*",
+        NotNeeded("the servers have their own keytabs, certificates and password files"),
+    ),
+    (
+        "dfs.namenode.kerberos.* dfs.web.authentication.kerberos.principal hadoop.rpc.protection
+         hadoop.security.auth_to_local dfs.data.transfer.protection dfs.encrypt.data.transfer
+         dfs.block.access.* dfs.namenode.delegation.*",
+        NotNeeded("it has no effect with this way of authentication"),
+    ),
+    (
+        "hadoop.http.* dfs.web.authentication.* dfs.web.ugi dfs.xframe.* dfs.webhdfs.rest-csrf.*",
+        Differs {
+            unless: "",
+            problem: "metafs has its own web server, which authenticates as its RPC port does",
+            remedy: "Make sure that you depend on no filter of Hadoop's, such as single sign-on",
+        },
+    ),
+    (
+        "hadoop.security.group.mapping* hadoop.security.groups.*",
+        NotNeeded("metafs looks groups up in its own way"),
+    ),
+    (
+        "dfs.namenode.*cache.* dfs.namenode.caching.* dfs.namenode.crm.* dfs.namenode.ec.*
+         dfs.block.placement.ec.* dfs.namenode.edekcacheloader.* dfs.namenode.reencrypt.*
+         dfs.provided.* dfs.namenode.lazypersist.* dfs.storage.policy.satisfier.*
+         dfs.namenode.inode.attributes.provider.* net.topology.script.number.args",
+        NotNeeded("it tunes a part of the NameNode that metafs does not have"),
+    ),
+    (
+        "ipc.* rpc.metrics.* dfs.metrics.* dfs.namenode.*handler.* dfs.lock.*
+         dfs.namenode.*-lock-* dfs.namenode.lock.* dfs.namenode.fslock.* dfs.namenode.blockreport.*
+         dfs.namenode.safemode.* dfs.namenode.replication.* dfs.namenode.redundancy.*
+         dfs.namenode.reconstruction.* dfs.namenode.decommission.* dfs.namenode.invalidate.*
+         dfs.namenode.*stale.datanode* dfs.namenode.read.* dfs.namenode.top.* dfs.namenode.gc.*
+         dfs.namenode.metrics.* dfs.namenode.audit.log.* dfs.namenode.list.* dfs.namenode.quota.*
+         dfs.namenode.snapshot.skip* dfs.namenode.snapshotdiff.listing.limit dfs.namenode.inotify.*
+         dfs.namenode.lease-recheck-interval-ms dfs.namenode.datanode.registration.*
+         dfs.block.invalidate.limit dfs.block.misreplication.* dfs.content-summary.* dfs.*ls.limit
+         hadoop.caller.context.* hadoop.prometheus.* hadoop.*.configuration.version",
+        NotNeeded("it tunes threads, queues, timers or metrics, of which metafs has its own"),
+    ),
+];

@@ -1,0 +1,174 @@
+//! Translates authentication, the protection of connections, and TLS.
+
+use metafs_hdfs_storage::configuration::Error;
+use serde_json::json;
+
+use super::Field::Security;
+use super::{Plan, Target, limits, set};
+use crate::check::finding::Finding;
+
+const AUTHENTICATION: &str = "hadoop.security.authentication";
+const PRINCIPAL: &str = "dfs.namenode.kerberos.principal";
+
+impl Plan<'_> {
+    pub fn has_kerberos(&self) -> bool {
+        self.server["security"].get("kerberos").is_some()
+    }
+
+    pub(super) fn security(&mut self, principals: Vec<Result<String, Error>>) -> Result<(), Error> {
+        let method = self.configuration.get(AUTHENTICATION)?.map(|name| name.to_ascii_lowercase());
+        let tokens = "dfs.block.access.token.enable";
+        for key in [AUTHENTICATION, tokens] {
+            self.carried.insert(key.to_owned(), "whether there is security.kerberos".to_owned());
+        }
+        match method.as_deref() {
+            None | Some("simple") => {}
+            Some("kerberos") => {
+                self.kerberos(&principals.into_iter().collect::<Result<Vec<_>, _>>()?)?
+            }
+            Some(_) => {
+                let problem = "metafs has only Hadoop's methods simple and kerberos";
+                let finding = Finding::new("Authentication", problem, "Change HDFS to one of them");
+                self.findings.stop(finding.of([AUTHENTICATION]));
+            }
+        }
+        if self.configuration.boolean(tokens)?.unwrap_or(false) != self.has_kerberos() {
+            let finding = Finding::new(
+                "BlockTokens",
+                "metafs has block tokens exactly if it has Kerberos, and DataNodes must agree",
+                format!("Set the key to {} on all NameNodes and DataNodes", self.has_kerberos()),
+            );
+            self.findings.stop(finding.of([tokens]));
+        }
+        self.tls()
+    }
+
+    fn kerberos(&mut self, principals: &[String]) -> Result<(), Error> {
+        self.own_principals(principals)?;
+        let key = "dfs.datanode.kerberos.principal";
+        match self.configuration.get(key)? {
+            Some(principal) => {
+                let patterns = [principal.replace("/_HOST@", "/*@")];
+                self.carry(&[key], Security("kerberos.dataNodePrincipals"), json!(patterns));
+            }
+            None => self.findings.warn(Finding::new(
+                "DataNodePrincipal",
+                format!(
+                    "{key} is missing, and metafs admits only DataNodes whose principal it knows"
+                ),
+                "Set security.kerberos.dataNodePrincipals",
+            )),
+        }
+        let key = "hadoop.security.auth_to_local";
+        if let Some(rules) = self.configuration.get(key)? {
+            let lines = rules.lines().map(|line| line.trim().replace('\t', " "));
+            let lines: Vec<_> = lines.filter(|line| !line.is_empty()).collect();
+            self.carry(&[key], Security("kerberos.authToLocal"), lines);
+        }
+        self.protection()?;
+        self.numbers(&limits::OF_KERBEROS)?;
+        self.kerberos_files();
+        Ok(())
+    }
+
+    fn own_principals(&mut self, principals: &[String]) -> Result<(), Error> {
+        let first = principals.first().ok_or_else(|| Error::key(PRINCIPAL, "is missing"))?;
+        let principal = match (first.split_once('/'), first.rsplit_once('@')) {
+            (Some((service, _)), Some((_, realm))) if principals.iter().any(|it| it != first) => {
+                format!("{service}/_HOST@{realm}")
+            }
+            _ => first.clone(),
+        };
+        let is_own = |key: &&str| key.starts_with(PRINCIPAL) && !key.ends_with(".pattern");
+        let keys: Vec<_> = self.configuration.keys().filter(is_own).collect();
+        self.carry(&keys, Security("kerberos.principal"), principal);
+        // Without the field, a server accepts each principal HTTP/HOST of its keytab.
+        for key in [
+            "dfs.web.authentication.kerberos.principal",
+            "dfs.namenode.kerberos.internal.spnego.principal",
+        ] {
+            self.carried
+                .insert(key.to_owned(), "each principal HTTP/HOST of the keytab".to_owned());
+        }
+        Ok(())
+    }
+
+    fn protection(&mut self) -> Result<(), Error> {
+        let data = "dfs.data.transfer.protection";
+        for (key, field) in
+            [("hadoop.rpc.protection", "protection"), (data, "dataTransferProtection")]
+        {
+            let list = self.configuration.list(key)?;
+            if !list.is_empty() {
+                let list: Vec<_> = list.iter().map(|name| name.to_ascii_lowercase()).collect();
+                self.carry(&[key], Security(field), list);
+            }
+        }
+        let key = "dfs.encrypt.data.transfer";
+        let encrypts = self.configuration.boolean(key)?.unwrap_or(false);
+        self.carry(&[key], Security("encryptDataTransfer"), encrypts);
+        if !encrypts && self.configuration.list(data)?.is_empty() {
+            self.findings.warn(Finding::new(
+                "PrivilegedPorts",
+                "The DataNodes rely on privileged ports, and metafs is tested only with SASL",
+                format!("Set {data} in HDFS first"),
+            ));
+        }
+        Ok(())
+    }
+
+    fn kerberos_files(&mut self) {
+        let secret = format!("{}-keytab", self.name);
+        set(&mut self.server, "security.kerberos.keytab", "{name}.keytab");
+        set(&mut self.spec, "security.kerberos.keytabSecret.name", secret.as_str());
+        let remedy = match self.target {
+            Target::Standalone => {
+                "Save the keytab of each server as NAME.keytab, beside server.yaml".into()
+            }
+            Target::Kubernetes { krb5_conf: Some(text) } => {
+                set(&mut self.spec, "security.kerberos.krb5Conf", text.as_str());
+                format!(
+                    "Put it into the Secret {secret}. Clients replace _HOST by the external name of \
+                     a server, and pods by their own, so prefer one principal without _HOST"
+                )
+            }
+            Target::Kubernetes { krb5_conf: None } => {
+                let problem = "A MetadataCluster with Kerberos contains the text of krb5.conf";
+                return self.findings.stop(Finding::new("Krb5Conf", problem, "Pass --krb5-conf"));
+            }
+        };
+        let problem = "The servers need a keytab with their principal, and with HTTP/HOST";
+        self.findings.warn(Finding::new("Keytab", problem, remedy));
+    }
+
+    fn tls(&mut self) -> Result<(), Error> {
+        let key = "dfs.http.policy";
+        let policy = self.configuration.get(key)?.map(|name| name.to_ascii_uppercase());
+        let (has_tls, is_only) = match policy.as_deref() {
+            None | Some("HTTP_ONLY") => (false, false),
+            Some("HTTP_AND_HTTPS") => (true, false),
+            Some("HTTPS_ONLY") => (true, true),
+            Some(_) => {
+                return Err(Error::key(key, "must be HTTP_ONLY, HTTPS_ONLY or HTTP_AND_HTTPS"));
+            }
+        };
+        self.carry(&[key], Security("tls.httpsOnly"), is_only);
+        if !has_tls {
+            self.server["security"].as_object_mut().map(|security| security.remove("tls"));
+            return Ok(());
+        }
+        for (field, file) in [("certFile", "tls.crt"), ("keyFile", "tls.key"), ("caFile", "ca.crt")]
+        {
+            set(&mut self.server, &format!("security.tls.{field}"), format!("tls/{file}"));
+        }
+        let remedy = match self.is_for_kubernetes() {
+            true => {
+                "Name its Secret in spec.security.tls.secretName, or let clients trust the operator's CA"
+            }
+            false => "Save it as tls/tls.crt, with tls/tls.key and tls/ca.crt, beside server.yaml",
+        };
+        let problem = "The servers need a certificate in PEM that the clients of HTTPS trust";
+        self.findings.warn(Finding::new("Certificate", problem, remedy));
+        Ok(())
+    }
+}

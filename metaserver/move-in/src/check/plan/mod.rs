@@ -1,0 +1,182 @@
+//! Translates Hadoop's configuration into a `MetadataCluster`, or into the files of standalone
+//! servers.
+
+mod files;
+mod kerberos;
+mod ldap;
+pub(super) mod limits;
+mod users;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use metafs_hdfs_storage::configuration::{Configuration, Error, Nameservice};
+use serde_json::{Value, json};
+
+pub use files::File;
+
+use super::finding::{Finding, Findings};
+
+/// Where the servers will run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Target {
+    Standalone,
+    /// With the text of `krb5.conf`, which the resource needs for Kerberos.
+    Kubernetes {
+        krb5_conf: Option<String>,
+    },
+}
+
+/// Where a value goes.
+#[derive(Clone, Copy)]
+pub(super) enum Field {
+    /// Its path in the resource's `spec`, and its name in the settings.
+    Setting(&'static str, &'static str),
+    /// Its path below `security`, in the `spec` and in a server's configuration file.
+    Security(&'static str),
+}
+
+/// The fields of the new cluster. It has those of both targets, because the rules of a standalone
+/// server also apply to the pods.
+pub(super) struct Plan<'a> {
+    /// As the first NameNode sees it.
+    configuration: &'a Configuration,
+    target: &'a Target,
+    findings: &'a mut Findings,
+    /// The name of the resource.
+    name: String,
+    spec: Value,
+    settings: Value,
+    server: Value,
+    /// Lines of a shell script.
+    commands: Vec<String>,
+    /// The fields by the keys that they come from.
+    pub carried: BTreeMap<String, String>,
+}
+
+impl<'a> Plan<'a> {
+    pub fn new(
+        configuration: &'a Configuration,
+        target: &'a Target,
+        findings: &'a mut Findings,
+    ) -> Self {
+        Self {
+            configuration,
+            target,
+            findings,
+            name: String::new(),
+            spec: json!({}),
+            settings: json!({}),
+            server: json!({}),
+            commands: Vec::new(),
+            carried: BTreeMap::new(),
+        }
+    }
+
+    /// Translates all keys that have a counterpart. `principals` are those of the NameNodes.
+    pub fn translate(
+        &mut self,
+        nameservice: &Nameservice,
+        principals: Vec<Result<String, Error>>,
+        superuser: &str,
+    ) -> Result<(), Error> {
+        self.name_cluster(nameservice);
+        self.limits()?;
+        self.users(superuser)?;
+        self.groups()?;
+        self.security(principals)?;
+        self.dead_after()?;
+        for key in self.carried.keys() {
+            warn_of_environment(self.configuration, key, self.findings);
+        }
+        Ok(())
+    }
+
+    fn is_for_kubernetes(&self) -> bool {
+        *self.target != Target::Standalone
+    }
+
+    /// Sets a field, and records the keys that have decided it.
+    fn carry(&mut self, keys: &[&str], field: Field, value: impl Into<Value>) {
+        let value = value.into();
+        let (in_spec, standalone) = match field {
+            Field::Setting(in_spec, name) => {
+                self.settings[name] = value.clone();
+                (in_spec.to_owned(), name.to_owned())
+            }
+            Field::Security(path) => {
+                let path = format!("security.{path}");
+                set(&mut self.server, &path, value.clone());
+                (path.clone(), path)
+            }
+        };
+        set(&mut self.spec, &in_spec, value);
+        let shown = if self.is_for_kubernetes() { format!("spec.{in_spec}") } else { standalone };
+        self.carried.extend(keys.iter().map(|key| (key.to_string(), shown.clone())));
+    }
+
+    /// Keeps the name that clients have in their URIs. Without a nameservice, that is the host.
+    fn name_cluster(&mut self, nameservice: &Nameservice) {
+        let address = nameservice.namenodes.first().map_or("", |first| &first.rpc_address);
+        let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+        let name = nameservice.id.as_deref().unwrap_or(host);
+        self.carry(&["dfs.nameservices"], Field::Setting("nameservice", "nameservice"), name);
+        let is_label = name.len() <= 63
+            && name.trim_matches('-') == name
+            && name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'));
+        // Some endings are reserved for the objects of a resource.
+        let is_name = is_label
+            && name.len() <= 40
+            && name.starts_with(|c: char| c.is_ascii_lowercase())
+            && !["-members", "-active", "-observers", "-read", "-datanode"]
+                .iter()
+                .any(|ending| name.ends_with(ending));
+        self.name = if is_name { name } else { "hdfs" }.to_owned();
+        if self.is_for_kubernetes() && !is_label {
+            let problem = "A MetadataCluster's nameservice can have only lower-case letters, \
+                           digits and '-', so the URIs of clients would change";
+            let remedy = "Use standalone servers, or first give HDFS such a nameservice";
+            self.findings.stop(Finding::new("NameserviceName", problem, remedy).of([name]));
+        }
+        if nameservice.namenodes.iter().all(|namenode| namenode.id.is_none()) {
+            self.findings.warn(Finding::new(
+                "NoFailover",
+                "HDFS has no HA, so its clients and DataNodes know only one NameNode",
+                format!("Configure them for the HA nameservice {name}, and restart them"),
+            ));
+        }
+    }
+
+    /// A DataNode is dead after two rechecks and ten heartbeats.
+    fn dead_after(&mut self) -> Result<(), Error> {
+        let keys = ["dfs.namenode.heartbeat.recheck-interval", "dfs.heartbeat.interval"];
+        let recheck = self.configuration.duration(keys[0], Duration::from_millis(1))?;
+        let heartbeat = self.configuration.duration(keys[1], Duration::from_secs(1))?;
+        let seconds = 2.0 * recheck.map_or(300.0, |time| time.as_secs_f64())
+            + 10.0 * heartbeat.map_or(3.0, |time| time.as_secs_f64());
+        let seconds = (seconds as u32).max(5);
+        if seconds != metafs_namespace::settings::DatanodeSettings::default().dead_after_seconds {
+            self.commands.push(format!("metactl datanodes dead-after {seconds}"));
+        }
+        let field = format!("metactl datanodes dead-after {seconds}");
+        self.carried.extend(keys.map(|key| (key.to_owned(), field.clone())));
+        Ok(())
+    }
+}
+
+/// Sets the field at a path with dots, and creates the objects above it.
+fn set(object: &mut Value, path: &str, value: impl Into<Value>) {
+    *path.split('.').fold(object, |object, name| &mut object[name]) = value.into();
+}
+
+fn warn_of_environment(configuration: &Configuration, key: &str, findings: &mut Findings) {
+    let variables = configuration.variables_from_environment(key);
+    if !variables.is_empty() {
+        let finding = Finding::new(
+            "FromEnvironment",
+            "These values depend on the environment of this command",
+            "Run it with the NameNode's user and variables, such as those of hadoop-env.sh",
+        );
+        findings.warn(finding.of([format!("{key} uses {}", variables.join(", "))]));
+    }
+}

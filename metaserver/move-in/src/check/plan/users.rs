@@ -1,0 +1,111 @@
+//! Translates permissions, proxy users and the groups of users.
+
+use std::collections::BTreeMap;
+
+use metafs_hdfs_storage::configuration::Error;
+use metafs_namespace::settings::ProxyUser;
+use serde_json::{Value, json};
+
+use super::Field::Setting;
+use super::{Plan, set};
+use crate::check::finding::Finding;
+
+const PROXY_USER: &str = "hadoop.proxyuser.";
+
+impl Plan<'_> {
+    pub(super) fn users(&mut self, superuser: &str) -> Result<(), Error> {
+        self.carry(&[], Setting("permissions.superuser", "superuser"), superuser);
+        let key = "dfs.permissions.superusergroup";
+        if let Some(group) = self.configuration.get(key)? {
+            self.carry(&[key], Setting("permissions.supergroup", "supergroup"), group);
+        }
+        let key = "dfs.permissions.enabled";
+        let is_enabled = self.configuration.boolean(key)?.unwrap_or(true);
+        self.carry(&[key], Setting("permissions.enabled", "permissionsEnabled"), is_enabled);
+        self.proxy_users()?;
+        self.listed_groups()
+    }
+
+    fn proxy_users(&mut self) -> Result<(), Error> {
+        let mut keys_by_user = BTreeMap::<_, Vec<_>>::new();
+        for key in self.configuration.keys() {
+            let parts = key.strip_prefix(PROXY_USER).and_then(|rest| rest.rsplit_once('.'));
+            if let Some((user, "hosts" | "users" | "groups")) = parts {
+                keys_by_user.entry(user).or_default().push(key);
+            }
+        }
+        let (mut users, mut keys) = (BTreeMap::new(), Vec::new());
+        for (user, own_keys) in keys_by_user {
+            let list = |name| self.configuration.list(&format!("{PROXY_USER}{user}.{name}"));
+            // Hadoop takes `*` for a name unless it is the only entry.
+            let [hosts, members, groups] = [list("hosts")?, list("users")?, list("groups")?]
+                .map(|all| all.iter().filter(|it| *it != "*" || all.len() == 1).cloned().collect());
+            let rules = ProxyUser { hosts, users: members, groups };
+            let acts =
+                !(rules.hosts.is_empty() || rules.users.is_empty() && rules.groups.is_empty());
+            match rules.check(user) {
+                Ok(()) if acts => drop(users.insert(user, rules)),
+                // With an empty list it can act for no user, in Hadoop too.
+                Ok(()) => {}
+                Err(why) => self.findings.warn(
+                    Finding::new(
+                        "ProxyUserInvalid",
+                        "These proxy users are left out, because metafs rejects their rules",
+                        "Correct their keys",
+                    )
+                    .of([why]),
+                ),
+            }
+            keys.extend(own_keys);
+        }
+        if !keys.is_empty() {
+            self.carry(&keys, Setting("permissions.proxyUsers", "proxyUsers"), json!(users));
+            let named = users.iter().map(|(name, rules)| {
+                let mut entry = json!(rules);
+                if let Some(lists) = entry.as_object_mut() {
+                    lists.retain(|_, list| *list != json!([]));
+                }
+                entry["name"] = json!(name);
+                entry
+            });
+            set(&mut self.spec, "permissions.proxyUsers", Value::from_iter(named));
+        }
+        Ok(())
+    }
+
+    /// The value has the form `user=group,group;user=group`.
+    fn listed_groups(&mut self) -> Result<(), Error> {
+        let key = "hadoop.user.group.static.mapping.overrides";
+        let Some(text) = self.configuration.get(key)? else { return Ok(()) };
+        let mut users = BTreeMap::new();
+        for entry in text.split(';').map(str::trim).filter(|entry| !entry.is_empty()) {
+            let (user, groups) = entry.split_once('=').unwrap_or((entry, ""));
+            let groups = groups.split(',').map(str::trim).filter(|group| !group.is_empty());
+            users.insert(user.trim(), groups.collect::<Vec<_>>());
+        }
+        // A listed user needs a group. The others get only that of their own name.
+        users.retain(|_, groups| !groups.is_empty());
+        self.carry(&[key], Setting("permissions.users", "groups"), json!(users));
+        let named = users.iter().map(|(name, groups)| json!({ "name": name, "groups": groups }));
+        set(&mut self.spec, "permissions.users", Value::from_iter(named));
+        Ok(())
+    }
+
+    pub(super) fn groups(&mut self) -> Result<(), Error> {
+        let key = "hadoop.security.group.mapping";
+        if self.configuration.get(key)?.is_some_and(|class| class.ends_with("LdapGroupsMapping")) {
+            return self.ldap(key);
+        }
+        let field = if self.is_for_kubernetes() {
+            "spec.permissions.users"
+        } else {
+            "the setting `groups`"
+        };
+        self.findings.warn(Finding::new(
+            "Groups",
+            "The NameNode gets groups from its operating system or from a plugin, and metafs does not",
+            format!("List the groups of all users in {field}, or set security.ldap"),
+        ));
+        Ok(())
+    }
+}

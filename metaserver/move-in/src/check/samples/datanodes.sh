@@ -1,0 +1,3 @@
+#!/bin/sh
+set -e
+metactl datanodes dead-after 150
