@@ -24,12 +24,12 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 /// How often it prints how far it is.
 const PRINT_INTERVAL: Duration = Duration::from_secs(60);
 /// How long a command that should end waits for a leader.
-const PATIENCE: Duration = Duration::from_secs(30);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Args, Debug)]
 pub struct Options {
-    /// A directory of `dfs.namenode.edits.dir`, which is `dfs.namenode.name.dir` by default. To fill
-    /// a gap: the directory of the nameservice at a JournalNode.
+    /// A directory of dfs.namenode.edits.dir, which is dfs.namenode.name.dir by default. To fill a
+    /// gap: the directory of the nameservice at a JournalNode.
     directory: PathBuf,
     /// Exits when the cluster has all edits that the directory has now.
     #[arg(long)]
@@ -40,12 +40,12 @@ pub struct Options {
 struct Sender {
     cluster: ClusterClient,
     leader: Option<Client>,
-    patience: Duration,
+    timeout: Duration,
 }
 
 impl Sender {
-    fn new(cluster: &ClusterClient, patience: Duration) -> Self {
-        Self { cluster: cluster.clone(), leader: None, patience }
+    fn new(cluster: &ClusterClient, timeout: Duration) -> Self {
+        Self { cluster: cluster.clone(), leader: None, timeout }
     }
 
     /// Repeats the request until a leader has answered. The cluster skips edits that it has.
@@ -54,7 +54,7 @@ impl Sender {
         loop {
             let error = match self.attempt(edits).await {
                 Ok(answer) => return check(edits, answer?),
-                Err(error) if started.elapsed() >= self.patience => return Err(error),
+                Err(error) if started.elapsed() >= self.timeout => return Err(error),
                 Err(error) => error,
             };
             if printed.is_none_or(|printed| printed.elapsed() >= REPORT_INTERVAL) {
@@ -115,7 +115,7 @@ pub(super) async fn send_until(
     directory: &Path,
     until: u64,
 ) -> anyhow::Result<u64> {
-    let (mut source, mut sender) = (Source::open(directory)?, Sender::new(cluster, PATIENCE));
+    let (mut source, mut sender) = (Source::open(directory)?, Sender::new(cluster, LEADER_TIMEOUT));
     let progress = Progress::new("sending edits");
     let work = async {
         let mut answer = sender.send(&source.empty()).await?;
@@ -160,9 +160,9 @@ pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<St
     }
     let (mut source, mut end) = (Source::open(&directory)?, Tail::open(&directory)?);
     // A wrong address or key should end the command, and a later outage should not.
-    let mut sender = Sender::new(cluster, PATIENCE);
+    let mut sender = Sender::new(cluster, LEADER_TIMEOUT);
     let mut answer = sender.send(&source.empty()).await?;
-    sender.patience = Duration::MAX;
+    sender.timeout = Duration::MAX;
     eprintln!("following {} after the edit {}", directory.display(), answer.txid);
     let mut known_txid = 0;
     let [mut looked, mut reported] = [END_INTERVAL, REPORT_INTERVAL].map(Timer::expired);
@@ -191,7 +191,7 @@ pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<St
                     ..source.empty()
                 }
             }
-            // The report of a standby would hide that nobody follows the active NameNode.
+            // The report of a standby would hide that the active NameNode has no follower.
             Found::End if reported.is_due() => {
                 let known_txid = if source.is_in_progress() { answer.txid } else { 0 };
                 Edits { known_txid, ..source.empty() }

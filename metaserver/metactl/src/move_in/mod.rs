@@ -3,6 +3,7 @@
 mod check;
 mod follow;
 mod import;
+mod rehearse;
 mod status;
 mod take_over;
 
@@ -28,6 +29,11 @@ pub enum Command {
     /// Sends the edits of a NameNode to the cluster, until that takes over. Run it on the host of
     /// each NameNode. It changes nothing in HDFS.
     Follow(follow::Options),
+    /// Compares everything that the cluster has with a later image of HDFS, and names the paths
+    /// that differ.
+    ///
+    /// Stop all followers first, and wait for a checkpoint. The command sends the edits up to it.
+    Rehearse(rehearse::Options),
     /// Shows the phase of the move, the lag, and what is still missing for the takeover.
     Status,
     /// Makes the cluster serve in place of HDFS. This cannot be undone.
@@ -53,6 +59,9 @@ pub async fn run(
         Command::Import(options) => import::run(&connection.connect()?, options, output).await,
         Command::Follow(options) => {
             output.confirm(follow::run(&connection.connect()?, options).await?)
+        }
+        Command::Rehearse(options) => {
+            output.confirm(rehearse::run(&connection.connect()?, options).await?)
         }
         Command::Status => status::run(&connection.connect()?, output).await,
         Command::TakeOver(options) => take_over::run(&connection.connect()?, options, output).await,

@@ -26,7 +26,7 @@ pub(crate) const SNAPSHOT_TIMES: i32 = -66;
 
 /// Why an edit stops the following.
 #[derive(Debug, thiserror::Error)]
-enum Refusal {
+enum DecodeError {
     #[error(transparent)]
     Obstacle(#[from] Obstacle),
     #[error(transparent)]
@@ -61,12 +61,12 @@ struct XAttrMessage {
 pub fn decode(record: &Record) -> Edit {
     let mut body = Body { fields: Fields(&record.body), layout: record.layout, call: None };
     let change = match body.change(record.opcode) {
-        Ok(Change::At(..)) if !body.fields.0.is_empty() => Err(Refusal::Unknown("field")),
+        Ok(Change::At(..)) if !body.fields.0.is_empty() => Err(DecodeError::Unknown("field")),
         other => other,
     };
-    let change = change.unwrap_or_else(|refusal| {
-        Change::Unsupported(match refusal {
-            Refusal::Obstacle(obstacle) => format!(
+    let change = change.unwrap_or_else(|error| {
+        Change::Unsupported(match error {
+            DecodeError::Obstacle(obstacle) => format!(
                 "{}. Undo the change in HDFS, and import a later image into a new cluster",
                 obstacle.problem()
             ),
@@ -76,12 +76,12 @@ pub fn decode(record: &Record) -> Edit {
     Edit { checksum: record.checksum, call: body.call, change }
 }
 
-fn pick<T: Copy>(what: &'static str, all: &[T], index: i32) -> Result<T, Refusal> {
+fn pick<T: Copy>(what: &'static str, all: &[T], index: i32) -> Result<T, DecodeError> {
     let found = usize::try_from(index).ok().and_then(|index| all.get(index));
-    found.copied().ok_or(Refusal::Unknown(what))
+    found.copied().ok_or(DecodeError::Unknown(what))
 }
 
-fn acl_entry(entry: AclEntryProto) -> Result<AclEntry, Refusal> {
+fn acl_entry(entry: AclEntryProto) -> Result<AclEntry, DecodeError> {
     use AclType::{Group, Mask, Other, User};
     Ok(AclEntry {
         scope: pick("ACL entry", &[AclScope::Access, AclScope::Default], entry.scope)?,
@@ -91,18 +91,18 @@ fn acl_entry(entry: AclEntryProto) -> Result<AclEntry, Refusal> {
     })
 }
 
-fn check_acl_size(entries: usize) -> Result<usize, Refusal> {
-    Some(entries).filter(|count| *count <= 2 * acl::MAX_ENTRIES).ok_or(Refusal::TooLarge)
+fn check_acl_size(entries: usize) -> Result<usize, DecodeError> {
+    Some(entries).filter(|count| *count <= 2 * acl::MAX_ENTRIES).ok_or(DecodeError::TooLarge)
 }
 
-fn xattr(xattr: XAttrProto) -> Result<(XAttrName, Bytes), Refusal> {
+fn xattr(xattr: XAttrProto) -> Result<(XAttrName, Bytes), DecodeError> {
     use XAttrNamespace::{Raw, Security, System, Trusted, User};
     let namespace = pick("xattr", &[User, Trusted, Security, System, Raw], xattr.namespace)?;
     Ok((XAttrName { namespace, name: xattr.name }, xattr.value.unwrap_or_default().into()))
 }
 
 /// Returns the xattrs that metafs stores as such.
-fn kept(xattrs: Vec<XAttrProto>) -> Result<Vec<(XAttrName, Bytes)>, Refusal> {
+fn kept(xattrs: Vec<XAttrProto>) -> Result<Vec<(XAttrName, Bytes)>, DecodeError> {
     let mut kept = Vec::new();
     for proto in xattrs {
         let (name, value) = xattr(proto)?;
@@ -110,7 +110,7 @@ fn kept(xattrs: Vec<XAttrProto>) -> Result<Vec<(XAttrName, Bytes)>, Refusal> {
             XattrUse::Keep => kept.push((name, value)),
             XattrUse::Drop => {}
             // Storage policies have an opcode of their own.
-            XattrUse::StoragePolicy(_) => return Err(Refusal::Unknown("xattr")),
+            XattrUse::StoragePolicy(_) => return Err(DecodeError::Unknown("xattr")),
         }
     }
     Ok(kept)
@@ -124,9 +124,9 @@ struct Body<'r> {
 }
 
 impl<'r> Body<'r> {
-    fn change(&mut self, opcode: u8) -> Result<Change, Refusal> {
+    fn change(&mut self, opcode: u8) -> Result<Change, DecodeError> {
         if self.fields.0.len() > MAX_BODY {
-            return Err(Refusal::TooLarge);
+            return Err(DecodeError::TooLarge);
         }
         let (path, action) = match opcode {
             0 => self.add()?,
@@ -162,7 +162,7 @@ impl<'r> Body<'r> {
             10 => return Err(Obstacle::LegacyBlock.into()),
             17 => return Err(Obstacle::SymbolicLink.into()),
             41 | 42 => return Err(Obstacle::RollingUpgrade.into()),
-            _ => return Err(Refusal::Unknown("opcode")),
+            _ => return Err(DecodeError::Unknown("opcode")),
         };
         if matches!(opcode, 0..=2 | 15 | 16 | 25..=28 | 33 | 43 | 44 | 47) {
             let (client, call) = (self.fields.short_bytes()?.try_into(), self.fields.i32()?);
@@ -172,7 +172,7 @@ impl<'r> Body<'r> {
     }
 
     /// Reads a record that begins with its path, after that.
-    fn action(&mut self, opcode: u8) -> Result<Action, Refusal> {
+    fn action(&mut self, opcode: u8) -> Result<Action, DecodeError> {
         let fields = &mut self.fields;
         Ok(match opcode {
             1 | 15 => {
@@ -194,7 +194,7 @@ impl<'r> Body<'r> {
             33 => match self.compact_blocks()?[..] {
                 [block] => Action::AddBlock { previous: None, block },
                 [previous, block] => Action::AddBlock { previous: Some(previous), block },
-                _ => return Err(Refusal::Unknown("number of blocks")),
+                _ => return Err(DecodeError::Unknown("number of blocks")),
             },
             46 => {
                 let (_holder, _machine) = (fields.string()?, fields.string()?);
@@ -209,7 +209,7 @@ impl<'r> Body<'r> {
         })
     }
 
-    fn attribute(&mut self, opcode: u8) -> Result<Attribute, Refusal> {
+    fn attribute(&mut self, opcode: u8) -> Result<Attribute, DecodeError> {
         let fields = &mut self.fields;
         let name = |name: String| Some(name).filter(|name| !name.is_empty());
         let time = |time: i64| Some(time).filter(|time| *time >= 0);
@@ -220,11 +220,11 @@ impl<'r> Body<'r> {
             13 => Attribute::Times { mtime: time(fields.i64()?), atime: time(fields.i64()?) },
             14 => Attribute::Quotas { names: self.quota()?, space: self.quota()? },
             45 => Attribute::StoragePolicy(self.storage_policy()?),
-            _ => return Err(Refusal::Unknown("opcode")),
+            _ => return Err(DecodeError::Unknown("opcode")),
         })
     }
 
-    fn snapshot(&mut self, opcode: u8) -> Result<Action, Refusal> {
+    fn snapshot(&mut self, opcode: u8) -> Result<Action, DecodeError> {
         let fields = &mut self.fields;
         let change = match opcode {
             26 => SnapshotChange::Create(fields.string()?),
@@ -237,11 +237,11 @@ impl<'r> Body<'r> {
         Ok(Action::Snapshot { change, time: is_timed.then(|| fields.i64()).transpose()? })
     }
 
-    fn quota(&mut self) -> Result<Option<u64>, Refusal> {
+    fn quota(&mut self) -> Result<Option<u64>, DecodeError> {
         Ok(self.fields.i64()?.try_into().ok())
     }
 
-    fn type_quota(&mut self) -> Result<Change, Refusal> {
+    fn type_quota(&mut self) -> Result<Change, DecodeError> {
         let (path, index, quota) = (self.fields.string()?, self.fields.i32()?, self.quota()?);
         if index == 0 {
             // RAM_DISK, which no quota limits.
@@ -251,24 +251,27 @@ impl<'r> Body<'r> {
         Ok(Change::At(path, Action::Set(Attribute::TypeQuota(storage_type, quota))))
     }
 
-    fn storage_policy(&mut self) -> Result<u8, Refusal> {
+    fn storage_policy(&mut self) -> Result<u8, DecodeError> {
         Ok(obstacle::storage_policy(self.fields.u8()?)?.map_or(0, StoragePolicy::id))
     }
 
-    fn xattrs(&mut self, are_set: bool) -> Result<(String, Action), Refusal> {
+    fn xattrs(&mut self, are_set: bool) -> Result<(String, Action), DecodeError> {
         let XAttrMessage { path, xattrs } = self.message()?;
         let xattrs = if are_set {
             kept(xattrs)?.into_iter().map(|(name, value)| (name, Some(value))).collect()
         } else {
-            xattrs.into_iter().map(|it| Ok((xattr(it)?.0, None))).collect::<Result<_, Refusal>>()?
+            xattrs
+                .into_iter()
+                .map(|it| Ok((xattr(it)?.0, None)))
+                .collect::<Result<_, DecodeError>>()?
         };
         Ok((path, Action::Set(Attribute::XAttrs(xattrs))))
     }
 
-    fn add(&mut self) -> Result<(String, Action), Refusal> {
+    fn add(&mut self) -> Result<(String, Action), DecodeError> {
         let (path, mut inode, blocks) = self.file()?;
         if !blocks.is_empty() {
-            return Err(Refusal::Unknown("number of blocks"));
+            return Err(DecodeError::Unknown("number of blocks"));
         }
         self.acl_and_xattrs(&mut inode)?;
         let (holder, _machine) = (self.fields.string()?, self.fields.string()?);
@@ -281,7 +284,7 @@ impl<'r> Body<'r> {
         Ok((path, Action::Create(Box::new(inode))))
     }
 
-    fn mkdir(&mut self) -> Result<(String, Action), Refusal> {
+    fn mkdir(&mut self) -> Result<(String, Action), DecodeError> {
         let (id, path) = (self.fields.u64()?, self.fields.string()?);
         let (mtime, _unused) = (self.fields.i64()?, self.fields.i64()?);
         let mut inode = self.inode(id, mtime, 0)?;
@@ -290,7 +293,7 @@ impl<'r> Body<'r> {
     }
 
     /// Reads the fields with which the creation and the closing of a file begin.
-    fn file(&mut self) -> Result<(String, NewInode, Vec<Block>), Refusal> {
+    fn file(&mut self) -> Result<(String, NewInode, Vec<Block>), DecodeError> {
         let fields = &mut self.fields;
         let (id, path, replication) = (fields.u64()?, fields.string()?, fields.u16()?);
         let (mtime, atime, block_size) = (fields.i64()?, fields.i64()?, fields.u64()?);
@@ -304,7 +307,7 @@ impl<'r> Body<'r> {
     }
 
     /// Reads owner, group and mode.
-    fn inode(&mut self, id: u64, mtime: i64, atime: i64) -> Result<NewInode, Refusal> {
+    fn inode(&mut self, id: u64, mtime: i64, atime: i64) -> Result<NewInode, DecodeError> {
         Ok(NewInode {
             id,
             owner: self.fields.text()?,
@@ -319,7 +322,7 @@ impl<'r> Body<'r> {
         })
     }
 
-    fn acl_and_xattrs(&mut self, inode: &mut NewInode) -> Result<(), Refusal> {
+    fn acl_and_xattrs(&mut self, inode: &mut NewInode) -> Result<(), DecodeError> {
         for _ in 0..check_acl_size(self.fields.count()?)? {
             let bits = i32::from(self.fields.u8()?);
             inode.acl.push(acl_entry(AclEntryProto {
@@ -333,12 +336,12 @@ impl<'r> Body<'r> {
         Ok(())
     }
 
-    fn message<M: Message + Default>(&mut self) -> Result<M, Refusal> {
+    fn message<M: Message + Default>(&mut self) -> Result<M, DecodeError> {
         Ok(M::decode_length_delimited(&mut self.fields.0)?)
     }
 
     /// Reads a number of blocks, each of which has its length and stamp as differences.
-    fn compact_blocks(&mut self) -> Result<Vec<Block>, Refusal> {
+    fn compact_blocks(&mut self) -> Result<Vec<Block>, DecodeError> {
         let (mut blocks, mut last) = (Vec::new(), Block::default());
         for _ in 0..self.block_count(Fields::short_count)? {
             last = Block {
@@ -354,7 +357,7 @@ impl<'r> Body<'r> {
     fn block_count(
         &mut self,
         read: fn(&mut Fields<'r>) -> Result<usize, FieldError>,
-    ) -> Result<usize, Refusal> {
+    ) -> Result<usize, DecodeError> {
         let count = read(&mut self.fields)?;
         obstacle::file(1, count)?;
         Ok(count)

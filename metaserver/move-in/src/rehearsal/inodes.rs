@@ -92,7 +92,7 @@ impl Findings {
     }
 
     /// `sides`: that of the cluster, then that of the image.
-    pub fn inodes(&mut self, sides: [Side; 2], has_snapshot_times: bool) -> Result<(), RowsError> {
+    pub fn inodes(&mut self, sides: [Side; 2], of_mtime: Option<Cause>) -> Result<(), RowsError> {
         let inodes = sides.map(|side| side.inode);
         self.compare("the inode id", inodes.map(|it| it.id), None);
         self.compare("the type", inodes.map(Inode::kind), None);
@@ -105,18 +105,15 @@ impl Findings {
         self.compare("the list of xattrs", [sides[0].xattrs()?, sides[1].xattrs()?], None);
         self.compare("the storage policy", inodes.map(|it| it.storage_policy), None);
         match inodes.map(Inode::kind) {
-            [Kind::File, Kind::File] => self.files(sides)?,
-            [Kind::Directory, Kind::Directory] => self.directories(inodes, has_snapshot_times),
+            [Kind::File, Kind::File] => self.files(sides, of_mtime)?,
+            [Kind::Directory, Kind::Directory] => self.directories(inodes, of_mtime),
             _ => {}
         }
         Ok(())
     }
 
-    fn directories(&mut self, inodes: [&Inode; 2], has_snapshot_times: bool) {
-        let is_root =
-            |it: &Inode| it.is_snapshottable() || it.snapshot().is_some_and(|at| at.root == it.id);
-        let cause = (!has_snapshot_times && is_root(inodes[0])).then_some(Cause::SnapshotTime);
-        self.compare("the modification time", inodes.map(|it| it.mtime), cause);
+    fn directories(&mut self, inodes: [&Inode; 2], of_mtime: Option<Cause>) {
+        self.compare("the modification time", inodes.map(|it| it.mtime), of_mtime);
         let bodies = inodes.map(Inode::directory);
         self.compare("the name quota", bodies.map(|it| it?.quota), None);
         self.compare("the space quota", bodies.map(|it| it?.space_quota), None);
@@ -125,7 +122,7 @@ impl Findings {
         self.compare("allowSnapshot", inodes.map(Inode::is_snapshottable), None);
     }
 
-    fn files(&mut self, sides: [Side; 2]) -> Result<(), RowsError> {
+    fn files(&mut self, sides: [Side; 2], of_mtime: Option<Cause>) -> Result<(), RowsError> {
         let inodes = sides.map(|side| side.inode);
         let bodies = inodes.map(Inode::file);
         self.compare("the replication", bodies.map(|it| it.map_or(0, |it| it.replication)), None);
@@ -133,8 +130,8 @@ impl Findings {
         let is_live = inodes[0].snapshot().is_none();
         let was_open = !is_live && (sides[0].was_open()? || sides[1].was_open()?);
         let cause = was_open.then_some(Cause::OpenInSnapshot);
-        self.compare("the modification time", inodes.map(|it| it.mtime), cause);
-        let of_access = (!is_live).then_some(Cause::AccessInSnapshot);
+        self.compare("the modification time", inodes.map(|it| it.mtime), cause.or(of_mtime));
+        let of_access = (!is_live).then_some(Cause::TimeInSnapshot);
         self.compare("the access time", inodes.map(|it| it.atime), of_access);
 
         let holders = [sides[0].holder(), sides[1].holder()];

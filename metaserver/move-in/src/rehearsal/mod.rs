@@ -27,7 +27,7 @@ const PAGE: usize = 1000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cause {
     SnapshotTime,
-    AccessInSnapshot,
+    TimeInSnapshot,
     OpenInSnapshot,
 }
 
@@ -37,7 +37,7 @@ impl fmt::Display for Cause {
             Self::SnapshotTime => {
                 "Before Hadoop 3.3, edits lack the time of a snapshot, so the cluster uses its own"
             }
-            Self::AccessInSnapshot => "HDFS does not always keep access times in a snapshot",
+            Self::TimeInSnapshot => "HDFS lets some later changes of times show in a snapshot",
             Self::OpenInSnapshot => {
                 "A snapshot has an open file with the length that was recorded at that time. In \
                  HDFS it can also have what was written later"
@@ -97,7 +97,8 @@ pub fn compare(
 ) -> Result<Report, RowsError> {
     let views = [View::new(cluster)?, View::new(image)?];
     let has_snapshot_times = layout <= SNAPSHOT_TIMES;
-    let mut walk = Walk { views, has_snapshot_times, report: Report::default(), stack: Vec::new() };
+    let (taken, report, stack) = Default::default();
+    let mut walk = Walk { views, has_snapshot_times, taken, report, stack };
     walk.pools()?;
     walk.visit("/".into(), [cluster.inode(ROOT)?, image.inode(ROOT)?])?;
     while let Some((path, directories)) = walk.stack.pop() {
@@ -112,6 +113,8 @@ pub fn compare(
 struct Walk<'a> {
     views: [View<'a, dyn Rows + 'a>; 2],
     has_snapshot_times: bool,
+    /// When the snapshots of the image were taken, by their ids.
+    taken: BTreeMap<u32, i64>,
     report: Report,
     /// Directories whose entries are not compared yet.
     stack: Vec<(String, Pair)>,
@@ -143,13 +146,22 @@ impl Walk<'_> {
         let rows = [0, 1].map(|side| self.views[side].version_of(&pair[side]));
         let sides = [0, 1].map(|side| Side { rows: &rows[side], inode: &pair[side] });
         let mut findings = Findings::default();
-        findings.inodes(sides, self.has_snapshot_times)?;
+        findings.inodes(sides, self.cause_for_mtime(&pair[1]))?;
         self.report.add(&path, findings);
         self.report.compared += 1;
         if pair.iter().all(|inode| inode.is_directory()) {
             self.stack.push((path, pair));
         }
         Ok(())
+    }
+
+    /// Why the modification time of an inode of the image may differ.
+    fn cause_for_mtime(&self, inode: &Inode) -> Option<Cause> {
+        let snapshot = inode.snapshot();
+        if inode.is_snapshottable() || snapshot.is_some_and(|at| at.root == inode.id) {
+            return (!self.has_snapshot_times).then_some(Cause::SnapshotTime);
+        }
+        (inode.mtime > *self.taken.get(&snapshot?.id)?).then_some(Cause::TimeInSnapshot)
     }
 
     /// Visits inodes by their names.
@@ -209,6 +221,7 @@ impl Walk<'_> {
         let ids = lists.each_ref().map(|list| Vec::from_iter(list.iter().map(|(it, _)| it.id)));
         findings.compare("the list of snapshot ids", ids, None);
         self.report.add(path, findings);
+        self.taken.extend(lists[1].iter().map(|(it, _)| (it.id, it.time_ms)));
         self.report.snapshots += lists[1].len() as u64;
         let [own, other] = lists.map(|list| Vec::from_iter(list.into_iter().map(|(_, top)| top)));
         self.visit_all(&path::join(path, DOT_SNAPSHOT), [&own, &other])

@@ -36,12 +36,16 @@ impl Cluster {
     /// Like [`Self::following`], after the takeover.
     pub fn serving(export: &[u8]) -> Self {
         let mut cluster = Self::following(export);
-        let txid = cluster.view().move_in().unwrap().unwrap().txid;
+        cluster.take_over();
+        cluster
+    }
+
+    pub fn take_over(&mut self) {
+        let txid = self.view().move_in().unwrap().unwrap().txid;
         let (name_node, seal) = (String::from("nn"), Seal::Directories { txid });
         let configured = [name_node.clone()].into();
-        cluster.apply(Op::MoveIn(MoveOp::Seal { name_node, seal, configured })).unwrap();
-        cluster.apply(Op::MoveIn(MoveOp::TakeOver { reported: Default::default() })).unwrap();
-        cluster
+        self.apply(Op::MoveIn(MoveOp::Seal { name_node, seal, configured })).unwrap();
+        self.apply(Op::MoveIn(MoveOp::TakeOver { reported: Default::default() })).unwrap();
     }
 
     /// Applies up to `limit` chunks.

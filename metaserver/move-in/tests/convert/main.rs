@@ -3,6 +3,7 @@
 mod answers;
 mod cluster;
 mod damage;
+mod edits;
 mod fuzz;
 mod samples;
 mod snapshots;

@@ -27,14 +27,18 @@ impl Sample {
         Self::of(name).pop().unwrap()
     }
 
-    /// All that have answers. `HDFS_SAMPLES` names further outputs of e2e/samples/hdfs/make.
+    /// All that have answers.
     pub fn all() -> Vec<Self> {
+        Self::sets().into_iter().flatten().filter(|sample| sample.image.txid > 0).collect()
+    }
+
+    /// The images of each NameNode. `HDFS_SAMPLES` names further outputs of e2e/samples/hdfs/make.
+    pub fn sets() -> Vec<Vec<Self>> {
         let more = std::env::var_os("HDFS_SAMPLES").into_iter();
         let more: Vec<PathBuf> =
             more.flat_map(|list| Vec::from_iter(std::env::split_paths(&list))).collect();
         let all = ["2.10.2", "3.1.4", PLAIN].map(Self::of).into_iter();
-        let all = all.chain(more.iter().map(|path| Self::at(path))).flatten();
-        all.filter(|sample| sample.image.txid > 0).collect()
+        all.chain(more.iter().map(|path| Self::at(path))).collect()
     }
 
     fn at(path: &Path) -> Vec<Self> {
