@@ -1,7 +1,7 @@
 //! Decides whether an HDFS can move to metafs, and writes the settings of the new cluster.
 //!
 //! - [`obstacle`] says what metafs cannot take over, and `survey` looks for it in an image, with
-//!   `inodes` and `path_lengths`.
+//!   `inodes` and `path_lengths`. `later_edits` looks in the edits after the image.
 //! - `plan` translates Hadoop's configuration, and `keys` accounts for the keys that are left.
 //! - `datanodes` checks the versions of the DataNodes, and `sizes` sizes the servers.
 
@@ -9,6 +9,7 @@ mod datanodes;
 mod finding;
 mod inodes;
 mod keys;
+mod later_edits;
 pub mod obstacle;
 mod path_lengths;
 mod plan;
@@ -68,6 +69,15 @@ pub fn check(hdfs: &Hdfs<'_>, target: &Target) -> Result<Report, Error> {
             "If the NameNodes have them, run the check on a NameNode's host",
         );
         findings.warn(finding.of(missing.iter().map(|path| path.display().to_string())));
+    }
+    let captures = configuration.boolean("dfs.namenode.snapshot.capture.openfiles")?;
+    if survey.counts.snapshots > 0 && captures != Some(true) {
+        findings.warn(Finding::new(
+            "OpenFilesInSnapshots",
+            "A file that is open keeps its length in a snapshot of metafs, and grows in one of \
+             HDFS",
+            "Close the files that a snapshot must have whole, before you take it",
+        ));
     }
     if superuser.is_none() {
         let problem = format!("The owner of /, {:?}, becomes the superuser", survey.root_owner);

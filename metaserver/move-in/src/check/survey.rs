@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use metafs_hdfs_storage::directory::{DirectoryError, ImageFile, NameDirectory};
+use metafs_hdfs_storage::edits::EditsError;
 use metafs_hdfs_storage::image::{
     Body, Change, Image, ImageError, Inode, Parents, ROOT, Snapshots,
 };
@@ -12,6 +13,7 @@ use serde::Serialize;
 
 use super::finding::{Finding, Findings, MAX_EXAMPLES};
 use super::inodes::{self, Remark};
+use super::later_edits;
 use super::obstacle::{self, Obstacle};
 use super::path_lengths::{name_length, near_the_limit};
 
@@ -24,6 +26,8 @@ pub enum SurveyError {
     Directory(#[from] DirectoryError),
     #[error(transparent)]
     Image(#[from] ImageError),
+    #[error(transparent)]
+    Edits(#[from] EditsError),
 }
 
 /// The size of a namespace, with what only snapshots keep.
@@ -54,7 +58,7 @@ pub struct Survey {
 }
 
 impl Survey {
-    /// Reads the newest image of a name directory, or the image at `path`.
+    /// Reads the newest image of a name directory and the edits after it, or the image at `path`.
     ///
     /// # Errors
     /// There is no such image, or it is damaged.
@@ -70,12 +74,14 @@ impl Survey {
                 progress(format!("verifying the image: {} MiB", bytes >> 20))
             })?;
         }
-        Self::of(&Image::open(&file.path)?, directory.as_ref(), progress)
+        let mut survey = Self::of(&Image::open(&file.path)?, directory.as_ref(), progress)?;
+        if directory.is_some() {
+            later_edits::check(path, survey.counts.txid, &mut survey.findings, progress)?;
+        }
+        Ok(survey)
     }
 
-    /// # Errors
-    /// The image is damaged, or the directory cannot be listed.
-    pub fn of(
+    fn of(
         image: &Image,
         directory: Option<&NameDirectory>,
         progress: &mut dyn FnMut(String),
@@ -267,7 +273,7 @@ fn check_directory(
         Some(None) => {}
         None => findings.warn(Finding::new(
             "NoNameDirectory",
-            "An image alone does not show whether the last upgrade of HDFS is finalized",
+            "An image alone does not show later edits, or whether the last upgrade is finalized",
             "Check a NameNode's directory, which the import needs too",
         )),
     }

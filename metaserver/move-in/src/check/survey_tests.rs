@@ -12,6 +12,19 @@ fn survey(path: &Path) -> Result<Survey, SurveyError> {
     Survey::at(path, &mut |_| {})
 }
 
+/// A name directory with those files of a sample whose names `is_kept` accepts.
+fn copy_of(name: &str, is_kept: impl Fn(&str) -> bool) -> tempfile::TempDir {
+    let copy = tempfile::tempdir().unwrap();
+    let current = copy.path().join("current");
+    std::fs::create_dir(&current).unwrap();
+    for entry in sample(name).join("current").read_dir().unwrap().map(Result::unwrap) {
+        if is_kept(entry.file_name().to_str().unwrap()) {
+            std::fs::copy(entry.path(), current.join(entry.file_name())).unwrap();
+        }
+    }
+    copy
+}
+
 fn summary(findings: &[Finding]) -> Vec<String> {
     let line = |it: &Finding| format!("{} {} {}", it.code, it.count, it.examples.join(" "));
     findings.iter().map(line).collect()
@@ -25,6 +38,20 @@ fn erasure_coding_zones_and_links_are_found_with_their_paths() {
         "SymbolicLink 1 /links/link",
     ];
     assert_eq!(summary(&survey(&sample("obstacles")).unwrap().findings.obstacles), expected);
+}
+
+#[test]
+fn obstacles_that_are_newer_than_the_image_are_found_in_the_edits() {
+    let is_old = |name: &str| !name.starts_with("fsimage") || name.contains("_0000000000000000000");
+    let obstacles = survey(copy_of("obstacles", is_old).path()).unwrap().findings.obstacles;
+    let [found] = &summary(&obstacles)[..] else { panic!("{obstacles:?}") };
+    for expected in ["UnsupportedEdit", "no symbolic links", "no erasure coding", "no encryption"] {
+        assert!(found.contains(expected), "{found}");
+    }
+    // A NameNode has no edits from its time as a standby.
+    let with_gap =
+        copy_of("3.5.0", |name| is_old(name) && !name.contains("edits_0000000000000000188"));
+    assert_eq!(survey(with_gap.path()).unwrap().findings.obstacles, []);
 }
 
 #[test]
@@ -54,12 +81,7 @@ fn the_counts_are_those_of_the_namenode() {
 
 #[test]
 fn an_unfinalized_upgrade_stops_the_move_and_a_damaged_image_is_an_error() {
-    let copy = tempfile::tempdir().unwrap();
-    let current = copy.path().join("current");
-    std::fs::create_dir(&current).unwrap();
-    for entry in sample("3.5.0/current").read_dir().unwrap().map(Result::unwrap) {
-        std::fs::copy(entry.path(), current.join(entry.file_name())).unwrap();
-    }
+    let copy = copy_of("3.5.0", |_| true);
     std::fs::create_dir(copy.path().join("previous")).unwrap();
     assert_eq!(survey(copy.path()).unwrap().findings.obstacles[0].code, "UnfinalizedUpgrade");
     let image = NameDirectory::open(copy.path()).unwrap().newest_image().unwrap().path;

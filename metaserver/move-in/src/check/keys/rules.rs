@@ -37,7 +37,8 @@ pub(super) const RULES: &[(&str, Rule)] = &[
             unless: "DefaultINodeAttributesProvider DefaultAuthorizationProvider
                      DefaultImpersonationProvider",
             code: "Authorizer",
-            problem: "metafs runs no authorizer such as Ranger or Sentry, so its rules would be lost",
+            problem: "metafs runs no authorizer such as Ranger or Sentry, so its rules would be \
+                      lost",
             remedy: "Turn the rules into permissions and ACLs, and remove the key",
         },
     ),
@@ -55,7 +56,8 @@ pub(super) const RULES: &[(&str, Rule)] = &[
         Differs {
             unless: "false",
             problem: "metafs reads no hadoop-policy.xml, so each principal with a user may connect",
-            remedy: "If that file restricts anything, use auth_to_local rules or the network instead",
+            remedy: "If that file restricts anything, use auth_to_local rules or the network \
+                     instead",
         },
     ),
     (
@@ -120,7 +122,8 @@ pub(super) const RULES: &[(&str, Rule)] = &[
         "dfs.namenode.acls.enabled dfs.namenode.xattrs.enabled dfs.webhdfs.enabled
          dfs.support.append dfs.storage.policy.enabled dfs.quota.by.storage.type.enabled
          dfs.namenode.posix.acl.inheritance.enabled dfs.namenode.enable.retrycache
-         dfs.namenode.snapshot.capture.openfiles dfs.namenode.snapshotdiff.allow.snap-root-descendant
+         dfs.namenode.snapshot.capture.openfiles
+         dfs.namenode.snapshotdiff.allow.snap-root-descendant
          dfs.webhdfs.rest-csrf.enabled hadoop.caller.context.enabled",
         fixed("true"),
     ),
@@ -135,8 +138,11 @@ pub(super) const RULES: &[(&str, Rule)] = &[
         fixed("false"),
     ),
     ("dfs.namenode.replication.min dfs.namenode.maintenance.replication.min", fixed("1")),
-    ("dfs.namenode.max.objects dfs.namenode.file.close.num-committed-allowed
-         dfs.namenode.startup.delay.block.deletion.sec", fixed("0")),
+    (
+        "dfs.namenode.max.objects dfs.namenode.file.close.num-committed-allowed
+         dfs.namenode.startup.delay.block.deletion.sec",
+        fixed("0"),
+    ),
     ("dfs.replication.max dfs.bytes-per-checksum", fixed("512")),
     ("dfs.namenode.fs-limits.max-component-length", fixed("255")),
     ("dfs.namenode.fs-limits.max-blocks-per-file", fixed("10000")),
@@ -158,12 +164,14 @@ pub(super) const RULES: &[(&str, Rule)] = &[
     ),
     (
         "dfs.client* dfs.http.client.* dfs.datanode.* dfs.domain.socket.* dfs.block.scanner.*
-         dfs.block.local-path-access.user dfs.blockreport.* dfs.cachereport.* dfs.data.transfer.*tcpnodelay
+         dfs.block.local-path-access.user dfs.blockreport.* dfs.cachereport.*
+         dfs.data.transfer.*tcpnodelay
          dfs.data.transfer.max.packet.size dfs.encrypt.data.transfer.cipher.* dfs.checksum.*
          dfs.balancer.* dfs.mover.* dfs.disk.balancer.* dfs.pipeline.* dfs.short.circuit.*
          dfs.stream-buffer-size dfs.webhdfs.socket.* dfs.webhdfs.netty.* dfs.webhdfs.oauth2.*
          dfs.namenode.kerberos.principal.pattern dfs.federation.router.* dfs.nfs* nfs.* httpfs.*
-         fs.* file.* ftp.* s3.* s3native.* adl.* io.* seq.io.* tfile.* ipc.client.* ipc.ping.interval
+         fs.* file.* ftp.* s3.* s3native.* adl.* io.* seq.io.* tfile.* ipc.client.*
+         ipc.ping.interval
          mapred* yarn.* hadoop.registry.* hadoop.shell.* hadoop.fuse.* hadoop.rpc.socket.factory.*
          hadoop.socks.server hadoop.security.kms.* hadoop.security.crypto.* hadoop.security.key.*
          hadoop.security.token.service.use_ip hadoop.ssl.client.conf",
@@ -179,7 +187,8 @@ pub(super) const RULES: &[(&str, Rule)] = &[
         NotNeeded("Raft and RocksDB replace images, edits, JournalNodes and ZooKeeper"),
     ),
     (
-        "dfs.nameservice.id dfs.internal.nameservices dfs.namenode.*-address* dfs.namenode.*-bind-host*
+        "dfs.nameservice.id dfs.internal.nameservices dfs.namenode.*-address*
+         dfs.namenode.*-bind-host*
          dfs.http.port dfs.https.port",
         NotNeeded("the servers have their own addresses"),
     ),

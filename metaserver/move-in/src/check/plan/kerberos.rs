@@ -128,8 +128,9 @@ impl Plan<'_> {
             Target::Kubernetes { krb5_conf: Some(text) } => {
                 set(&mut self.spec, "security.kerberos.krb5Conf", text.as_str());
                 format!(
-                    "Put it into the Secret {secret}. Clients replace _HOST by the external name of \
-                     a server, and pods by their own, so prefer one principal without _HOST"
+                    "Put it into the Secret {secret}. Clients replace _HOST by the external \
+                     name of a server, and pods by their own, so prefer one principal \
+                     without _HOST"
                 )
             }
             Target::Kubernetes { krb5_conf: None } => {
@@ -163,7 +164,8 @@ impl Plan<'_> {
         }
         let remedy = match self.is_for_kubernetes() {
             true => {
-                "Name its Secret in spec.security.tls.secretName, or let clients trust the operator's CA"
+                "Name its Secret in spec.security.tls.secretName, or let clients trust the \
+                 operator's CA"
             }
             false => "Save it as tls/tls.crt, with tls/tls.key and tls/ca.crt, beside server.yaml",
         };

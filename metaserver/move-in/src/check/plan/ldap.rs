@@ -63,8 +63,9 @@ impl Plan<'_> {
             || self.configuration.boolean(&format!("{PREFIX}ssl"))? == Some(true);
         // The path of a URL is a name to which all bases are relative.
         let (mut servers, mut root) = (Vec::new(), "");
+        let count = url.matches("://").count();
         for (index, one) in url.split("://").enumerate().skip(1) {
-            let is_last = index == url.matches("://").count();
+            let is_last = index == count;
             let one = one.rsplit_once(',').filter(|_| !is_last).map_or(one, |(own, _)| own).trim();
             let host;
             (host, root) = one.split_once('/').unwrap_or((one, ""));

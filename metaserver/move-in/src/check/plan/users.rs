@@ -103,7 +103,8 @@ impl Plan<'_> {
         };
         self.findings.warn(Finding::new(
             "Groups",
-            "The NameNode gets groups from its operating system or from a plugin, and metafs does not",
+            "The NameNode gets groups from its operating system or from a plugin, and metafs \
+             does not",
             format!("List the groups of all users in {field}, or set security.ldap"),
         ));
         Ok(())

@@ -1,0 +1,49 @@
+//! Finds the edits after an image at which the following would stop.
+
+use std::path::Path;
+
+use metafs_hdfs_storage::edits::EditsError;
+use metafs_namespace::follow::Change;
+
+use super::finding::{Finding, Findings, MAX_EXAMPLES};
+use crate::edits::{Found, Source};
+
+/// Reads the edits that `directory` has after the transaction `txid`.
+pub(super) fn check(
+    directory: &Path,
+    txid: u64,
+    findings: &mut Findings,
+    progress: &mut dyn FnMut(String),
+) -> Result<(), EditsError> {
+    let mut finding = Finding::new(
+        "UnsupportedEdit",
+        "metafs cannot apply these edits, which are newer than the image",
+        "Save a new image and check it, which also shows the paths",
+    );
+    let mut source = Source::open(directory)?;
+    source.continue_after(txid);
+    loop {
+        let batch = match source.read(u64::MAX)? {
+            Found::Edits(batch) => batch,
+            // With HA, the other NameNode has them.
+            Found::Gap(first) => {
+                source.continue_after(first);
+                continue;
+            }
+            Found::End => break,
+        };
+        progress(format!("checking edit {}", batch.first_txid));
+        for (id, edit) in (batch.first_txid..).zip(&batch.edits).filter(|(id, _)| *id > txid) {
+            let Change::Unsupported(reason) = &edit.change else { continue };
+            finding.count += 1;
+            if finding.examples.len() < MAX_EXAMPLES {
+                let problem = reason.split(". ").next().unwrap_or(reason);
+                finding.examples.push(format!("edit {id}: {problem}"));
+            }
+        }
+    }
+    if finding.count > 0 {
+        findings.stop(finding);
+    }
+    Ok(())
+}
