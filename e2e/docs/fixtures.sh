@@ -152,3 +152,42 @@ CONF
 
 # The KDC of the tests has no admin server.
 kadmin() { kadmin.local "$@"; }
+
+HDFS_SAMPLES=$(dirname "$FIXTURES")/../samples/hdfs
+
+# make_hdfs: the files of a NameNode without its last checkpoint, and its answer to /jmx.
+make_hdfs() {
+  export NAME_DIR=$PWD/name HADOOP_CONF_DIR=$PWD/hadoop
+  mkdir "$NAME_DIR" "$HADOOP_CONF_DIR" later
+  cp -r "$HDFS_SAMPLES/3.5.0/current" "$NAME_DIR"
+  local images=("$NAME_DIR"/current/fsimage_*[0-9].md5) edits=("$NAME_DIR"/current/edits_*)
+  # The last two checkpoints, and the edits after the first of them.
+  rm "${images[-2]%.md5}"*
+  mv "${images[-1]%.md5}"* "${edits[@]: -2}" later
+  cat >"$HADOOP_CONF_DIR/hdfs-site.xml" <<XML
+<configuration>
+  <property name="dfs.nameservices" value="prod"/>
+  <property name="dfs.ha.namenodes.prod" value="nn1,nn2"/>
+  <property name="dfs.namenode.rpc-address.prod.nn1" value="127.0.0.8:8020"/>
+  <property name="dfs.namenode.rpc-address.prod.nn2" value="127.0.0.9:8020"/>
+  <property name="dfs.namenode.name.dir" value="$NAME_DIR"/>
+  <property name="dfs.blocksize" value="256m"/>
+</configuration>
+XML
+  jq -n '{"127.0.0.7:9866": {version: "3.5.0", location: "/rack-1"}} |
+    {beans: [{LiveNodes: tojson}]}' >jmx.json
+}
+
+check_finds_obstacles() {
+  local status=0
+  metactl move-in check "$HDFS_SAMPLES/obstacles" --write refused >obstacles.txt || status=$?
+  ((status == 3)) && grep -x '    /links/link' obstacles.txt && [[ ! -e refused ]]
+}
+
+# has_followed: the cluster has all edits of the NameNode's directory.
+has_followed() {
+  local edits=("$NAME_DIR"/current/edits_*)
+  (($(metactl move-in status --json | jq .txid) == 10#${edits[-1]##*-}))
+}
+
+add_last_checkpoint() { mv later/* "$NAME_DIR/current"; }
