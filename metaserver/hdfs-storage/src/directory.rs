@@ -279,3 +279,71 @@ fn read_text(path: &Path) -> Result<String, DirectoryError> {
     open(path)?.take(MAX_TEXT).read_to_end(&mut bytes).map_err(failed(path))?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    const VERSION: &str = "#Thu Jan 01 00:00:00 UTC 2026\nnamespaceID=7\nclusterID=a\\:b\\u00E9\n\
+        cTime=12\nstorageType=NAME_NODE\nblockpoolID=BP-1-10.0.0.1-12\nlayoutVersion=-2147483648\n";
+
+    fn with_files(names: &[&str]) -> tempfile::TempDir {
+        let root = tempfile::tempdir().unwrap();
+        let current = root.path().join("current");
+        fs::create_dir(&current).unwrap();
+        fs::write(current.join("VERSION"), VERSION).unwrap();
+        names.iter().for_each(|name| fs::write(current.join(name), "").unwrap());
+        root
+    }
+
+    #[test]
+    fn a_version_needs_all_values_of_a_name_node() {
+        let Version { namespace_id, cluster_id, creation_time, layout, .. } =
+            Version::parse(VERSION).unwrap();
+        assert_eq!((namespace_id, &*cluster_id, creation_time, layout), (7, "a:bé", 12, i32::MIN));
+        for (from, to, reason) in [
+            ("NAME_NODE", "JOURNAL_NODE", "the directory of a \"JOURNAL_NODE\""),
+            ("cTime=12", "", "cTime is missing"),
+            ("namespaceID=7", "namespaceID=-7", "namespaceID is invalid"),
+            ("00E9", "D800", "clusterID is invalid"),
+        ] {
+            let error = Version::parse(&VERSION.replace(from, to)).unwrap_err();
+            assert!(error.contains(reason), "{error}");
+        }
+    }
+
+    #[test]
+    fn only_complete_images_and_segments_are_listed() {
+        let root = with_files(&[
+            "fsimage_0100",
+            "fsimage_0100.md5",
+            "fsimage_0009",
+            "fsimage.ckpt_0200",
+            "fsimage_legacy_oiv_0200",
+            "edits_inprogress_0101",
+            "edits_inprogress_0050.empty",
+            "edits_tmp_0101-0150_0007",
+            "edits_0010-0100",
+        ]);
+        for given in [root.path().to_owned(), root.path().join("current")] {
+            let directory = NameDirectory::open(&given).unwrap();
+            assert_eq!(directory.root(), root.path().canonicalize().unwrap());
+            assert_eq!(directory.newest_image().unwrap().txid, 100);
+            let missing = directory.image(200).unwrap_err().to_string();
+            assert!(missing.ends_with("only of [9, 100]"), "{missing}");
+            let segments = directory.segments().unwrap();
+            let ranges: Vec<_> = segments.iter().map(|it| (it.first, it.last)).collect();
+            assert_eq!(ranges, [(10, Some(100)), (101, None)]);
+            assert_eq!(directory.unfinished_upgrade().unwrap(), None);
+        }
+    }
+
+    #[test]
+    fn an_image_for_a_rollback_shows_an_unfinished_upgrade() {
+        let root = with_files(&["fsimage_rollback_0005"]);
+        let found = NameDirectory::open(root.path()).unwrap().unfinished_upgrade().unwrap();
+        assert!(found.unwrap().ends_with("current/fsimage_rollback_0005"));
+    }
+}

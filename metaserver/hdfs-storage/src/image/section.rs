@@ -183,3 +183,61 @@ pub fn unpack(mut packed: &[u8]) -> impl Iterator<Item = Result<u64, Problem>> {
         Some(number.map_err(|_| Problem::Damaged("a list of inodes is invalid".into())))
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write as _;
+
+    use flate2::Compression;
+    use flate2::write::{GzEncoder, ZlibEncoder};
+
+    use super::super::messages::Created;
+    use super::*;
+
+    fn compress(codec: Codec, plain: &[u8]) -> Vec<u8> {
+        let mut stored = Vec::new();
+        match codec {
+            Codec::None => stored.write_all(plain),
+            Codec::Zlib => ZlibEncoder::new(&mut stored, Compression::best()).write_all(plain),
+            Codec::Gzip => GzEncoder::new(&mut stored, Compression::best()).write_all(plain),
+        }
+        .unwrap();
+        stored
+    }
+
+    /// The number of records, or the error.
+    fn count(codec: Codec, stored: &[u8]) -> Result<usize, String> {
+        let mut file = tempfile::tempfile().unwrap();
+        file.write_all(stored).unwrap();
+        let place = Place { name: String::new(), length: stored.len() as u64, offset: 0 };
+        let (mut section, mut count) = (Section::new(&file, "S", Some(&place), codec), 0);
+        while section.next::<Created>(USUAL_RECORD).map_err(|it| it.to_string())?.is_some() {
+            count += 1;
+        }
+        Ok(count)
+    }
+
+    fn record(length: usize) -> Vec<u8> {
+        Created { name: vec![0; length] }.encode_length_delimited_to_vec()
+    }
+
+    #[test]
+    fn a_section_is_a_series_of_streams_and_none_may_be_cut() {
+        for codec in [Codec::None, Codec::Zlib, Codec::Gzip] {
+            let streams = [record(5), Vec::new(), record(300)].map(|it| compress(codec, &it));
+            let stored = streams.concat();
+            assert_eq!(count(codec, &stored), Ok(2));
+            for length in stored.len() - streams[2].len() + 1..stored.len() {
+                assert!(count(codec, &stored[..length]).is_err(), "{codec:?}, {length} bytes");
+            }
+        }
+    }
+
+    #[test]
+    fn a_huge_record_or_expansion_is_refused() {
+        let error = count(Codec::None, &[0xff, 0xff, 0xff, 0xff, 0x0f]).unwrap_err();
+        assert!(error.contains("has a record of 4294967295 bytes"), "{error}");
+        let bomb = compress(Codec::Zlib, &record(1 << 20)).repeat(8);
+        assert!(count(Codec::Zlib, &bomb).unwrap_err().contains("expands to over 100 times"));
+    }
+}

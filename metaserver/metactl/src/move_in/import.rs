@@ -185,3 +185,36 @@ fn describe(summary: Summary) -> String {
     }
     text
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_import_continues_only_with_the_image_that_it_has_started() {
+        let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../e2e/samples/hdfs/3.5.0");
+        let directory = NameDirectory::open(&sample).unwrap();
+        let older = directory.images().unwrap().remove(1);
+        let started: MoveInStatus = serde_json::from_value(json!({
+            "phase": metafs_admin_api::MovePhase::Following, "importing": true,
+            "blockPool": directory.version.pool_id, "txid": older.txid, "lag": 0, "nameNodes": {},
+            "dataNodes": 0, "underReplicatedBlocks": 0, "obstacles": [], "heldBlocks": 0,
+            "heldBytes": 0,
+        }))
+        .unwrap();
+        let resumed = |started: &MoveInStatus, wanted| {
+            resumed_image(started, &directory, wanted).map_err(|error| format!("{error:#}"))
+        };
+        assert_eq!(resumed(&started, None), Ok(Some(older)));
+        assert_eq!(resumed(&MoveInStatus { importing: false, ..started.clone() }, None), Ok(None));
+        for (started, wanted, words) in [
+            (started.clone(), Some(0), "can only continue with the image"),
+            (MoveInStatus { txid: 5, ..started.clone() }, None, "no fsimage of transaction 5"),
+            (MoveInStatus { block_pool: "BP-2".into(), ..started }, None, "block pool BP-2, not"),
+        ] {
+            assert!(resumed(&started, wanted).is_err_and(|error| error.contains(words)), "{words}");
+        }
+    }
+}
