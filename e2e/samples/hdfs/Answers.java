@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.zip.GZIPOutputStream;
 import org.apache.hadoop.fs.ContentSummary;
+import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.StorageType;
 import org.apache.hadoop.hdfs.DFSClient;
 import org.apache.hadoop.hdfs.DistributedFileSystem;
@@ -32,7 +33,7 @@ final class Answers {
       answers.tree("/", fs.getClient().getFileInfo("/"));
       SnapshottableDirectoryStatus[] roots = fs.getSnapshottableDirListing();
       for (int i = 0; roots != null && i < roots.length; i++) {
-        answers.entries(roots[i].getFullPath() + "/.snapshot");
+        answers.entries(new Path(roots[i].getFullPath(), ".snapshot").toString());
       }
     }
   }

@@ -38,6 +38,9 @@ public final class Sample {
       if (args[0].equals("obstacles")) {
         workload.obstacles();
         sample.save();
+      } else if (args[0].equals("whole")) {
+        workload.snapshotsOfTheRoot();
+        sample.save();
       } else {
         RandomCalls random = new RandomCalls(sample.fs, Long.parseLong(args[5]));
         workload.attributes();

@@ -213,6 +213,38 @@ final class Workload {
     fs.deleteSnapshot(p("/s"), "first");
   }
 
+  /** Snapshots of `/`, with the rarer changes. */
+  void snapshotsOfTheRoot() throws Exception {
+    for (String name : new String[] {"large-acl", "target", "replaced", "fewer", "warm/file", "cut"}) {
+      write("/whole/" + name, 2 * BLOCK);
+    }
+    for (int i = 0; i < 14; i++) {
+      acl("/whole/large-acl", "user:" + "u".repeat(40) + i + ":r--");
+    }
+    fs.setReplication(p("/whole/fewer"), (short) 3);
+    fs.setStoragePolicy(p("/whole/warm"), "WARM");
+    flushed(fs.create(p("/whole/open")), BLOCK + 100, true);
+    fs.allowSnapshot(p("/"));
+    fs.createSnapshot(p("/"), "first");
+
+    fs.delete(p("/whole/open"), false);
+    acl("/whole/large-acl", "user:bob:rwx");
+    write("/whole/source", 10);
+    fs.concat(p("/whole/target"), new Path[] {p("/whole/source")});
+    write("/whole/replaced", 10);
+    fs.setReplication(p("/whole/fewer"), (short) 1);
+    truncate("/whole/cut", BLOCK + 500);
+    fs.createSnapshot(p("/"), "second");
+
+    fs.removeAcl(p("/whole/large-acl"));
+    truncate("/whole/cut", BLOCK + 100);
+    append("/whole/cut", BLOCK);
+    fs.delete(p("/whole/warm/file"), false);
+    fs.setPermission(p("/"), new FsPermission((short) 0711));
+    write("/whole/newer", 10);
+    write("/whole/new-tree/file", 10);
+  }
+
   /** What stops a move. */
   void obstacles() throws Exception {
     write("/fine/file", 10);

@@ -119,7 +119,8 @@ impl<'a> Section<'a> {
             return Err(self.damaged(&format!("has a record of {length} bytes, above {limit}")));
         }
         let rest = self.allowance.checked_sub(length + 1);
-        self.allowance = rest.ok_or_else(|| self.damaged("expands to over 100 times its size"))?;
+        let how = "expands to over 100 times its size. Save the namespace without compression";
+        self.allowance = rest.ok_or_else(|| self.damaged(how))?;
         self.record.resize(length as usize, 0);
         self.input.read_exact(&mut self.record).map_err(|error| self.failed(error))?;
         let decoded = M::decode(&*self.record);

@@ -1,6 +1,6 @@
 //! A namespace in memory that has imported an image.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use metafs_namespace::blocks::{BlockOwner, FileBlock};
 use metafs_namespace::export::Importer;
@@ -11,6 +11,10 @@ use metafs_namespace::snapshots::SnapshotOp;
 use metafs_namespace::{
     Batch, Caller, Command, Format, FsError, MemoryRows, Mutation, Op, Reply, Settings, View, path,
 };
+
+pub fn snapshot_path((root, name): &(String, String)) -> String {
+    path::join(root, &format!(".snapshot/{name}"))
+}
 
 #[derive(Clone)]
 pub struct Cluster {
@@ -97,7 +101,7 @@ impl Cluster {
 
     /// All paths in snapshots.
     pub fn snapshot_paths(&self) -> Vec<String> {
-        let tree = |(root, name)| self.tree(&format!("{root}/.snapshot/{name}"));
+        let tree = |snapshot| self.tree(&snapshot_path(&snapshot));
         self.snapshots().into_iter().flat_map(tree).collect()
     }
 
@@ -111,6 +115,19 @@ impl Cluster {
         for op in [Op::MergeSnapshots { max_rows: 50 }, Op::Reap { max_inodes: 50 }] {
             while let Reply::Progress { more: true, .. } = self.apply(op.clone()).unwrap() {}
         }
+    }
+
+    /// Checks that it keeps exactly the blocks that a path reaches.
+    pub fn assert_only_reachable_blocks(&self) {
+        let (view, mut reached) = (self.view(), BTreeSet::new());
+        for path in [self.tree("/"), self.snapshot_paths()].concat() {
+            if view.find(&self.caller, &path).unwrap().unwrap().block_count() > 0 {
+                let blocks = view.file_blocks(&self.caller, &path, 0, 1 << 40).unwrap().blocks;
+                reached.extend(blocks.iter().map(|(_, stored)| stored.block.id));
+            }
+        }
+        let owners = self.rows.rows.keys().filter(|key| key[0] == table::BLOCK_OWNER);
+        assert_eq!(BTreeSet::from_iter(owners.filter_map(|key| keys::trailing_id(key))), reached);
     }
 
     /// Checks that no snapshot has left a row, a block or a charge.

@@ -120,6 +120,21 @@ fn an_obstacle_is_refused_with_its_path() {
 }
 
 #[test]
+fn a_snapshottable_directory_below_another_one_is_refused() {
+    let (sample, _directory) = Sample::newest(PLAIN).copy();
+    let image = Image::open(&sample.image.path).unwrap();
+    let roots = image.snapshots().unwrap().roots;
+    let inodes: Vec<_> = image.inodes().unwrap().map(Result::unwrap).collect();
+    let id = |name: &str| inodes.iter().find(|inode| inode.name == name.as_bytes()).unwrap().id;
+    let list = |moved| {
+        let ids = roots.iter().map(|root| if *root == id("tmp") { moved } else { *root });
+        Vec::from_iter(ids.flat_map(varint))
+    };
+    sample.write(&replaced(sample.bytes(), &list(id("tmp")), &list(id("entered"))));
+    assert_refused(&sample, "/s/entered: A directory that allows snapshots cannot be below");
+}
+
+#[test]
 fn an_unfinished_upgrade_or_the_version_of_another_hdfs_is_refused() {
     let (sample, directory) = Sample::newest(PLAIN).copy();
     let other = Sample { directory: Sample::newest("3.1.4").directory, ..sample.clone() };

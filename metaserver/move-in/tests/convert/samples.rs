@@ -29,7 +29,12 @@ impl Sample {
 
     /// All that have answers.
     pub fn all() -> Vec<Self> {
-        Self::sets().into_iter().flatten().filter(|sample| sample.image.txid > 0).collect()
+        Self::sets()
+            .into_iter()
+            .chain([Self::of("whole")])
+            .flatten()
+            .filter(|sample| sample.image.txid > 0)
+            .collect()
     }
 
     /// The images of each NameNode. `HDFS_SAMPLES` names further outputs of e2e/samples/hdfs/make.

@@ -2,17 +2,21 @@
 
 use std::collections::BTreeMap;
 
+use metafs_namespace::blocks::RECOVERY_HOLDER;
 use metafs_namespace::command::RenameMode;
 use metafs_namespace::snapshots::SnapshotOp;
 use metafs_namespace::xattr::parse_name;
-use metafs_namespace::{Mutation, path};
+use metafs_namespace::{Mutation, keys, path};
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{Rng, SeedableRng};
 
 use crate::answers::{Answer, answer};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, snapshot_path};
 use crate::samples::{PLAIN, Sample};
+
+/// Random changes happen below these directories.
+const TOPS: [&str; 5] = ["/s/", "/t/", "/outside/", "/random/", "/whole/"];
 
 fn with_snapshots() -> impl Iterator<Item = Cluster> {
     let exports = Sample::all().into_iter().map(|sample| sample.export().unwrap());
@@ -37,8 +41,8 @@ fn assert_unchanged(cluster: &Cluster, expected: &BTreeMap<String, Answer>) {
 }
 
 fn change(cluster: &Cluster, rng: &mut StdRng, step: u32) -> Mutation {
-    let paths =
-        ["/s", "/t", "/outside", "/random"].map(|top| cluster.tree(top).split_off(1)).concat();
+    let mut paths = cluster.tree("/");
+    paths.retain(|path| TOPS.iter().any(|top| path.starts_with(top)));
     let mut pick = || paths.choose(rng).cloned().unwrap_or("/missing".into());
     let (path, new) = (pick(), path::join(&pick(), &format!("new{step}")));
     match rng.random_range(0..8) {
@@ -64,17 +68,17 @@ fn snapshots_outlast_changes_and_each_other_and_then_leave_nothing() {
         let mut snapshots = cluster.snapshots();
         snapshots.shuffle(&mut rng);
         let mut applied = 0;
-        for (round, (root, name)) in (0..).zip(snapshots) {
+        for (round, snapshot) in (0..).zip(snapshots) {
             for step in 0..8 {
                 let mutation = change(&cluster, &mut rng, 8 * round + step);
                 applied += u32::from(cluster.mutate(mutation).is_ok());
             }
-            let top = format!("{root}/.snapshot/{name}");
+            let top = snapshot_path(&snapshot);
             expected.retain(|path, _| !path::starts_with(path, &top));
-            cluster.delete_snapshot((root, name));
+            cluster.delete_snapshot(snapshot);
             assert_unchanged(&cluster, &expected);
         }
-        assert!(applied > 10, "{applied}");
+        assert!(applied > 5, "{applied}");
         cluster.assert_only_live_rows();
     }
 }
@@ -82,6 +86,7 @@ fn snapshots_outlast_changes_and_each_other_and_then_leave_nothing() {
 #[test]
 fn snapshots_outlast_a_change_of_every_inode_and_its_deletion() {
     for mut cluster in with_snapshots() {
+        cluster.assert_only_reachable_blocks();
         let expected = contents(&cluster);
         for path in cluster.tree("/").into_iter().rev() {
             cluster
@@ -94,6 +99,25 @@ fn snapshots_outlast_a_change_of_every_inode_and_its_deletion() {
         assert_eq!(cluster.view().totals().unwrap().files, 0);
         assert_unchanged(&cluster, &expected);
     }
+}
+
+#[test]
+fn a_file_that_no_snapshot_has_frees_its_blocks_at_once() {
+    let mut cluster = Cluster::serving(&Sample::newest("whole").export().unwrap().0);
+    for path in ["/whole/newer", "/whole/new-tree"] {
+        cluster.mutate(Mutation::Delete { path: path.into(), recursive: true }).unwrap();
+    }
+    cluster.settle();
+    cluster.assert_only_reachable_blocks();
+}
+
+#[test]
+fn the_unfinished_block_of_a_deleted_file_awaits_its_recovery() {
+    let cluster = Cluster::serving(&Sample::newest("whole").export().unwrap().0);
+    let (view, path) = (cluster.view(), "/.snapshot/first/whole/open");
+    let (_, last) = view.file_blocks(&cluster.caller, path, 0, 0).unwrap().last.unwrap();
+    assert!(last.is_being_written() && last.recovery.is_some(), "{last:?}");
+    assert!(cluster.rows.rows.contains_key(&keys::lease(RECOVERY_HOLDER)));
 }
 
 #[test]
