@@ -26,6 +26,7 @@ use crate::render::counted;
 /// An upload starts so often at most, for example after a change of the leader.
 const ATTEMPTS: u32 = 5;
 const PAUSE: Duration = Duration::from_secs(1);
+const INCOMPLETE: &str = "the import is incomplete; repeat the command to continue";
 
 #[derive(Args, Debug)]
 pub struct Options {
@@ -131,7 +132,7 @@ async fn send(
 ) -> anyhow::Result<()> {
     let mut attempt = 1;
     loop {
-        let (_, leader) = cluster.wait_for_leader().await?;
+        let (_, leader) = cluster.wait_for_leader().await.context(INCOMPLETE)?;
         // Only the answer may have been lost.
         if attempt > 1
             && started_move(&leader).await.is_ok_and(|it| it.is_some_and(|it| !it.importing))
@@ -144,8 +145,7 @@ async fn send(
         if !matches!(code, None | Some(ErrorCode::NotLeader | ErrorCode::Unavailable)) {
             return Err(error.into());
         } else if attempt == ATTEMPTS {
-            return Err(error)
-                .context("the import was interrupted. Repeat the command to continue");
+            return Err(error).context(INCOMPLETE);
         }
         progress.set(format!("continuing after an error: {error}"));
         tokio::time::sleep(PAUSE).await;
