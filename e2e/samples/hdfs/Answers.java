@@ -28,7 +28,8 @@ final class Answers {
   }
 
   static void write(DistributedFileSystem fs, File file) throws IOException {
-    try (var out = new PrintStream(new GZIPOutputStream(new FileOutputStream(file)), false, "UTF-8")) {
+    var compressed = new GZIPOutputStream(new FileOutputStream(file));
+    try (var out = new PrintStream(compressed, false, "UTF-8")) {
       Answers answers = new Answers(fs.getClient(), out);
       answers.tree("/", fs.getClient().getFileInfo("/"));
       SnapshottableDirectoryStatus[] roots = fs.getSnapshottableDirListing();
@@ -55,7 +56,8 @@ final class Answers {
     }
     var xattrs = new TreeMap<String, String>();
     client.getXAttrs("/.reserved/raw" + path.replaceAll("/$", ""))
-        .forEach((name, value) -> xattrs.put(name, value == null ? "" : HexFormat.of().formatHex(value)));
+        .forEach((name, value) ->
+            xattrs.put(name, value == null ? "" : HexFormat.of().formatHex(value)));
     out.printf("%s\tid=%d\towner=%s\tgroup=%s\tmode=%o\tmtime=%d\tpolicy=%d\tacl=%s\txattrs=%s",
         path, status.getFileId(), status.getOwner(), status.getGroup(),
         status.getPermission().toShort(), status.getModificationTime(), status.getStoragePolicy(),

@@ -81,7 +81,8 @@ final class RandomCalls {
   private void setAttribute(String path) throws IOException {
     switch (random.nextInt(3)) {
       case 0 -> fs.setPermission(new Path(path), new FsPermission((short) random.nextInt(01000)));
-      case 1 -> fs.setXAttr(new Path(path), "user." + random.nextInt(2), new byte[] {(byte) snapshots});
+      case 1 ->
+          fs.setXAttr(new Path(path), "user." + random.nextInt(2), new byte[] {(byte) snapshots});
       default -> calls.acl(path, "user:u" + random.nextInt(3) + ":rw-");
     }
   }

@@ -5,6 +5,7 @@ import static org.apache.hadoop.fs.CreateFlag.NEW_BLOCK;
 
 import java.io.IOException;
 import java.util.EnumSet;
+import java.util.List;
 import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Options.Rename;
@@ -45,7 +46,7 @@ final class Workload {
     fs.setTimes(p("/files/one"), 1_000_000_000_000L, 1_100_000_000_000L);
     fs.mkdirs(p("/tmp"));
     fs.setPermission(p("/tmp"), new FsPermission((short) 01777));
-    for (String name : new String[] {"a b", "é", "z", "日本語", "😀", "%2F<&>\"'", "n".repeat(255)}) {
+    for (String name : List.of("a b", "é", "z", "日本語", "😀", "%2F<&>\"'", "n".repeat(255))) {
       write("/names/" + name, 1);
     }
 
@@ -102,7 +103,8 @@ final class Workload {
 
     write("/files/empty", 50);
     append("/files/one", BLOCK);
-    flushed(fs.append(p("/files/three"), EnumSet.of(APPEND, NEW_BLOCK), 4096, null), 5, false).close();
+    var newBlock = EnumSet.of(APPEND, NEW_BLOCK);
+    flushed(fs.append(p("/files/three"), newBlock, 4096, null), 5, false).close();
     write("/cut/boundary", 3 * BLOCK);
     truncate("/cut/boundary", BLOCK);
     write("/cut/inside", 3 * BLOCK);
@@ -127,7 +129,8 @@ final class Workload {
     fs.setQuota(p("/quotas"), -1, -1);
     fs.setQuotaByStorageType(p("/policies"), StorageType.SSD, -1);
     fs.setQuotaByStorageType(p("/policies"), StorageType.DISK, 1 << 22);
-    fs.setAcl(p("/files/full"), AclEntry.parseAclSpec("user::rw-,user:bob:rw-,group::r--,other::---", true));
+    fs.setAcl(p("/files/full"),
+        AclEntry.parseAclSpec("user::rw-,user:bob:rw-,group::r--,other::---", true));
     fs.removeDefaultAcl(p("/acls/inherited"));
     fs.removeAcl(p("/acls/inherited/file"));
     fs.removeAclEntries(p("/acls"), AclEntry.parseAclSpec("user:bob", false));
@@ -141,7 +144,8 @@ final class Workload {
     fs.create(p("/dropped/lazy"), FsPermission.getFileDefault(), EnumSet.of(CREATE, LAZY_PERSIST),
         4096, (short) 1, BLOCK, null).close();
     fs.addCachePool(new CachePoolInfo("pool").setGroupName("staff"));
-    fs.addCacheDirective(new CacheDirectiveInfo.Builder().setPool("pool").setPath(p("/tmp")).build());
+    fs.addCacheDirective(
+        new CacheDirectiveInfo.Builder().setPool("pool").setPath(p("/tmp")).build());
     if (!isHadoop2) {
       call("enableErasureCodingPolicy", "XOR-2-1-1024k");
       call("disableErasureCodingPolicy", "XOR-2-1-1024k");
@@ -153,7 +157,8 @@ final class Workload {
 
   /** Snapshots, with changes in between. */
   void snapshots() throws Exception {
-    for (String name : new String[] {"same", "appended", "cut", "deleted", "renamed", "out", "attributes"}) {
+    for (String name :
+        List.of("same", "appended", "cut", "deleted", "renamed", "out", "attributes")) {
       write("/s/dir/" + name, BLOCK + 500);
     }
     write("/s/tree/deep/file", 2 * BLOCK);
@@ -215,7 +220,7 @@ final class Workload {
 
   /** Snapshots of `/`, with the rarer changes. */
   void snapshotsOfTheRoot() throws Exception {
-    for (String name : new String[] {"large-acl", "target", "replaced", "fewer", "warm/file", "cut"}) {
+    for (String name : List.of("large-acl", "target", "replaced", "fewer", "warm/file", "cut")) {
       write("/whole/" + name, 2 * BLOCK);
     }
     for (int i = 0; i < 14; i++) {
@@ -262,7 +267,8 @@ final class Workload {
     fs.create(p(path));
     var client = fs.getClient();
     long id = client.getFileInfo(path).getFileId();
-    var block = client.getNamenode().addBlock(path, client.getClientName(), null, null, id, null, null);
+    var block =
+        client.getNamenode().addBlock(path, client.getClientName(), null, null, id, null, null);
     client.getNamenode().abandonBlock(block.getBlock(), id, path, client.getClientName());
   }
 
