@@ -4,3 +4,4 @@ pub mod configuration;
 pub mod directory;
 pub mod edits;
 pub mod image;
+pub mod seal;

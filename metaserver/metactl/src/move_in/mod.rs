@@ -4,6 +4,7 @@ mod check;
 mod follow;
 mod import;
 mod rehearse;
+mod seal;
 mod status;
 mod take_over;
 
@@ -36,6 +37,24 @@ pub enum Command {
     Rehearse(rehearse::Options),
     /// Shows the phase of the move, the lag, and what is still missing for the takeover.
     Status,
+    /// Makes sure that a stopped NameNode of this host cannot start again, and sends its last edits.
+    Seal {
+        #[command(flatten)]
+        namenode: seal::Options,
+        /// Only declares that the directories of this NameNode do not exist any more. Never use it
+        /// for a host that may return, or for the NameNode that was active last.
+        #[arg(long, requires = "namenode")]
+        gone: bool,
+    },
+    /// Lets a sealed NameNode of this host start again. It is refused after the takeover.
+    Unseal {
+        #[command(flatten)]
+        namenode: seal::Options,
+        /// Does not ask the cluster. Only for a cluster that was deleted before any takeover: after
+        /// one, the NameNode would delete all newer blocks.
+        #[arg(long)]
+        without_cluster: bool,
+    },
     /// Makes the cluster serve in place of HDFS. This cannot be undone.
     ///
     /// It is refused until every NameNode is sealed, and no edit and no block is missing.
@@ -64,6 +83,13 @@ pub async fn run(
             output.confirm(rehearse::run(&connection.connect()?, options).await?)
         }
         Command::Status => status::run(&connection.connect()?, output).await,
+        Command::Seal { namenode, gone } => {
+            seal::seal(&connection.connect()?, namenode, gone, output).await
+        }
+        Command::Unseal { namenode, without_cluster } => {
+            let cluster = (!without_cluster).then(|| connection.connect()).transpose()?;
+            seal::unseal(cluster, namenode, output).await
+        }
         Command::TakeOver(options) => take_over::run(&connection.connect()?, options, output).await,
         Command::Finalize { yes } => take_over::finalize(&connection.connect()?, yes, output).await,
     }

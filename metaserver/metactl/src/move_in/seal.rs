@@ -1,0 +1,145 @@
+//! Runs `metactl move-in seal` and `unseal`.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use anyhow::{Context as _, anyhow, ensure};
+use clap::Args;
+use metafs_admin_api::{MoveInStatus, MovePhase, SealRequest};
+use metafs_hdfs_storage::configuration::{Configuration, Environment, NameNode, Nameservice};
+use metafs_hdfs_storage::directory::NameDirectory;
+use metafs_hdfs_storage::edits;
+use metafs_hdfs_storage::seal::Locked;
+
+use super::{follow, status};
+use crate::cluster_client::ClusterClient;
+use crate::output::Output;
+
+/// Names a NameNode of this host.
+#[derive(Args, Debug)]
+pub struct Options {
+    /// Directory with the core-site.xml and hdfs-site.xml of the NameNode.
+    #[arg(long, value_name = "DIR", env = "HADOOP_CONF_DIR", hide_env_values = true)]
+    conf: PathBuf,
+    /// The nameservice, if the configuration has several.
+    #[arg(long, value_name = "ID")]
+    nameservice: Option<String>,
+    /// Id of the NameNode in dfs.ha.namenodes. Not needed without HA, or with dfs.ha.namenode.id.
+    #[arg(long, value_name = "ID")]
+    namenode: Option<String>,
+}
+
+struct Chosen {
+    configuration: Configuration,
+    nameservice: Nameservice,
+    namenode: NameNode,
+}
+
+impl Chosen {
+    fn read(Options { conf, nameservice, namenode }: Options) -> anyhow::Result<Self> {
+        let configuration = Configuration::read(&conf, &Environment::of_process())?;
+        let nameservice = configuration.nameservice(nameservice.as_deref())?;
+        let found = match (
+            namenode.or(configuration.get("dfs.ha.namenode.id")?),
+            &nameservice.namenodes[..],
+        ) {
+            (None, [only]) => Some(only),
+            (wanted, all) => all.iter().find(|own| Some(own.name()) == wanted.as_deref()),
+        };
+        let namenode = found.cloned().ok_or_else(|| {
+            let names = Vec::from_iter(nameservice.namenodes.iter().map(NameNode::name));
+            anyhow!("pass --namenode with one of {}", names.join(", "))
+        })?;
+        Ok(Self { configuration, nameservice, namenode })
+    }
+
+    /// Locks all local directories of the NameNode. They must be of the HDFS that `cluster` has
+    /// imported.
+    fn lock(&self, cluster: Option<&MoveInStatus>) -> anyhow::Result<Vec<(NameDirectory, Locked)>> {
+        let configured = self.configuration.directories(&self.nameservice, &self.namenode)?;
+        let mut distinct = BTreeMap::new();
+        for path in configured.name.iter().chain(&configured.edits) {
+            let directory = NameDirectory::open(path)?;
+            distinct.insert(directory.root().to_owned(), directory);
+        }
+        let lock = |directory: NameDirectory| {
+            let (root, pool) = (directory.root().display(), &directory.version.pool_id);
+            if let Some(MoveInStatus { block_pool, .. }) = cluster {
+                ensure!(
+                    pool == block_pool,
+                    "{root} has the block pool {pool}, but this cluster has imported {block_pool}"
+                );
+            }
+            let locked = Locked::new(&directory)?;
+            locked.check_owner(self.namenode.name())?;
+            Ok((directory, locked))
+        };
+        distinct.into_values().map(lock).collect()
+    }
+
+    fn request(&self, txid: Option<u64>) -> SealRequest {
+        let configured = self.nameservice.namenodes.iter().map(|own| own.name().to_owned());
+        SealRequest {
+            name_node: self.namenode.name().into(),
+            txid,
+            configured: configured.collect(),
+        }
+    }
+}
+
+/// Returns the last transaction of which a directory has any trace.
+fn last_txid(directory: &NameDirectory) -> anyhow::Result<u64> {
+    let image = directory.images()?.last().map(|image| image.txid);
+    let stored = edits::last_txid(&directory.current())?.max(image);
+    Ok(directory.seen_txid()?.max(stored.unwrap_or(0)))
+}
+
+/// Seals the NameNode, records that, and sends its remaining edits. With `is_gone`, only records
+/// that it has no directories.
+pub async fn seal(
+    cluster: &ClusterClient,
+    options: Options,
+    is_gone: bool,
+    output: Output,
+) -> anyhow::Result<String> {
+    let chosen = Chosen::read(options)?;
+    let (name, (_, leader)) = (chosen.namenode.name(), cluster.wait_for_leader().await?);
+    let before = leader.move_in().await?;
+    ensure!(!before.importing, "the import is not complete, so the NameNode was not sealed");
+    let directories = if is_gone { Vec::new() } else { chosen.lock(Some(&before))? };
+    let mut txid = None;
+    for (directory, _) in &directories {
+        txid = txid.max(Some(last_txid(directory)?));
+    }
+    directories.iter().try_for_each(|(_, locked)| locked.seal(name))?;
+    let recorded = leader.seal(&chosen.request(txid)).await;
+    recorded.context("the cluster has not recorded the seal; run the command again")?;
+    for (directory, _) in directories.iter().filter(|_| before.phase == MovePhase::Following) {
+        // Another directory may fill a gap, and the status names what is missing in the end.
+        if let Err(error) = follow::send_all(cluster, directory.root()).await {
+            eprintln!("Not all edits of {} were applied: {error:#}", directory.root().display());
+        }
+    }
+    status::run(cluster, output).await
+}
+
+/// Makes `cluster` forget the seal, and then takes it off the directories.
+pub async fn unseal(
+    cluster: Option<ClusterClient>,
+    options: Options,
+    output: Output,
+) -> anyhow::Result<String> {
+    let chosen = Chosen::read(options)?;
+    let name = chosen.namenode.name();
+    let directories = match cluster {
+        Some(cluster) => {
+            let (_, leader) = cluster.wait_for_leader().await?;
+            let directories = chosen.lock(Some(&leader.move_in().await?))?;
+            leader.unseal(name.to_owned()).await?;
+            directories
+        }
+        None => chosen.lock(None)?,
+    };
+    directories.iter().try_for_each(|(_, locked)| locked.unseal(name))?;
+    output.confirm(format!("The NameNode {name} can start again.\n"))
+}
