@@ -190,7 +190,9 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         let result = match &command.op {
             Op::Client(caller, mutation) => self.apply_mutation(caller, mutation),
             Op::SetSettings(settings) => self.set_settings(settings),
-            Op::Reap { max_inodes } => self.upkeep(|batch| batch.reap(*max_inodes)),
+            Op::Reap { max_inodes } => {
+                self.housekeeping_beside_hdfs(|batch| batch.reap(*max_inodes))
+            }
             Op::ExpireLeases { max_files } => {
                 self.housekeeping(|batch| batch.expire_leases(*max_files))
             }
@@ -215,7 +217,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             Op::CreateBlockPool(pool) => self.housekeeping(|batch| batch.create_block_pool(pool)),
             Op::Blocks(op) => self.manage_blocks(op),
             Op::RaiseFormat(format) => self.raise_format(*format),
-            Op::Survey(step) => self.upkeep(|batch| batch.survey(step)),
+            Op::Survey(step) => self.housekeeping_beside_hdfs(|batch| batch.survey(step)),
             Op::RecordAccess { inode } => self.housekeeping(|batch| batch.record_access(*inode)),
             Op::Tokens(op) => self.change_tokens(op),
             Op::RecordTime { jumped_from_ms } => {
@@ -229,7 +231,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             Op::ExpireKept => self.housekeeping(Self::expire_kept),
             Op::CloseKept { files } => self.housekeeping(|batch| batch.close_kept(files)),
             Op::MergeSnapshots { max_rows } => {
-                self.upkeep(|batch| batch.merge_snapshots(*max_rows))
+                self.housekeeping_beside_hdfs(|batch| batch.merge_snapshots(*max_rows))
             }
             Op::MoveIn(op) => self.change_move(op),
             Op::Follow(edits) => self.follow(edits),
@@ -304,13 +306,13 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         step: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
     ) -> Result<Reply, Failure> {
         self.check_not_following()?;
-        self.upkeep(step)
+        self.housekeeping_beside_hdfs(step)
     }
 
     /// Runs a step that changes nothing that HDFS knows, so it may run while the cluster follows.
     ///
     /// It fails during an import: the rows must not change until their checksum is compared.
-    pub(crate) fn upkeep(
+    pub(crate) fn housekeeping_beside_hdfs(
         &mut self,
         step: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
     ) -> Result<Reply, Failure> {

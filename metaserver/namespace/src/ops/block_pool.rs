@@ -51,7 +51,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 Ok(Reply::Done)
             }),
             BlockOp::Backup(op @ BlockBackupOp::ApplyTiers) => {
-                self.upkeep(|batch| batch.change_block_backup(op))
+                self.housekeeping_beside_hdfs(|batch| batch.change_block_backup(op))
             }
             BlockOp::Backup(op) => self.housekeeping(|batch| batch.change_block_backup(op)),
             BlockOp::Jump => self.housekeeping(Self::jump),

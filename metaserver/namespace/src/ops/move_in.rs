@@ -36,7 +36,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Reads the record, if it may change.
     fn move_in(&mut self) -> Result<MoveIn, Failure> {
-        self.upkeep(|_| Ok(Reply::Done))?;
+        self.housekeeping_beside_hdfs(|_| Ok(Reply::Done))?;
         let key = keys::MOVE_IN_KEY;
         match self.overlay.raw(key)? {
             Some(value) => Ok(keys::decode(key, &value)?),
