@@ -92,7 +92,8 @@ public final class Writer {
   private static void tree(Path root) throws Exception {
     Path shared = new Path(root, "shared/größer 😀");
     fs.mkdirs(shared, new FsPermission((short) 01750));
-    fs.modifyAclEntries(shared, AclEntry.parseAclSpec("default:group:staff:r-x,user:bob:rwx", true));
+    String acl = "default:group:staff:r-x,user:bob:rwx";
+    fs.modifyAclEntries(shared, AclEntry.parseAclSpec(acl, true));
     fs.setQuota(root, 1000, 1L << 30);
     fs.setStoragePolicy(shared, "HOT");
     Path file = new Path(shared, "blocks");
