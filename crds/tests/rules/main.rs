@@ -113,9 +113,11 @@ async fn the_samples_are_accepted() {
     let client = client().await;
     install(&client).await;
     let samples = concat!(env!("CARGO_MANIFEST_DIR"), "/../manifests/samples");
+    // What `metactl move-in check` writes.
+    let written = concat!(env!("CARGO_MANIFEST_DIR"), "/../metaserver/move-in/src/check/samples");
+    let written = ["", "-plain"].map(|kind| format!("{written}/metadatacluster{kind}.yaml").into());
     let mut tested = 0;
-    for entry in std::fs::read_dir(samples).unwrap() {
-        let path = entry.unwrap().path();
+    for path in std::fs::read_dir(samples).unwrap().map(|it| it.unwrap().path()).chain(written) {
         let sample: Value = serde_yaml::from_str(&std::fs::read_to_string(&path).unwrap()).unwrap();
         if sample["kind"] != "MetadataCluster" {
             continue;

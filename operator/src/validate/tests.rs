@@ -202,6 +202,26 @@ fn the_production_sample_is_valid_with_datanodes_a_backup_and_authentication() {
 }
 
 #[test]
+fn the_resources_of_a_move_from_hdfs_are_valid_and_have_no_unknown_field() {
+    fn contains(whole: &serde_json::Value, part: &serde_json::Value) -> bool {
+        match part.as_object() {
+            Some(fields) => fields.iter().all(|(name, value)| contains(&whole[name], value)),
+            None => whole == part,
+        }
+    }
+    for sample in [
+        include_str!("../../../metaserver/move-in/src/check/samples/metadatacluster.yaml"),
+        include_str!("../../../metaserver/move-in/src/check/samples/metadatacluster-plain.yaml"),
+    ] {
+        let written: serde_json::Value = serde_yaml::from_str(sample).unwrap();
+        let spec = serde_yaml::from_str::<MetadataCluster>(sample).unwrap().spec;
+        assert!(contains(&json!(spec), &written["spec"]), "{}", json!(spec));
+        let settings = valid(spec).settings;
+        assert_eq!((settings.nameservice.as_str(), settings.inline_limit), ("prod", 0));
+    }
+}
+
+#[test]
 fn the_group_of_a_removed_team_goes_to_no_user_of_its_name() {
     let spec = |team| serde_json::from_value(serde_json::json!({ "teams": [team] })).unwrap();
     let before = valid(spec(serde_json::json!({ "name": "sales", "owner": "etl" })));
