@@ -109,7 +109,8 @@ pub async fn send_all(cluster: &ClusterClient, directory: &Path) -> anyhow::Resu
     Ok(last)
 }
 
-/// Sends the edits up to the transaction `until`. Returns the cluster's last one, which may be later.
+/// Sends the edits up to the transaction `until`. Returns the cluster's last one, which may be
+/// later.
 pub(super) async fn send_until(
     cluster: &ClusterClient,
     directory: &Path,
@@ -193,7 +194,7 @@ pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<St
             }
             // The report of a standby would hide that the active NameNode has no follower.
             Found::End if reported.is_due() => {
-                let known_txid = if source.is_in_progress() { answer.txid } else { 0 };
+                let known_txid = if source.is_active() { answer.txid } else { 0 };
                 Edits { known_txid, ..source.empty() }
             }
             Found::End => {

@@ -2,8 +2,9 @@
 
 mod decode;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use metafs_hdfs_storage::directory::NameDirectory;
 use metafs_hdfs_storage::edits::{EditsError, Next, Tail};
 use metafs_namespace::follow::Edits;
 
@@ -25,6 +26,7 @@ pub enum Found {
 }
 
 pub struct Source {
+    directory: PathBuf,
     tail: Tail,
     /// The last transaction that the cluster is known to have.
     applied: u64,
@@ -36,7 +38,7 @@ impl Source {
     /// # Errors
     /// If it is no such directory.
     pub fn open(directory: &Path) -> Result<Self, EditsError> {
-        Ok(Self { tail: Tail::open(directory)?, applied: 0 })
+        Ok(Self { directory: directory.into(), tail: Tail::open(directory)?, applied: 0 })
     }
 
     /// A batch without edits.
@@ -44,9 +46,16 @@ impl Source {
         Edits { namespace_id: self.tail.namespace_id(), ..Edits::default() }
     }
 
-    /// See [`Tail::is_in_progress`].
-    pub fn is_in_progress(&self) -> bool {
-        self.tail.is_in_progress()
+    /// Whether the next edit of HDFS would appear here, as far as the directory shows.
+    ///
+    /// A NameNode that has crashed keeps its segment in progress as a standby. Its next checkpoint
+    /// reveals that another one has continued.
+    pub fn is_active(&self) -> bool {
+        let is_ahead = |directory: NameDirectory| {
+            let image = directory.newest_image().map_or(0, |image| image.txid);
+            image.max(directory.seen_txid().unwrap_or(0)) > self.applied
+        };
+        self.tail.is_in_progress() && !NameDirectory::open(&self.directory).is_ok_and(is_ahead)
     }
 
     /// Continues for a cluster whose last transaction is `txid`.

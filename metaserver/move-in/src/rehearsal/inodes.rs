@@ -85,7 +85,8 @@ impl Findings {
         if pair[0] != pair[1] {
             let [cluster, image] = pair.map(|value| format!("{value:?}"));
             let text = format!(
-                "{what} is {cluster:.MAX_SHOWN$} in the cluster, and {image:.MAX_SHOWN$} in the image"
+                "{what} is {cluster:.MAX_SHOWN$} in the cluster, and {image:.MAX_SHOWN$} in the \
+                 image"
             );
             self.0.push((text, cause));
         }

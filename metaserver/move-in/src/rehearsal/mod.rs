@@ -97,8 +97,8 @@ pub fn compare(
 ) -> Result<Report, RowsError> {
     let views = [View::new(cluster)?, View::new(image)?];
     let has_snapshot_times = layout <= SNAPSHOT_TIMES;
-    let (taken, report, stack) = Default::default();
-    let mut walk = Walk { views, has_snapshot_times, taken, report, stack };
+    let (report, stack) = Default::default();
+    let mut walk = Walk { views, has_snapshot_times, report, stack };
     walk.pools()?;
     walk.visit("/".into(), [cluster.inode(ROOT)?, image.inode(ROOT)?])?;
     while let Some((path, directories)) = walk.stack.pop() {
@@ -113,8 +113,6 @@ pub fn compare(
 struct Walk<'a> {
     views: [View<'a, dyn Rows + 'a>; 2],
     has_snapshot_times: bool,
-    /// When the snapshots of the image were taken, by their ids.
-    taken: BTreeMap<u32, i64>,
     report: Report,
     /// Directories whose entries are not compared yet.
     stack: Vec<(String, Pair)>,
@@ -146,7 +144,7 @@ impl Walk<'_> {
         let rows = [0, 1].map(|side| self.views[side].version_of(&pair[side]));
         let sides = [0, 1].map(|side| Side { rows: &rows[side], inode: &pair[side] });
         let mut findings = Findings::default();
-        findings.inodes(sides, self.cause_for_mtime(&pair[1]))?;
+        findings.inodes(sides, self.cause_for_mtime(&pair))?;
         self.report.add(&path, findings);
         self.report.compared += 1;
         if pair.iter().all(|inode| inode.is_directory()) {
@@ -155,13 +153,14 @@ impl Walk<'_> {
         Ok(())
     }
 
-    /// Why the modification time of an inode of the image may differ.
-    fn cause_for_mtime(&self, inode: &Inode) -> Option<Cause> {
+    /// Why the modification time of an inode may differ.
+    fn cause_for_mtime(&self, [own, inode]: &Pair) -> Option<Cause> {
         let snapshot = inode.snapshot();
         if inode.is_snapshottable() || snapshot.is_some_and(|at| at.root == inode.id) {
             return (!self.has_snapshot_times).then_some(Cause::SnapshotTime);
         }
-        (inode.mtime > *self.taken.get(&snapshot?.id)?).then_some(Cause::TimeInSnapshot)
+        // It need not be after the snapshot: a directory takes that of an entry that moves in.
+        (snapshot.is_some() && inode.mtime > own.mtime).then_some(Cause::TimeInSnapshot)
     }
 
     /// Visits inodes by their names.
@@ -221,7 +220,6 @@ impl Walk<'_> {
         let ids = lists.each_ref().map(|list| Vec::from_iter(list.iter().map(|(it, _)| it.id)));
         findings.compare("the list of snapshot ids", ids, None);
         self.report.add(path, findings);
-        self.taken.extend(lists[1].iter().map(|(it, _)| (it.id, it.time_ms)));
         self.report.snapshots += lists[1].len() as u64;
         let [own, other] = lists.map(|list| Vec::from_iter(list.into_iter().map(|(_, top)| top)));
         self.visit_all(&path::join(path, DOT_SNAPSHOT), [&own, &other])

@@ -128,6 +128,22 @@ fn the_samples_have_every_opcode_that_changes_the_namespace() {
 }
 
 #[test]
+fn a_segment_in_progress_counts_as_active_until_a_later_image_appears() {
+    let images = Sample::of(PLAIN);
+    let (copy, _directory) = images[0].copy();
+    let (current, segment) =
+        (copy.directory.current(), &images[0].directory.segments().unwrap()[0]);
+    std::fs::copy(&segment.path, current.join("edits_inprogress_0000000000000000001")).unwrap();
+    let mut source = Source::open(&current).unwrap();
+    assert!(matches!(source.read(u64::MAX).unwrap(), Found::Edits(_)));
+    source.continue_after(segment.last.unwrap());
+    assert!(source.is_active());
+    let later = &images[2].image.path;
+    std::fs::copy(later, current.join(later.file_name().unwrap())).unwrap();
+    assert!(!source.is_active());
+}
+
+#[test]
 fn erasure_coding_zones_and_links_stop_the_following() {
     let image = &Sample::of("obstacles")[0];
     let edits = Vec::from_iter(image.later_records().iter().map(decode));

@@ -87,7 +87,8 @@ proptest! {
         steps in prop::collection::vec(any::<[u8; 4]>(), 0..200),
     ) {
         let (mut apart, mut together) = (following(), following());
-        let mut applied = vec![at("/r", new_inode(1, None)), at("/r", snapshot(SnapshotChange::Allow))];
+        let allow = snapshot(SnapshotChange::Allow);
+        let mut applied = vec![at("/r", new_inode(1, None)), at("/r", allow)];
         apply_at_same_time(&mut apart, &applied);
         for (number, step) in (2..).zip(steps) {
             let (edit, mut before) = (edit(&apart, number, step), apart.rows.clone());
