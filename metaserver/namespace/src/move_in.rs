@@ -167,11 +167,9 @@ impl MoveIn {
         let mut found = Vec::from_iter(self.stopped.clone().map(Obstacle::Stopped));
         let unsealed = self.name_nodes.iter().filter(|(_, seal)| seal.is_none());
         let unsealed: Vec<_> = unsealed.map(|(name, _)| Obstacle::Unsealed(name.clone())).collect();
-        let are_all_read =
-            self.name_nodes.values().all(|seal| matches!(seal, Some(Seal::Directories { .. })));
         match self.sealed_txid() {
             None if unsealed.is_empty() => found.push(Obstacle::NoSeal),
-            Some(txid) if are_all_read && txid < self.txid => {
+            Some(txid) if unsealed.is_empty() && txid < self.txid => {
                 found.push(Obstacle::EditsAfterSeals(txid));
             }
             _ => found.extend(unsealed),
@@ -232,7 +230,8 @@ impl fmt::Display for Obstacle {
             Self::EditsAfterSeals(txid) => write!(
                 f,
                 "The sealed directories end with the edit {txid}, but HDFS has written later ones. \
-                 Find the NameNode that wrote them, and seal it"
+                 Seal the NameNode that wrote them. If that one is gone, unseal another one, make \
+                 it active once, and seal it again"
             ),
             Self::Counting => write!(f, "The leader is still counting the replicas of blocks"),
             Self::MissingBlocks { count, accepted } => write!(

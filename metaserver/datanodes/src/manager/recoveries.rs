@@ -176,7 +176,10 @@ fn participants(
         Some(datanode) => datanode.is_live(now) && datanode.is_stale(now) && !holders.is_empty(),
         None => state.expects_datanodes(now),
     };
-    if !reported.iter().any(is_intact) && pipeline.iter().any(may_return) {
+    let may_unknown_return = stored.has_unknown_pipeline
+        && (state.expects_datanodes(now)
+            || holders.iter().any(|holder| holder.standing.is_live && holder.standing.is_stale));
+    if !reported.iter().any(is_intact) && (may_unknown_return || pipeline.iter().any(may_return)) {
         return Vec::new();
     }
     // DataNodes report a replica that is being written only with their next heartbeat.

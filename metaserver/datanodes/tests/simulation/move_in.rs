@@ -141,3 +141,20 @@ fn a_replica_that_is_being_written_belongs_to_an_unknown_pipeline_with_a_newer_s
     assert!(has_data(FileBlock::written_in_hdfs(longer)));
     assert!(!has_data(FileBlock::written(longer, Vec::new())));
 }
+
+#[test]
+fn a_restarted_datanode_does_not_recover_an_unknown_pipeline_while_another_one_may_come() {
+    let mut cluster = Cluster::new(2);
+    let id = cluster.write(2, &[0, 1], true);
+    let block = cluster.stored(id).unwrap().block.block;
+    forget_pipeline(&mut cluster, block);
+    cluster.datanodes[0].kill();
+    cluster.datanodes[0].disk.get_mut(&id).unwrap().length = 40;
+    (cluster.datanodes[0].is_down, cluster.datanodes[1].is_down) = (false, true);
+    cluster.reset(cluster.rows.clone());
+    cluster.run(DEAD_AFTER - 5);
+    cluster.datanodes[1].is_down = false;
+    cluster.run(DEAD_AFTER);
+    let row = cluster.stored(id).unwrap().block;
+    assert_eq!(row, FileBlock::committed(Block { length: 100, ..row.block }));
+}

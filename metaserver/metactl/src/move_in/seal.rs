@@ -77,6 +77,19 @@ impl Chosen {
         distinct.into_values().map(lock).collect()
     }
 
+    /// With shared edits, a NameNode goes on without a local directory that has failed, unless that
+    /// is required. Its seal would then hide the last edits.
+    fn check_edits_are_complete(&self) -> anyhow::Result<()> {
+        let own = self.configuration.directories(&self.nameservice, &self.namenode)?;
+        ensure!(
+            own.shared_edits.is_empty()
+                || own.edits.iter().any(|local| own.required_edits.contains(local)),
+            "the local directories of this NameNode may lack its last edits. Add one of them to \
+             dfs.namenode.edits.dir.required, and run the NameNode with that setting first"
+        );
+        Ok(())
+    }
+
     fn request(&self, txid: Option<u64>) -> SealRequest {
         let configured = self.nameservice.namenodes.iter().map(|own| own.name().to_owned());
         SealRequest {
@@ -106,7 +119,11 @@ pub async fn seal(
     let (name, (_, leader)) = (chosen.namenode.name(), cluster.wait_for_leader().await?);
     let before = leader.move_in().await?;
     ensure!(!before.importing, "the import is not complete, so the NameNode was not sealed");
-    let directories = if is_gone { Vec::new() } else { chosen.lock(Some(&before))? };
+    let mut directories = Vec::new();
+    if !is_gone {
+        chosen.check_edits_are_complete()?;
+        directories = chosen.lock(Some(&before))?;
+    }
     let mut txid = None;
     for (directory, _) in &directories {
         txid = txid.max(Some(last_txid(directory)?));

@@ -107,6 +107,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if record.name_nodes.len() > MAX_NAME_NODES {
             return fail(ErrorKind::Io, format!("At most {MAX_NAME_NODES} NameNodes are allowed"));
         }
+        if matches!(present, Some(Seal::Directories { .. })) && present != Some(seal) {
+            // It has run while it counted as sealed, so the others may run too.
+            record.name_nodes.values_mut().for_each(|other| *other = None);
+        }
         record.name_nodes.insert(name_node.into(), Some(seal));
         if let Seal::Directories { txid } = seal {
             // The edits stay missing if the seal is taken off.

@@ -108,7 +108,10 @@ fn the_takeover_waits_for_every_seal_and_every_edit() {
     assert_refused(take_over(&mut fs), "nn2 is not sealed");
     seal(&mut fs, "nn2", Seal::Directories { txid: 0 }).unwrap();
     assert_refused(take_over(&mut fs), "HDFS has written later ones");
+    // This one has run although it counted as sealed.
     seal(&mut fs, "nn1", Seal::Directories { txid: TXID + 2 }).unwrap();
+    assert_refused(take_over(&mut fs), "nn2 is not sealed");
+    seal(&mut fs, "nn2", Seal::Directories { txid: TXID }).unwrap();
     assert_refused(take_over(&mut fs), "The edits 51 to 52 are missing");
     assert_refused(seal(&mut fs, "nn1", Seal::Gone), "sealed already");
     unseal(&mut fs, "nn1").unwrap();
@@ -117,6 +120,17 @@ fn the_takeover_waits_for_every_seal_and_every_edit() {
     assert_refused(take_over(&mut fs), "The edits 51 to 52 are missing");
     assert_refused(fs.apply(Op::MoveIn(MoveOp::Finalize)), "has not taken over");
     assert!(fs.view().is_following());
+}
+
+#[test]
+fn only_a_namenode_that_has_not_written_the_last_edit_may_be_gone() {
+    let mut fs = with_a_file();
+    seal(&mut fs, "nn1", Seal::Gone).unwrap();
+    seal(&mut fs, "nn2", Seal::Directories { txid: TXID - 9 }).unwrap();
+    assert_refused(take_over(&mut fs), "HDFS has written later ones");
+    unseal(&mut fs, "nn2").unwrap();
+    seal(&mut fs, "nn2", Seal::Directories { txid: TXID }).unwrap();
+    take_over(&mut fs).unwrap();
 }
 
 #[test]

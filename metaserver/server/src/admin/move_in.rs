@@ -26,6 +26,11 @@ fn observe(server: &ServerState, node: &Replica) -> Result<Option<(MoveIn, Facts
     })?
 }
 
+fn reporting_datanodes(server: &ServerState) -> u64 {
+    let datanodes = server.datanodes().datanodes(Instant::now());
+    datanodes.iter().filter(|own| own.is_live && own.is_reported).count() as u64
+}
+
 /// Returns the state that this server has applied; `None`: the namespace is not from HDFS.
 pub(super) fn status(
     server: &ServerState,
@@ -34,8 +39,7 @@ pub(super) fn status(
     let Some((record, facts)) = observe(server, node)? else { return Ok(None) };
     let (pool, time_ms) = node.view(|view| (view.block_pool(), view.time_ms()))?;
     let now_ms = server.clock().time(time_ms);
-    let (counts, datanodes) =
-        (server.datanodes().move_counts(), server.datanodes().datanodes(Instant::now()));
+    let counts = server.datanodes().move_counts();
     let obstacles = record.obstacles(&facts, Accepted::default());
     Ok(Some(MoveInStatus {
         phase: record.phase,
@@ -49,7 +53,7 @@ pub(super) fn status(
             .map(|time_ms| u64::try_from(now_ms.saturating_sub(time_ms) / 1000).unwrap_or(0)),
         stopped: record.stopped,
         name_nodes: record.name_nodes.into_iter().map(|(id, seal)| (id, seal.is_some())).collect(),
-        data_nodes: datanodes.iter().filter(|own| own.is_live && own.is_reported).count() as u64,
+        data_nodes: reporting_datanodes(server),
         missing_blocks: facts.missing_blocks,
         under_replicated_blocks: counts.under_replicated,
         obstacles: obstacles.iter().map(Obstacle::to_string).collect(),
@@ -87,9 +91,21 @@ pub async fn unseal(
     let node = admin.node()?;
     node.read().await?;
     let (record, facts) = found(observe(&admin.server, node))?;
-    if record.phase == Phase::Following && facts.shows_a_takeover() {
-        let message = "DataNodes have blocks that a cluster of metafs has written after its \
-                       takeover. A NameNode would delete them, so it must stay sealed";
+    let problem = if facts.shows_a_takeover() {
+        Some(
+            "DataNodes have blocks that a cluster of metafs has written after its takeover. A \
+             NameNode would delete them, so it must stay sealed",
+        )
+    } else if facts.missing_blocks.is_none() || reporting_datanodes(&admin.server) == 0 {
+        // This may be a restored cluster, or one of an earlier trial.
+        Some(
+            "only the DataNodes can show that no cluster has taken over, and they have not reported \
+             to this one yet; retry when `metactl move-in status` counts their blocks",
+        )
+    } else {
+        None
+    };
+    if let Some(message) = problem.filter(|_| record.phase == Phase::Following) {
         return Err(AdminError::new(ErrorCode::Conflict, message));
     }
     admin.propose(Op::MoveIn(MoveOp::Unseal { name_node })).await
