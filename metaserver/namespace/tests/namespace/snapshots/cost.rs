@@ -11,14 +11,14 @@ use super::*;
 struct Counted<'r> {
     rows: &'r MemoryRows,
     /// A scan that may give up does so after this number of rows.
-    patience: usize,
+    limit: usize,
     seeks: Cell<usize>,
     scanned: Cell<usize>,
 }
 
 impl<'r> Counted<'r> {
-    fn new(fs: &'r Fs, patience: usize) -> Self {
-        Self { rows: &fs.rows, patience, seeks: Cell::new(0), scanned: Cell::new(0) }
+    fn new(fs: &'r Fs, limit: usize) -> Self {
+        Self { rows: &fs.rows, limit, seeks: Cell::new(0), scanned: Cell::new(0) }
     }
 }
 
@@ -49,9 +49,9 @@ impl Rows for Counted<'_> {
         let mut count = 0;
         self.scan(prefix, from, &mut |key, value| {
             count += 1;
-            if count > self.patience { ControlFlow::Break(()) } else { visit(key, value) }
+            if count > self.limit { ControlFlow::Break(()) } else { visit(key, value) }
         })?;
-        Ok(count <= self.patience)
+        Ok(count <= self.limit)
     }
 }
 
@@ -69,16 +69,16 @@ fn a_diff_needs_few_seeks_and_is_the_same_if_they_give_up() {
     apply_to(&mut fs, paths(), |path| chmod(path, 0o700));
     fs.must(delete("/r/7", true));
     fs.must(create_snapshot("/r", "b"));
-    let diff = |patience| {
-        let rows = Counted::new(&fs, patience);
+    let diff = |limit| {
+        let rows = Counted::new(&fs, limit);
         let page = View::new(&rows).unwrap().snapshot_diff(&fs.hdfs(), "/r", "a", "b", "", 9999);
         (page.unwrap().changes, rows.seeks.get())
     };
     let (changes, seeks) = diff(usize::MAX);
     assert_eq!(changes.len(), 301);
     assert!(seeks < 50, "{seeks}");
-    for patience in [0, 1, 5] {
-        assert_eq!(diff(patience).0, changes);
+    for limit in [0, 1, 5] {
+        assert_eq!(diff(limit).0, changes);
     }
 }
 

@@ -114,7 +114,8 @@ class DifferentialTest {
       Answer expected = hdfs.send(call);
       Answer actual = metafs.send(call);
       compare(call.line(), expected, actual);
-      if (setup == cases.treeInSnapshot() && call.changesSpaceOfSnapshots() && !actual.hasFailed()) {
+      boolean changesSpace = call.changesSpaceOfSnapshots() && !actual.hasFailed();
+      if (changesSpace && setup == cases.treeInSnapshot()) {
         treeNote = " (in a random tree with snapshots)";
       }
       if (call.deletesSnapshot() && !actual.hasFailed()) {
