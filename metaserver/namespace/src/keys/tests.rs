@@ -120,6 +120,7 @@ fn values_keep_their_bytes() {
         keys_version: 0,
         tokens_from_ms: 0,
         drain_started_ms: None,
+        is_following: false,
         subtree_checks: Arc::from([SubtreeCheck {
             id: 16399,
             directory: 16390,
