@@ -91,12 +91,14 @@ impl Locked {
         self.replace(&text.lines().map(seal).collect::<String>()).map_err(failed(&self.version))
     }
 
-    /// Takes the seal off, if there is one.
+    /// Takes the seal off. Returns whether there was one.
     ///
     /// # Errors
     /// As [`Self::seal`].
-    pub fn unseal(&self, name_node: &str) -> Result<(), SealError> {
-        self.replace(&self.unsealed_text(name_node)?).map_err(failed(&self.version))
+    pub fn unseal(&self, name_node: &str) -> Result<bool, SealError> {
+        let before = fs::read_to_string(&self.version).map_err(failed(&self.version))?;
+        self.replace(&self.unsealed_text(name_node)?).map_err(failed(&self.version))?;
+        Ok(before.contains(SEALED))
     }
 
     /// Returns `VERSION` as the NameNode has written it.
@@ -183,7 +185,9 @@ mod tests {
     fn one_directory_cannot_stand_for_two_namenodes() {
         let (_root, locked) = directory();
         locked.seal("nn1").unwrap();
-        for result in [locked.check_owner("nn2"), locked.seal("nn2"), locked.unseal("nn2")] {
+        for result in
+            [locked.check_owner("nn2"), locked.seal("nn2"), locked.unseal("nn2").map(drop)]
+        {
             assert!(matches!(result, Err(SealError::OfAnother { name, .. }) if name == "nn1"));
         }
     }

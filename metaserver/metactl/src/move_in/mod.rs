@@ -50,7 +50,7 @@ pub enum Command {
     Unseal {
         #[command(flatten)]
         namenode: seal::Options,
-        /// Does not ask the cluster. Only for a cluster that was deleted before any takeover: after
+        /// Needs no answer of the cluster. Only for a cluster that was deleted before any takeover: after
         /// one, the NameNode would delete all newer blocks.
         #[arg(long)]
         without_cluster: bool,
@@ -86,9 +86,12 @@ pub async fn run(
         Command::Seal { namenode, gone } => {
             seal::seal(&connection.connect()?, namenode, gone, output).await
         }
-        Command::Unseal { namenode, without_cluster } => {
-            let cluster = (!without_cluster).then(|| connection.connect()).transpose()?;
-            seal::unseal(cluster, namenode, output).await
+        Command::Unseal { namenode, without_cluster: false } => {
+            seal::unseal(Some(connection.connect()?), namenode, output).await
+        }
+        Command::Unseal { namenode, without_cluster: true } => {
+            seal::check_no_takeover(connection.connect().ok()).await?;
+            seal::unseal(None, namenode, output).await
         }
         Command::TakeOver(options) => take_over::run(&connection.connect()?, options, output).await,
         Command::Finalize { yes } => take_over::finalize(&connection.connect()?, yes, output).await,

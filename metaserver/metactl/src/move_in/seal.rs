@@ -1,19 +1,26 @@
 //! Runs `metactl move-in seal` and `unseal`.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, ensure};
 use clap::Args;
-use metafs_admin_api::{MoveInStatus, MovePhase, SealRequest};
+use metafs_admin_api::{MoveInStatus, MovePhase, SealRequest, Status};
 use metafs_hdfs_storage::configuration::{Configuration, Environment, NameNode, Nameservice};
 use metafs_hdfs_storage::directory::NameDirectory;
 use metafs_hdfs_storage::edits;
 use metafs_hdfs_storage::seal::Locked;
+use tokio::net::{TcpStream, lookup_host};
+use tokio::time::timeout;
 
 use super::{follow, status};
 use crate::cluster_client::ClusterClient;
 use crate::output::Output;
+
+/// Limit of a lookup, and of the attempt to reach a NameNode that is said to be gone.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Names a NameNode of this host.
 #[derive(Args, Debug)]
@@ -90,6 +97,37 @@ impl Chosen {
         Ok(())
     }
 
+    /// The configuration of clients lists the servers too. The takeover would ask for their seals.
+    async fn check_has_no_member(&self, status: &Status) -> anyhow::Result<()> {
+        let Some(access) = status.vitals.as_ref().and_then(|own| own.client_access.as_ref()) else {
+            return Ok(());
+        };
+        let mut members = Vec::new();
+        for progress in status.members.values() {
+            let addresses = resolve(&progress.member.admin).await.into_iter();
+            members.extend(addresses.map(|own| SocketAddr::new(own.ip(), access.rpc_port)));
+        }
+        for namenode in &self.nameservice.namenodes {
+            ensure!(
+                !resolve(&namenode.rpc_address).await.iter().any(|own| members.contains(own)),
+                "this configuration has the metafs server {} among its NameNodes. Pass the one \
+                 that the NameNodes run with",
+                namenode.name()
+            );
+        }
+        Ok(())
+    }
+
+    async fn check_is_silent(&self) -> anyhow::Result<()> {
+        let (name, address) = (self.namenode.name(), &self.namenode.rpc_address);
+        let connected = timeout(PROBE_TIMEOUT, TcpStream::connect(address)).await;
+        ensure!(
+            !matches!(connected, Ok(Ok(_))),
+            "the NameNode {name} is not gone: {address} answers. Stop it, and seal it on its host"
+        );
+        Ok(())
+    }
+
     fn request(&self, txid: Option<u64>) -> SealRequest {
         let configured = self.nameservice.namenodes.iter().map(|own| own.name().to_owned());
         SealRequest {
@@ -98,6 +136,11 @@ impl Chosen {
             configured: configured.collect(),
         }
     }
+}
+
+/// A host that is gone may have no addresses.
+async fn resolve(address: &str) -> Vec<SocketAddr> {
+    timeout(PROBE_TIMEOUT, lookup_host(address)).await.into_iter().flatten().flatten().collect()
 }
 
 /// Returns the last transaction of which a directory has any trace.
@@ -116,11 +159,14 @@ pub async fn seal(
     output: Output,
 ) -> anyhow::Result<String> {
     let chosen = Chosen::read(options)?;
-    let (name, (_, leader)) = (chosen.namenode.name(), cluster.wait_for_leader().await?);
+    let (name, (status, leader)) = (chosen.namenode.name(), cluster.wait_for_leader().await?);
+    chosen.check_has_no_member(&status).await?;
     let before = leader.move_in().await?;
     ensure!(!before.importing, "the import is not complete, so the NameNode was not sealed");
     let mut directories = Vec::new();
-    if !is_gone {
+    if is_gone {
+        chosen.check_is_silent().await?;
+    } else {
         chosen.check_edits_are_complete()?;
         directories = chosen.lock(Some(&before))?;
     }
@@ -140,6 +186,20 @@ pub async fn seal(
     status::run(cluster, output).await
 }
 
+/// Fails if the cluster still answers, and has taken over.
+pub async fn check_no_takeover(cluster: Option<ClusterClient>) -> anyhow::Result<()> {
+    if let Some(cluster) = cluster
+        && let Ok((_, leader)) = cluster.leader().await
+        && let Ok(status) = leader.move_in().await
+    {
+        ensure!(
+            status.phase == MovePhase::Following,
+            "the cluster answers, and has taken over. The NameNode would delete all newer blocks"
+        );
+    }
+    Ok(())
+}
+
 /// Makes `cluster` forget the seal, and then takes it off the directories.
 pub async fn unseal(
     cluster: Option<ClusterClient>,
@@ -157,6 +217,14 @@ pub async fn unseal(
         }
         None => chosen.lock(None)?,
     };
-    directories.iter().try_for_each(|(_, locked)| locked.unseal(name))?;
-    output.confirm(format!("The NameNode {name} can start again.\n"))
+    let mut had_seal = false;
+    for (_, locked) in &directories {
+        had_seal |= locked.unseal(name)?;
+    }
+    output.confirm(match had_seal {
+        true => format!("The NameNode {name} can start again.\n"),
+        false => format!(
+            "The directories here had no seal. If {name} runs elsewhere, unseal it there.\n"
+        ),
+    })
 }

@@ -7,6 +7,9 @@ use crate::cluster_client::ClusterClient;
 use crate::output::Output;
 use crate::render::{counted, visible};
 
+/// An idle follower reports every 10 seconds.
+const SILENT_SECONDS: u64 = 20;
+
 pub async fn run(cluster: &ClusterClient, output: Output) -> anyhow::Result<String> {
     let status = cluster.wait_for_leader().await?.1.move_in().await?;
     output.show(&status, text(&status))
@@ -34,7 +37,12 @@ fn text(status: &MoveInStatus) -> String {
 
 fn following(status: &MoveInStatus) -> Vec<(&'static str, String)> {
     let follower = match status.followed_seconds_ago {
-        Some(seconds) => format!("a follower has reported {seconds} s ago"),
+        Some(seconds @ ..=SILENT_SECONDS) => {
+            format!("{} behind, as of {seconds} s ago", status.lag)
+        }
+        Some(seconds) => format!(
+            "the lag is unknown: no follower of the active NameNode has reported for {seconds} s"
+        ),
         None => "no follower has reported".to_owned(),
     };
     let blocks = match (status.missing_blocks, status.under_replicated_blocks) {
@@ -43,7 +51,7 @@ fn following(status: &MoveInStatus) -> Vec<(&'static str, String)> {
     };
     let mut lines = vec![
         ("Phase", "following".to_owned()),
-        ("Edits", format!("up to {}, {} behind; {follower}", status.txid, status.lag)),
+        ("Edits", format!("up to {}; {follower}", status.txid)),
         ("Blocks", format!("{blocks}; reports from {}", counted(status.data_nodes, "DataNode"))),
     ];
     lines.extend(status.name_nodes.iter().map(|(name, is_sealed)| {
