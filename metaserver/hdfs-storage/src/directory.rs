@@ -274,7 +274,7 @@ fn open(path: &Path) -> Result<File, DirectoryError> {
     File::open(path).map_err(failed(path))
 }
 
-fn read_text(path: &Path) -> Result<String, DirectoryError> {
+pub(crate) fn read_text(path: &Path) -> Result<String, DirectoryError> {
     let mut bytes = Vec::new();
     open(path)?.take(MAX_TEXT).read_to_end(&mut bytes).map_err(failed(path))?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())

@@ -14,8 +14,8 @@ use rustix::io::Errno;
 
 use crate::directory::NameDirectory;
 
-const LAYOUT: &str = "layoutVersion=";
-const SEALED: &str = "layoutVersion=-2147483648";
+pub(crate) const LAYOUT: &str = "layoutVersion=";
+pub(crate) const SEALED: &str = "layoutVersion=-2147483648";
 /// The real layout version and the NameNode follow.
 const COMMENT: &str = "#Sealed by metactl move-in seal: ";
 
@@ -123,7 +123,7 @@ impl Locked {
     }
 
     /// Replaces `VERSION` in one step. It keeps its owner, even if root does this.
-    fn replace(&self, text: &str) -> io::Result<()> {
+    pub(crate) fn replace(&self, text: &str) -> io::Result<()> {
         let (former, next) = (self.version.metadata()?, self.version.with_extension("metafs"));
         // The directory's owner could have put a link there.
         if next.symlink_metadata().is_ok() {

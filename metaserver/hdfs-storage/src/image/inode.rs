@@ -7,7 +7,7 @@ use super::messages::{self, Block};
 use super::strings::{Kind, Strings};
 
 /// The xattr of the namespace `system` in which HDFS stores a directory's storage policy.
-const STORAGE_POLICY: &str = "hsm.block.storage.policy.id";
+pub(super) const STORAGE_POLICY: &str = "hsm.block.storage.policy.id";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Inode {

@@ -1,4 +1,4 @@
-//! The protobuf messages of an image, with the fields that metafs reads.
+//! The protobuf messages of an image, with the fields that metafs reads or writes.
 
 use prost::Message;
 
@@ -28,6 +28,8 @@ pub struct Place {
 pub struct Info {
     #[prost(uint32, tag = "1")]
     pub namespace_id: u32,
+    #[prost(uint64, tag = "2")]
+    pub last_legacy_stamp: u64,
     #[prost(uint64, tag = "3")]
     pub last_stamp: u64,
     #[prost(uint64, tag = "4")]
@@ -110,10 +112,10 @@ pub struct File {
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct Block {
     /// Negative in Java for striped blocks, and for some legacy ones.
-    #[prost(uint64, tag = "1")]
+    #[prost(uint64, required, tag = "1")]
     pub id: u64,
     /// The generation stamp.
-    #[prost(uint64, tag = "2")]
+    #[prost(uint64, required, tag = "2")]
     pub stamp: u64,
     /// Bytes.
     #[prost(uint64, tag = "3")]
@@ -174,7 +176,7 @@ pub struct TypeQuotas {
 pub struct TypeQuota {
     #[prost(uint32, tag = "1")]
     pub storage_type: u32,
-    #[prost(int64, tag = "2")]
+    #[prost(int64, required, tag = "2")]
     pub quota: i64,
 }
 
@@ -195,6 +197,14 @@ pub struct Entries {
     pub children: Vec<u8>,
     #[prost(bytes = "vec", tag = "3")]
     pub references: Vec<u8>,
+}
+
+#[derive(Message)]
+pub struct OpenFile {
+    #[prost(uint64, tag = "1")]
+    pub id: u64,
+    #[prost(string, tag = "2")]
+    pub path: String,
 }
 
 #[derive(Message)]

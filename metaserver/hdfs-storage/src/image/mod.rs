@@ -1,15 +1,17 @@
-//! Reads an fsimage of Hadoop 2.7 to 3.5.
+//! Reads and writes an fsimage of Hadoop 2.7 to 3.5.
 //!
 //! The file consists of `HDFSIMG1`, the sections, a summary with their places, and the summary's
 //! length. A section is a series of protobuf messages, each after its length. Each method of
 //! [`Image`] is one pass over a section, so the image need not fit into memory.
 
 mod inode;
+mod lists;
 mod messages;
 mod parents;
 mod section;
 mod snapshots;
 mod strings;
+mod writer;
 
 use std::io;
 use std::ops::RangeInclusive;
@@ -25,13 +27,14 @@ pub use self::parents::Parents;
 use self::section::{Codec, Section, USUAL_RECORD};
 pub use self::snapshots::{Change, Diff, Diffs, Entry, Snapshot, Snapshots};
 use self::strings::Strings;
+pub use self::writer::{MAX_BLOCK_SIZE, MAX_ENTRIES, MAX_REPLICATION, Writer};
 
 /// The inode id of the root directory.
 pub const ROOT: u64 = 16385;
 
 const MAGIC: &[u8; 8] = b"HDFSIMG1";
 /// The layout versions from Hadoop 3.5 back to 2.7.
-const LAYOUTS: RangeInclusive<i32> = -67..=-63;
+pub const LAYOUTS: RangeInclusive<i32> = -67..=-63;
 /// A name with `_SUB` after one of these is a range within that section.
 const SECTIONS: [&str; 11] = [
     "NS_INFO",
