@@ -209,7 +209,8 @@ pub fn export<'a>(
             let point = bases::intact(store, retrier, &meta, point).await;
             let Totals { directories, files, bytes: length, .. } = point.last.totals;
             let time_ms = point.last.time_ms;
-            let header = Header { settings: None, time_ms, directories, files, length };
+            let header =
+                Header { settings: None, time_ms, directories, files, length, next_inode: 0 };
             let writer = Writer::new(meta.format, &header).map_err(io::Error::other)?;
             let mut reader = Reader { store, retrier, reading, done: 0, total: size(&point) };
             let rows =

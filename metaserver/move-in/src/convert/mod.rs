@@ -261,7 +261,7 @@ fn write(
 ) -> Result<Summary, Flaw> {
     let Summary { directories, files, length, .. } = summary;
     // Leases start again when the import ends, so the export needs no time.
-    let header = Header { settings: None, time_ms: 0, directories, files, length };
+    let header = Header { settings: None, time_ms: 0, directories, files, length, next_inode: 0 };
     let (mut writer, mut sorted) = (Writer::new(MOVE_IN.format, &header)?, sorter.finish()?);
     let mut done = 0_u64;
     while let Some((key, value)) = sorted.pop()? {

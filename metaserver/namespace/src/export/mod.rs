@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::ImportChunk;
 use crate::error::{ErrorKind, FsError, RowsError};
+use crate::features::MOVE_IN;
 use crate::format_1::heads;
 use crate::keys::{self, row_hash, table};
 use crate::rows::Rows;
@@ -47,6 +48,9 @@ pub struct Header {
     pub files: u64,
     /// Bytes of content.
     pub length: u64,
+    /// The id of the cluster's next inode; 0: unknown.
+    #[serde(skip)]
+    pub next_inode: u64,
 }
 
 /// The end of an export.
@@ -58,7 +62,7 @@ pub struct Trailer {
     pub checksum: u128,
 }
 
-form!(Header { 1 => settings } from_format_1 heads::export_header);
+form!(Header { 1 => settings, 2 => next_inode since MOVE_IN } from_format_1 heads::export_header);
 form!(Trailer);
 
 /// The error of an export that cannot be read.
@@ -127,6 +131,7 @@ pub fn header<R: Rows + ?Sized>(view: &View<'_, R>) -> Result<Vec<u8>, RowsError
         directories: totals.directories,
         files: totals.files,
         length: totals.length,
+        next_inode: if view.format().has(MOVE_IN) { view.state().next_inode } else { 0 },
     };
     let mut out = MAGIC.to_vec();
     out.extend_from_slice(&view.format().mark().to_le_bytes());

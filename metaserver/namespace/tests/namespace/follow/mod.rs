@@ -22,7 +22,8 @@ const BLOCK_SIZE: u64 = 100;
 /// A cluster that has imported the image of an empty HDFS.
 fn following() -> Fs {
     let mut fs = Fs::formed(Some(Format::V5), Settings::default());
-    let header = Header { settings: None, time_ms: 0, directories: 1, files: 0, length: 0 };
+    let header =
+        Header { settings: None, time_ms: 0, directories: 1, files: 0, length: 0, next_inode: 0 };
     let mut export = Writer::new(Format::V5, &header).unwrap();
     let record = keys::encode(&MoveIn::at_image(IMAGE, ROOT + 1)).unwrap();
     export.push(keys::BLOCK_POOL_KEY, &keys::encode(&block_pool()).unwrap()).unwrap();
