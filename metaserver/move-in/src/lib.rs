@@ -1,5 +1,6 @@
-//! Checks and converts the namespace of an HDFS that moves to metafs.
+//! Checks and converts the namespace of an HDFS that moves to metafs, or back.
 
+pub mod back;
 pub mod check;
 pub mod convert;
 pub mod edits;

@@ -7,7 +7,7 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use bytes::{BufMut as _, Bytes};
-use metafs_namespace::export::Importer;
+use metafs_namespace::export::{Header, Importer};
 use metafs_namespace::{Format, Rows, RowsError};
 
 /// Memory holds one key for so many bytes of rows.
@@ -66,6 +66,11 @@ impl Loader {
             importer: Importer::new(Format::NEWEST, 1 << 18),
             rows: RowFile::create(scratch)?,
         })
+    }
+
+    /// The header of the export, once that has arrived.
+    pub fn header(&self) -> Option<&Header> {
+        self.importer.header()
     }
 
     /// # Errors

@@ -6,7 +6,6 @@ use std::process::Command;
 
 use metafs_hdfs_storage::edits::{Next, Tail, last_txid};
 use metafs_move_in::edits::decode;
-use metafs_namespace::export;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
@@ -155,10 +154,7 @@ fn a_changed_edit_stops_the_following_or_leaves_valid_rows() {
             continue;
         }
         cluster.follow(&edits[index + 1..edits.len().min(index + 20)]);
-        let view = cluster.view();
-        let rows = export::part(&view, &[], usize::MAX).unwrap();
-        let trailer = export::trailer(&view, rows.rows).unwrap();
-        Cluster::following(&[export::header(&view).unwrap(), rows.bytes, trailer].concat());
+        Cluster::following(&cluster.export_bytes());
     }
     assert!(runs < 100 || (runs / 5..runs * 4 / 5).contains(&stopped), "{stopped} of {runs} stop");
 }

@@ -1,6 +1,7 @@
 //! Converts the images in e2e/samples/hdfs, and imports them into a namespace in memory.
 
 mod answers;
+mod back;
 mod cluster;
 mod damage;
 mod edits;

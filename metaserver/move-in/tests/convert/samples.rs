@@ -46,7 +46,7 @@ impl Sample {
         all.chain(more.iter().map(|path| Self::at(path))).collect()
     }
 
-    fn at(path: &Path) -> Vec<Self> {
+    pub fn at(path: &Path) -> Vec<Self> {
         let directory = NameDirectory::open(path).unwrap();
         let images = directory.images().unwrap().into_iter();
         images.map(|image| Self { directory: directory.clone(), image }).collect()
