@@ -20,7 +20,7 @@ follow_and_kill() {
   local follower host
   until [[ -e $WORK/sequence-ended ]]; do
     METACTL_SERVERS=${FOLLOWING_HOSTS//,/:8031,}:8031 METACTL_KEY_FILE=$FOLLOWING/key \
-      "$PROGRAM_DIR/metactl" move-in follow "$1" &
+      "$PROGRAM_DIR/metactl" move-in follow "$1" --conf "$WORK/namenode" &
     follower=$!
     sleep "0.$((RANDOM % 10))"
     if host=$(to_following status -o json |
@@ -42,7 +42,9 @@ save_image() {
   done
 }
 
-rehearse() { to_following move-in rehearse "$1" | tee -a "$WORK/rehearsals.log"; }
+rehearse() {
+  to_following move-in rehearse "$1" --conf "$WORK/namenode" | tee -a "$WORK/rehearsals.log"
+}
 
 # follow_sequences FIRST-SEED NUMBER
 follow_sequences() {

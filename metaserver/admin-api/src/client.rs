@@ -367,8 +367,8 @@ impl Client {
     }
 
     /// Forgets the seal of a NameNode. It fails after the takeover.
-    pub async fn unseal(&self, name_node: String) -> Result<Done, ClientError> {
-        self.call(Method::POST, "/v1/move-in/unseal", Some(&UnsealRequest { name_node })).await
+    pub async fn unseal(&self, request: &UnsealRequest) -> Result<Done, ClientError> {
+        self.call(Method::POST, "/v1/move-in/unseal", Some(request)).await
     }
 
     /// Makes the cluster serve in place of HDFS. The error lists all obstacles.

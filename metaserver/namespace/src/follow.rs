@@ -25,6 +25,9 @@ pub struct Edits {
     pub first_txid: u64,
     /// The highest transaction id that the follower has seen.
     pub known_txid: u64,
+    /// `dfs.namenode.snapshot.capture.openfiles`. Without it, a snapshot grows with a file that was
+    /// open when it was taken, until that is closed or changed otherwise.
+    pub captures_open_files: bool,
     pub edits: Vec<Edit>,
 }
 

@@ -4,7 +4,7 @@
 //! a standby to clients and DataNodes. The record is in exports and backups, so a restored cluster
 //! continues in the same phase.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -56,6 +56,8 @@ pub struct MoveIn {
     pub next_inode: u64,
     /// All NameNodes that any request has named, by their ids.
     pub name_nodes: BTreeMap<String, Option<Seal>>,
+    /// Their RPC addresses, at which none may answer when the cluster takes over.
+    pub addresses: BTreeMap<String, String>,
 }
 
 /// A step of the move that an administrator requests. Each one can be repeated.
@@ -64,8 +66,8 @@ pub enum MoveOp {
     Seal {
         name_node: String,
         seal: Seal,
-        /// All NameNodes in the `hdfs-site.xml` of that one.
-        configured: BTreeSet<String>,
+        /// All NameNodes in the `hdfs-site.xml` of that one, with their RPC addresses.
+        configured: BTreeMap<String, String>,
     },
     /// Forgets a seal, before it is taken off the directories.
     Unseal {
@@ -145,7 +147,12 @@ impl MoveIn {
             has_diverged: false,
             next_inode,
             name_nodes: BTreeMap::new(),
+            addresses: BTreeMap::new(),
         }
+    }
+
+    pub(crate) fn forget_seals(&mut self) {
+        self.name_nodes.values_mut().for_each(|seal| *seal = None);
     }
 
     /// The last transaction in any sealed directory.

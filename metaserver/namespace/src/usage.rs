@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::error::{ErrorKind, FsError};
+use crate::error::{ErrorKind, FsError, RowsError};
 use crate::inode::{DirectoryBody, Inode, MAX_NUMBER, Usage};
+use crate::keys;
 use crate::storage_policy::StoragePolicy;
 use crate::storage_type::{StorageType, TypeCounts};
 
@@ -93,6 +94,25 @@ impl Delta {
         let (disk, types) = (signed(inode.disk_below), inode.types_below.get());
         let roots = signed(inode.snapshots.roots());
         Self { disk, types, roots, ..inode.usage().delta() }.above(inode)
+    }
+
+    /// Applies a change below `directory` to its counts.
+    #[inline]
+    pub fn add_to(self, directory: &mut Inode) -> Result<(), RowsError> {
+        let id = directory.id;
+        let negative =
+            || keys::corrupt(&keys::inode(id), format!("negative counts after {self:?}"));
+        directory.disk_below =
+            directory.disk_below.checked_add_signed(self.disk).ok_or_else(negative)?;
+        directory.types_below.add(self.types);
+        if self.roots != 0 {
+            directory.snapshots.edit(|fields| {
+                fields.roots_below = fields.roots_below.saturating_add_signed(self.roots);
+            });
+        }
+        let below = &mut directory.directory_mut()?.below;
+        *below = below.after(self).ok_or_else(negative)?;
+        Ok(())
     }
 
     /// Converts a change at or below `inode` to the change for its parent.

@@ -1,12 +1,14 @@
 //! The state of a move from HDFS (`GET /v1/move-in`), and the requests that advance it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 pub use metafs_namespace::move_in::Phase as MovePhase;
 use serde::{Deserialize, Serialize};
 
 /// A cluster without a report of a follower for this long does not follow any more.
 const SILENT_SECONDS: u64 = 60;
+/// An idle follower reports every 10 seconds. After so many, the lag is unknown.
+const CURRENT_SECONDS: u64 = 20;
 
 /// How far a move is. The counts of blocks and the obstacles are valid only from the leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +32,9 @@ pub struct MoveInStatus {
     pub stopped: Option<String>,
     /// Whether each NameNode is sealed. The first seal names all of them.
     pub name_nodes: BTreeMap<String, bool>,
+    /// Their RPC addresses.
+    #[serde(default)]
+    pub name_node_addresses: BTreeMap<String, String>,
     /// Live DataNodes that have sent a full report.
     pub data_nodes: u64,
     /// While following: the blocks without a readable replica; `None`: they are not counted yet.
@@ -49,6 +54,17 @@ impl MoveInStatus {
     pub fn has_follower(&self) -> bool {
         self.followed_seconds_ago.is_some_and(|seconds| seconds < SILENT_SECONDS)
     }
+
+    /// Says how far the namespace is behind HDFS, as a clause.
+    pub fn describe_lag(&self) -> String {
+        match self.followed_seconds_ago {
+            Some(..=CURRENT_SECONDS) => format!("the lag is {}", self.lag),
+            Some(_) => {
+                "the lag is unknown, because no follower of the active NameNode reports".into()
+            }
+            None => "the lag is unknown, because no follower has reported".into(),
+        }
+    }
 }
 
 /// The body of `POST /v1/move-in/seal`.
@@ -59,8 +75,8 @@ pub struct SealRequest {
     pub name_node: String,
     /// The last transaction in its sealed directories; `None`: its directories do not exist.
     pub txid: Option<u64>,
-    /// All NameNodes in its `hdfs-site.xml`.
-    pub configured: BTreeSet<String>,
+    /// All NameNodes in its `hdfs-site.xml`, with their RPC addresses.
+    pub configured: BTreeMap<String, String>,
 }
 
 /// The body of `POST /v1/move-in/unseal`.
@@ -69,6 +85,9 @@ pub struct SealRequest {
 pub struct UnsealRequest {
     /// The id of the NameNode.
     pub name_node: String,
+    /// Needs no reports of DataNodes as the proof that no other cluster has taken over.
+    #[serde(default)]
+    pub without_reports: bool,
 }
 
 /// The body of `POST /v1/move-in/take-over`.

@@ -45,6 +45,12 @@ pub enum EditsError {
         path.display()
     )]
     Damaged { path: PathBuf, offset: u64, txid: u64, problem: &'static str },
+    #[error(
+        "{} has no file current/VERSION. Pass a directory of dfs.namenode.edits.dir, or at a \
+         JournalNode the directory of the nameservice within dfs.journalnode.edits.dir",
+        .0.display()
+    )]
+    NoStorage(PathBuf),
     #[error("{} has no namespaceID", .0.display())]
     NoNamespace(PathBuf),
 }

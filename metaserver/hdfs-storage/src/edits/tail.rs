@@ -46,6 +46,9 @@ impl Tail {
         let path = current.join("VERSION");
         let version = match std::fs::read(&path) {
             Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Err(cause) if cause.kind() == std::io::ErrorKind::NotFound && current.is_dir() => {
+                return Err(EditsError::NoStorage(directory.into()));
+            }
             Err(cause) => return Err(EditsError::Io { path, cause }),
         };
         let value = |key| version.lines().find_map(|line| line.trim().strip_prefix(key));

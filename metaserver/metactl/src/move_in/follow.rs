@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::bail;
 use clap::Args;
 use metafs_admin_api::{Client, ErrorCode, Followed};
+use metafs_hdfs_storage::configuration::{Configuration, Environment};
 use metafs_hdfs_storage::edits::{Tail, last_txid};
 use metafs_move_in::edits::{Found, Source};
 use metafs_namespace::follow::Edits;
@@ -34,6 +35,27 @@ pub struct Options {
     /// Exits when the cluster has all edits that the directory has now.
     #[arg(long)]
     once: bool,
+    #[command(flatten)]
+    hdfs: HdfsOptions,
+}
+
+#[derive(Args, Debug)]
+pub struct HdfsOptions {
+    /// Directory with the hdfs-site.xml of the NameNodes, which says whether snapshots capture open
+    /// files. Without it, Hadoop's default applies.
+    #[arg(long, value_name = "DIR", env = "HADOOP_CONF_DIR", hide_env_values = true)]
+    conf: Option<PathBuf>,
+}
+
+impl HdfsOptions {
+    pub(super) fn captures_open_files(&self) -> anyhow::Result<bool> {
+        let Some(conf) = &self.conf else { return Ok(false) };
+        captures_open_files(&Configuration::read(conf, &Environment::of_process())?)
+    }
+}
+
+pub(super) fn captures_open_files(configuration: &Configuration) -> anyhow::Result<bool> {
+    Ok(configuration.boolean("dfs.namenode.snapshot.capture.openfiles")?.unwrap_or(false))
 }
 
 /// Sends edits to whichever server leads.
@@ -103,9 +125,13 @@ fn check(sent: &Edits, answer: Followed) -> anyhow::Result<Followed> {
 ///
 /// # Errors
 /// If the cluster does not have that transaction afterwards.
-pub async fn send_all(cluster: &ClusterClient, directory: &Path) -> anyhow::Result<Option<u64>> {
+pub async fn send_all(
+    cluster: &ClusterClient,
+    directory: &Path,
+    captures: bool,
+) -> anyhow::Result<Option<u64>> {
     let last = last_txid(directory)?;
-    send_until(cluster, directory, last.unwrap_or(0)).await?;
+    send_until(cluster, directory, captures, last.unwrap_or(0)).await?;
     Ok(last)
 }
 
@@ -114,9 +140,11 @@ pub async fn send_all(cluster: &ClusterClient, directory: &Path) -> anyhow::Resu
 pub(super) async fn send_until(
     cluster: &ClusterClient,
     directory: &Path,
+    captures: bool,
     until: u64,
 ) -> anyhow::Result<u64> {
-    let (mut source, mut sender) = (Source::open(directory)?, Sender::new(cluster, LEADER_TIMEOUT));
+    let (mut source, mut sender) =
+        (Source::open(directory)?.capturing(captures), Sender::new(cluster, LEADER_TIMEOUT));
     let progress = Progress::new("sending edits");
     let work = async {
         let mut answer = sender.send(&source.empty()).await?;
@@ -154,12 +182,14 @@ pub(super) async fn send_until(
 
 /// Runs `metactl move-in follow`.
 pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<String> {
-    let Options { directory, once } = options;
+    let Options { directory, once, hdfs } = options;
+    let captures = hdfs.captures_open_files()?;
     if once {
-        let last = send_all(cluster, &directory).await?.unwrap_or(0);
+        let last = send_all(cluster, &directory, captures).await?.unwrap_or(0);
         return Ok(format!("the cluster has all edits of this directory, up to {last}\n"));
     }
-    let (mut source, mut end) = (Source::open(&directory)?, Tail::open(&directory)?);
+    let (mut source, mut end) =
+        (Source::open(&directory)?.capturing(captures), Tail::open(&directory)?);
     // A wrong address or key should end the command, and a later outage should not.
     let mut sender = Sender::new(cluster, LEADER_TIMEOUT);
     let mut answer = sender.send(&source.empty()).await?;

@@ -55,7 +55,7 @@ pub enum Command {
         #[arg(long)]
         without_cluster: bool,
     },
-    /// Makes the cluster serve in place of HDFS. This cannot be undone.
+    /// Makes the cluster serve in place of HDFS. Only `metactl move-out` leads back from there.
     ///
     /// It is refused until every NameNode is sealed, and no edit and no block is missing.
     TakeOver(take_over::Options),
@@ -86,12 +86,8 @@ pub async fn run(
         Command::Seal { namenode, gone } => {
             seal::seal(&connection.connect()?, namenode, gone, output).await
         }
-        Command::Unseal { namenode, without_cluster: false } => {
-            seal::unseal(Some(connection.connect()?), namenode, output).await
-        }
-        Command::Unseal { namenode, without_cluster: true } => {
-            seal::check_no_takeover(connection.connect().ok()).await?;
-            seal::unseal(None, namenode, output).await
+        Command::Unseal { namenode, without_cluster } => {
+            seal::unseal(connection.connect(), namenode, without_cluster, output).await
         }
         Command::TakeOver(options) => take_over::run(&connection.connect()?, options, output).await,
         Command::Finalize { yes } => take_over::finalize(&connection.connect()?, yes, output).await,

@@ -8,13 +8,14 @@ use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use futures::TryStreamExt as _;
 use indicatif::HumanBytes;
+use metafs_admin_api::MovePhase;
 use metafs_hdfs_storage::directory::{ImageFile, NameDirectory};
 use metafs_hdfs_storage::image::Image;
 use metafs_move_in::convert;
 use metafs_move_in::rehearsal::{Differences, Loader, Report, RowFile, compare};
 use metafs_namespace::View;
 
-use super::follow::send_until;
+use super::follow::{HdfsOptions, send_until};
 use crate::cluster_client::ClusterClient;
 use crate::progress::Progress;
 
@@ -35,6 +36,8 @@ pub struct Options {
     /// default is $TMPDIR.
     #[arg(long, value_name = "DIR")]
     temp_dir: Option<PathBuf>,
+    #[command(flatten)]
+    hdfs: HdfsOptions,
 }
 
 pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<String> {
@@ -45,7 +48,12 @@ pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<St
     };
     let (txid, scratch) = (image.txid, options.temp_dir.unwrap_or_else(std::env::temp_dir));
     let edits = options.edits_dir.as_ref().unwrap_or(&options.directory);
-    check_position(send_until(cluster, edits, txid).await?, txid)?;
+    ensure!(
+        cluster.wait_for_leader().await?.1.move_in().await?.phase == MovePhase::Following,
+        "the cluster has taken over, so its namespace no longer equals an image of HDFS"
+    );
+    let captures = options.hdfs.captures_open_files()?;
+    check_position(send_until(cluster, edits, captures, txid).await?, txid)?;
     let progress = Progress::new("starting the export");
     let work = async {
         let own = export(cluster, &scratch, &progress).await?;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, ensure};
 use clap::Args;
-use metafs_admin_api::{MoveInStatus, MovePhase, SealRequest, Status};
+use metafs_admin_api::{MoveInStatus, MovePhase, SealRequest, Status, UnsealRequest};
 use metafs_hdfs_storage::configuration::{Configuration, Environment, NameNode, Nameservice};
 use metafs_hdfs_storage::directory::NameDirectory;
 use metafs_hdfs_storage::edits;
@@ -19,7 +19,7 @@ use super::{follow, status};
 use crate::cluster_client::ClusterClient;
 use crate::output::Output;
 
-/// Limit of a lookup, and of the attempt to reach a NameNode that is said to be gone.
+/// Limit of a lookup, and of the attempt to reach a NameNode that should not run.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Names a NameNode of this host.
@@ -120,22 +120,30 @@ impl Chosen {
 
     async fn check_is_silent(&self) -> anyhow::Result<()> {
         let (name, address) = (self.namenode.name(), &self.namenode.rpc_address);
-        let connected = timeout(PROBE_TIMEOUT, TcpStream::connect(address)).await;
         ensure!(
-            !matches!(connected, Ok(Ok(_))),
+            !answers(address).await,
             "the NameNode {name} is not gone: {address} answers. Stop it, and seal it on its host"
         );
         Ok(())
     }
 
     fn request(&self, txid: Option<u64>) -> SealRequest {
-        let configured = self.nameservice.namenodes.iter().map(|own| own.name().to_owned());
+        let configured = self
+            .nameservice
+            .namenodes
+            .iter()
+            .map(|own| (own.name().to_owned(), own.rpc_address.clone()));
         SealRequest {
             name_node: self.namenode.name().into(),
             txid,
             configured: configured.collect(),
         }
     }
+}
+
+/// Whether something listens at the address of a NameNode.
+pub(super) async fn answers(address: &str) -> bool {
+    matches!(timeout(PROBE_TIMEOUT, TcpStream::connect(address)).await, Ok(Ok(_)))
 }
 
 /// A host that is gone may have no addresses.
@@ -177,45 +185,50 @@ pub async fn seal(
     directories.iter().try_for_each(|(_, locked)| locked.seal(name))?;
     let recorded = leader.seal(&chosen.request(txid)).await;
     recorded.context("the cluster has not recorded the seal; run the command again")?;
+    let captures = follow::captures_open_files(&chosen.configuration)?;
     for (directory, _) in directories.iter().filter(|_| before.phase == MovePhase::Following) {
-        // Another directory may fill a gap, and the status names what is missing in the end.
-        if let Err(error) = follow::send_all(cluster, directory.root()).await {
+        // Another directory may fill a gap.
+        if let Err(error) = follow::send_all(cluster, directory.root(), captures).await {
             eprintln!("Not all edits of {} were applied: {error:#}", directory.root().display());
         }
     }
-    status::run(cluster, output).await
+    let after = cluster.wait_for_leader().await?.1.move_in().await?;
+    ensure!(
+        txid.is_none_or(|txid| txid <= after.txid),
+        "the NameNode {name} is sealed, but the cluster lacks its edits after {}, so it cannot take \
+         over yet. `metactl move-in status` says what to do",
+        after.txid
+    );
+    status::show(&after, output)
 }
 
-/// Fails if the cluster still answers, and has taken over.
-pub async fn check_no_takeover(cluster: Option<ClusterClient>) -> anyhow::Result<()> {
-    if let Some(cluster) = cluster
-        && let Ok((_, leader)) = cluster.leader().await
-        && let Ok(status) = leader.move_in().await
-    {
-        ensure!(
-            status.phase == MovePhase::Following,
-            "the cluster answers, and has taken over. The NameNode would delete all newer blocks"
-        );
-    }
-    Ok(())
-}
-
-/// Makes `cluster` forget the seal, and then takes it off the directories.
+/// Makes the cluster forget the seal, and then takes it off the directories.
+///
+/// With `without_cluster`, a cluster that does not answer or has no move is left out.
 pub async fn unseal(
-    cluster: Option<ClusterClient>,
+    cluster: anyhow::Result<ClusterClient>,
     options: Options,
+    without_cluster: bool,
     output: Output,
 ) -> anyhow::Result<String> {
     let chosen = Chosen::read(options)?;
     let name = chosen.namenode.name();
-    let directories = match cluster {
-        Some(cluster) => {
-            let (_, leader) = cluster.wait_for_leader().await?;
-            let directories = chosen.lock(Some(&leader.move_in().await?))?;
-            leader.unseal(name.to_owned()).await?;
+    let asked = async {
+        let (_, leader) = match without_cluster {
+            true => cluster?.leader().await?,
+            false => cluster?.wait_for_leader().await?,
+        };
+        anyhow::Ok((leader.move_in().await?, leader))
+    };
+    let directories = match asked.await {
+        Ok((status, leader)) => {
+            let directories = chosen.lock(Some(&status))?;
+            let (name_node, without_reports) = (name.to_owned(), without_cluster);
+            leader.unseal(&UnsealRequest { name_node, without_reports }).await?;
             directories
         }
-        None => chosen.lock(None)?,
+        Err(_) if without_cluster => chosen.lock(None)?,
+        Err(error) => return Err(error),
     };
     let mut had_seal = false;
     for (_, locked) in &directories {

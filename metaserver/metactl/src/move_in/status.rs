@@ -7,12 +7,12 @@ use crate::cluster_client::ClusterClient;
 use crate::output::Output;
 use crate::render::{counted, visible};
 
-/// An idle follower reports every 10 seconds.
-const SILENT_SECONDS: u64 = 20;
-
 pub async fn run(cluster: &ClusterClient, output: Output) -> anyhow::Result<String> {
-    let status = cluster.wait_for_leader().await?.1.move_in().await?;
-    output.show(&status, text(&status))
+    show(&cluster.wait_for_leader().await?.1.move_in().await?, output)
+}
+
+pub(super) fn show(status: &MoveInStatus, output: Output) -> anyhow::Result<String> {
+    output.show(status, text(status))
 }
 
 fn text(status: &MoveInStatus) -> String {
@@ -36,22 +36,13 @@ fn text(status: &MoveInStatus) -> String {
 }
 
 fn following(status: &MoveInStatus) -> Vec<(&'static str, String)> {
-    let follower = match status.followed_seconds_ago {
-        Some(seconds @ ..=SILENT_SECONDS) => {
-            format!("{} behind, as of {seconds} s ago", status.lag)
-        }
-        Some(seconds) => format!(
-            "the lag is unknown: no follower of the active NameNode has reported for {seconds} s"
-        ),
-        None => "no follower has reported".to_owned(),
-    };
     let blocks = match (status.missing_blocks, status.under_replicated_blocks) {
         (Some(missing), few) => format!("{missing} missing, {few} under-replicated"),
         (None, _) => "not counted yet".to_owned(),
     };
     let mut lines = vec![
         ("Phase", "following".to_owned()),
-        ("Edits", format!("up to {}; {follower}", status.txid)),
+        ("Edits", format!("up to {}; {}", status.txid, status.describe_lag())),
         ("Blocks", format!("{blocks}; reports from {}", counted(status.data_nodes, "DataNode"))),
     ];
     lines.extend(status.name_nodes.iter().map(|(name, is_sealed)| {

@@ -2,12 +2,14 @@
 
 use anyhow::ensure;
 use clap::Args;
+use futures::future::try_join_all;
 use indicatif::HumanBytes;
-use metafs_admin_api::{MovePhase, TakeOverRequest};
+use metafs_admin_api::{MoveInStatus, MovePhase, TakeOverRequest};
 
+use super::seal;
 use crate::cluster_client::ClusterClient;
 use crate::output::Output;
-use crate::render::counted;
+use crate::render::{counted, visible};
 
 #[derive(Args, Debug)]
 pub struct Options {
@@ -28,12 +30,32 @@ pub async fn run(
 ) -> anyhow::Result<String> {
     let Options { missing_in_hdfs, orphan_newer_blocks } = options;
     let (_, leader) = cluster.wait_for_leader().await?;
+    let status = leader.move_in().await?;
+    // The leader names the NameNodes that have no seal.
+    if status.phase == MovePhase::Following && status.name_nodes.values().all(|sealed| *sealed) {
+        check_none_runs(&status).await?;
+    }
     leader.take_over(&TakeOverRequest { missing_in_hdfs, orphan_newer_blocks }).await?;
     output.confirm(
         "The cluster has taken over from HDFS. Remove the NameNodes from the configuration of all \
          DataNodes and clients.\n"
             .to_owned(),
     )
+}
+
+/// A seal may have been taken off while the cluster did not answer.
+async fn check_none_runs(status: &MoveInStatus) -> anyhow::Result<()> {
+    let probes = status.name_node_addresses.iter().map(|(name, address)| async move {
+        ensure!(
+            !seal::answers(address).await,
+            "cannot take over: the NameNode {} counts as sealed, but {} answers. Stop it, and seal \
+             every NameNode again",
+            visible(name),
+            visible(address)
+        );
+        Ok(())
+    });
+    try_join_all(probes).await.map(drop)
 }
 
 /// Without `is_confirmed`, only says what would be deleted.

@@ -70,15 +70,6 @@ pub fn check(hdfs: &Hdfs<'_>, target: &Target) -> Result<Report, Error> {
         );
         findings.warn(finding.of(missing.iter().map(|path| path.display().to_string())));
     }
-    let captures = configuration.boolean("dfs.namenode.snapshot.capture.openfiles")?;
-    if survey.counts.snapshots > 0 && captures != Some(true) {
-        findings.warn(Finding::new(
-            "OpenFilesInSnapshots",
-            "A file that is open keeps its length in a snapshot of metafs, and grows in one of \
-             HDFS",
-            "Close the files that a snapshot must have whole, before you take it",
-        ));
-    }
     if superuser.is_none() {
         let problem = format!("The owner of /, {:?}, becomes the superuser", survey.root_owner);
         let remedy = "If another user runs the NameNodes, pass --superuser";

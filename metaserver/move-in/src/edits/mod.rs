@@ -30,6 +30,7 @@ pub struct Source {
     tail: Tail,
     /// The last transaction that the cluster is known to have.
     applied: u64,
+    captures_open_files: bool,
 }
 
 impl Source {
@@ -38,12 +39,27 @@ impl Source {
     /// # Errors
     /// If it is no such directory.
     pub fn open(directory: &Path) -> Result<Self, EditsError> {
-        Ok(Self { directory: directory.into(), tail: Tail::open(directory)?, applied: 0 })
+        Ok(Self {
+            directory: directory.into(),
+            tail: Tail::open(directory)?,
+            applied: 0,
+            captures_open_files: false,
+        })
+    }
+
+    /// Sets [`Edits::captures_open_files`].
+    #[must_use]
+    pub fn capturing(self, captures_open_files: bool) -> Self {
+        Self { captures_open_files, ..self }
     }
 
     /// A batch without edits.
     pub fn empty(&self) -> Edits {
-        Edits { namespace_id: self.tail.namespace_id(), ..Edits::default() }
+        Edits {
+            namespace_id: self.tail.namespace_id(),
+            captures_open_files: self.captures_open_files,
+            ..Edits::default()
+        }
     }
 
     /// Whether the next edit of HDFS would appear here, as far as the directory shows.

@@ -59,7 +59,7 @@ impl Side<'_> {
         self.inode.file()?.lease.as_ref().map(|open| &*open.holder)
     }
 
-    /// Whether a snapshot has caught the file while it was open. It shows every file as closed.
+    /// Whether a snapshot reads a file that is open. It shows every file as closed.
     fn was_open(&self) -> Result<bool, RowsError> {
         let stored = read_inode(self.rows, self.inode.id)?;
         Ok(stored.is_some_and(|inode| inode.file().is_some_and(|file| file.lease.is_some())))
@@ -129,7 +129,7 @@ impl Findings {
         self.compare("the replication", bodies.map(|it| it.map_or(0, |it| it.replication)), None);
         self.compare("the block size", bodies.map(|it| it.map_or(0, |it| it.block_size)), None);
         let is_live = inodes[0].snapshot().is_none();
-        let was_open = !is_live && (sides[0].was_open()? || sides[1].was_open()?);
+        let was_open = !is_live && sides[1].was_open()?;
         let cause = was_open.then_some(Cause::OpenInSnapshot);
         self.compare("the modification time", inodes.map(|it| it.mtime), cause.or(of_mtime));
         let of_access = (!is_live).then_some(Cause::TimeInSnapshot);

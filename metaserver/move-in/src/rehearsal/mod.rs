@@ -39,8 +39,7 @@ impl fmt::Display for Cause {
             }
             Self::TimeInSnapshot => "HDFS lets some later changes of times show in a snapshot",
             Self::OpenInSnapshot => {
-                "A snapshot has an open file with the length that was recorded at that time. In \
-                 HDFS it can also have what was written later"
+                "The active NameNode knows more about the end of an open file than its edits say"
             }
         })
     }

@@ -47,7 +47,7 @@ impl Cluster {
     pub fn take_over(&mut self) {
         let txid = self.view().move_in().unwrap().unwrap().txid;
         let (name_node, seal) = (String::from("nn"), Seal::Directories { txid });
-        let configured = [name_node.clone()].into();
+        let configured = Default::default();
         self.apply(Op::MoveIn(MoveOp::Seal { name_node, seal, configured })).unwrap();
         self.apply(Op::MoveIn(MoveOp::TakeOver { reported: Default::default() })).unwrap();
     }

@@ -48,7 +48,8 @@ impl Cluster {
     pub fn follow(&mut self, edits: &[Edit]) {
         let namespace_id = self.view().block_pool().unwrap().unwrap().namespace_id;
         let (first_txid, edits) = (self.record().txid + 1, edits.to_vec());
-        self.apply(Op::Follow(Edits { namespace_id, first_txid, known_txid: 0, edits })).unwrap();
+        self.apply(Op::Follow(Edits { namespace_id, first_txid, edits, ..Edits::default() }))
+            .unwrap();
     }
 
     /// Does what a follower does that has just started.
@@ -76,10 +77,10 @@ fn each_image_with_its_edits_equals_all_later_images() {
                 assert!(report.compared > 20, "{place}");
                 let is_old = Image::open(&newer.image.path).unwrap().layout > -66;
                 for (cause, found) in &report.expected {
-                    let is_possible = |(path, text): &(String, String)| match cause {
+                    let is_possible = |(_, text): &(String, String)| match cause {
                         Cause::SnapshotTime => is_old,
                         Cause::TimeInSnapshot => text.starts_with("the modification time"),
-                        Cause::OpenInSnapshot => path.starts_with("/s/.snapshot/"),
+                        Cause::OpenInSnapshot => false,
                     };
                     assert!(found.listed.iter().all(is_possible), "{place}: {found:?}");
                 }

@@ -97,6 +97,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             // The rows may have a trash that was never emptied.
             self.overlay.set_raw(keys::TRASH_KEY, None)?;
         }
+        self.forget_loaded_seals()?;
         self.start_survey()?;
         self.record_time_jump(since_ms)?;
         if self.state.format.has(EVENTS) {

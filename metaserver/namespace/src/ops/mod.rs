@@ -217,20 +217,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             if delta == Delta::default() {
                 break;
             }
-            let negative =
-                || keys::corrupt(&keys::inode(id), format!("negative counts after {delta:?}"));
             let inode = self.overlay.edit(id)?;
-            inode.disk_below =
-                inode.disk_below.checked_add_signed(delta.disk).ok_or_else(negative)?;
-            inode.types_below.add(delta.types);
-            if delta.roots != 0 {
-                inode.snapshots.edit(|fields| {
-                    fields.roots_below = fields.roots_below.saturating_add_signed(delta.roots);
-                });
-            }
-            let below = &mut inode.directory_mut()?.below;
-            *below = below.after(delta).ok_or_else(negative)?;
-            let lost_all_directories = delta.directories < 0 && below.directories == 0;
+            delta.add_to(inode)?;
+            let lost_all_directories =
+                delta.directories < 0 && inode.directory_mut()?.below.directories == 0;
             delta = delta.above(inode);
             if lost_all_directories {
                 self.forget_differences(id)?;

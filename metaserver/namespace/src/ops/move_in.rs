@@ -1,7 +1,7 @@
 //! Changes the record of a move from HDFS: seals, the takeover, and the end; see
 //! [`crate::move_in`].
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
@@ -16,6 +16,9 @@ use crate::move_in::{MAX_NAME_NODES, MoveIn, MoveOp, Phase, Seal};
 use crate::principal::check_name;
 use crate::reply::Reply;
 use crate::rows::Rows;
+
+/// The longest host name, with a port.
+const MAX_ADDRESS: usize = 260;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(crate) fn change_move(&mut self, op: &MoveOp) -> Result<Reply, Failure> {
@@ -76,6 +79,17 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(())
     }
 
+    /// Forgets the seals of a record that was loaded. They may have been taken off since.
+    pub(super) fn forget_loaded_seals(&mut self) -> Result<(), RowsError> {
+        let key = keys::MOVE_IN_KEY;
+        let record = self.overlay.raw(key)?.map(|value| keys::decode::<MoveIn>(key, &value));
+        let Some(mut record) = record.transpose()?.filter(|it| it.phase == Phase::Following) else {
+            return Ok(());
+        };
+        record.forget_seals();
+        self.set_move_in(&record)
+    }
+
     /// Refuses what only HDFS may do as long as this cluster follows it.
     pub(crate) fn check_not_following(&self) -> Result<(), FsError> {
         if !self.state.is_following {
@@ -89,7 +103,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         &mut self,
         name_node: &str,
         seal: Seal,
-        configured: &BTreeSet<String>,
+        configured: &BTreeMap<String, String>,
     ) -> Result<(), Failure> {
         let mut record = self.move_in()?;
         let present = record.name_nodes.get(name_node).copied().flatten();
@@ -100,16 +114,22 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if seal == Seal::Gone && matches!(present, Some(Seal::Directories { .. })) {
             return fail(ErrorKind::Io, format!("The NameNode {name_node} is sealed already"));
         }
-        for name in configured.iter().map(String::as_str).chain([name_node]) {
+        for name in configured.keys().map(String::as_str).chain([name_node]) {
             check_name(name)?;
             record.name_nodes.entry(name.into()).or_default();
         }
         if record.name_nodes.len() > MAX_NAME_NODES {
             return fail(ErrorKind::Io, format!("At most {MAX_NAME_NODES} NameNodes are allowed"));
         }
+        for (name, address) in configured {
+            if address.len() > MAX_ADDRESS {
+                return fail(ErrorKind::Io, format!("The address of {name} is too long"));
+            }
+            record.addresses.insert(name.clone(), address.clone());
+        }
         if matches!(present, Some(Seal::Directories { .. })) && present != Some(seal) {
             // It has run while it counted as sealed, so the others may run too.
-            record.name_nodes.values_mut().for_each(|other| *other = None);
+            record.forget_seals();
         }
         record.name_nodes.insert(name_node.into(), Some(seal));
         if let Seal::Directories { txid } = seal {

@@ -45,7 +45,7 @@ fn record(fs: &Fs) -> MoveIn {
 }
 
 fn seal(fs: &mut Fs, name: &str, seal: Seal) -> Result<Reply, FsError> {
-    let configured = ["nn1".into(), "nn2".into()].into();
+    let configured = ["nn1", "nn2"].map(|name| (name.into(), format!("{name}:8020"))).into();
     fs.apply(Op::MoveIn(MoveOp::Seal { name_node: name.into(), seal, configured }))
 }
 
@@ -191,6 +191,9 @@ fn exports_and_backups_continue_in_the_same_phase() {
     let mut fs = with_a_file();
     seal_all(&mut fs);
     for mut copy in copies(&fs) {
+        // The cluster that was copied may have let the NameNodes start again.
+        assert_refused(take_over(&mut copy), "nn1 is not sealed");
+        seal_all(&mut copy);
         assert_eq!((record(&copy), pool(&copy)), (record(&fs), pool(&fs)));
         assert_eq!(copy.mutate(mkdirs("/new")).unwrap_err().kind, ErrorKind::Standby);
         take_over(&mut copy).unwrap();

@@ -53,6 +53,7 @@ pub(super) fn status(
             .map(|time_ms| u64::try_from(now_ms.saturating_sub(time_ms) / 1000).unwrap_or(0)),
         stopped: record.stopped,
         name_nodes: record.name_nodes.into_iter().map(|(id, seal)| (id, seal.is_some())).collect(),
+        name_node_addresses: record.addresses,
         data_nodes: reporting_datanodes(server),
         missing_blocks: facts.missing_blocks,
         under_replicated_blocks: counts.under_replicated,
@@ -87,7 +88,7 @@ pub async fn unseal(
     State(admin): State<AdminState>,
     body: Bytes,
 ) -> Result<Json<Done>, AdminError> {
-    let UnsealRequest { name_node } = parse(&body)?;
+    let UnsealRequest { name_node, without_reports } = parse(&body)?;
     let node = admin.node()?;
     node.read().await?;
     let (record, facts) = found(observe(&admin.server, node))?;
@@ -96,7 +97,9 @@ pub async fn unseal(
             "DataNodes have blocks that a cluster of metafs has written after its takeover. A \
              NameNode would delete them, so it must stay sealed",
         )
-    } else if facts.missing_blocks.is_none() || reporting_datanodes(&admin.server) == 0 {
+    } else if !without_reports
+        && (facts.missing_blocks.is_none() || reporting_datanodes(&admin.server) == 0)
+    {
         // This may be a restored cluster, or one of an earlier trial.
         Some(
             "only the DataNodes can show that no cluster has taken over, and they have not reported \

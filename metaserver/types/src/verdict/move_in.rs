@@ -19,9 +19,8 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
             found.add(Reason::Following, "The image of HDFS is being imported.");
         }
         MovePhase::Following => {
-            let (txid, lag) = (status.txid, status.lag);
-            let text =
-                format!("The namespace has the edits of HDFS up to {txid}; the lag is {lag}.");
+            let (txid, lag) = (status.txid, status.describe_lag());
+            let text = format!("The namespace has the edits of HDFS up to {txid}; {lag}.");
             found.add(Reason::Following, text);
             if status.stopped.is_some() {
                 // The reason may name a file.

@@ -86,14 +86,22 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.replace_blocks(&file, (0, 0), blocks, false)
     }
 
-    pub(super) fn follow_close(
+    /// Sets the blocks of a file that is about to be closed.
+    pub(super) fn follow_last_blocks(
         &mut self,
         at: &ResolvedPath<'_>,
         blocks: &[Block],
+    ) -> Result<(), Failure> {
+        let file = self.file_at(at)?;
+        self.replace_blocks(&file, (0, 0), blocks, true)
+    }
+
+    pub(super) fn follow_close(
+        &mut self,
+        at: &ResolvedPath<'_>,
         (mtime, atime): (i64, i64),
     ) -> Result<(), Failure> {
         let file = self.file_at(at)?;
-        self.replace_blocks(&file, (0, 0), blocks, true)?;
         if let Some(open) = &file.body.lease {
             self.close_lease(&open.holder, file.inode.id)?;
         }

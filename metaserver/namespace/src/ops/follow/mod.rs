@@ -19,7 +19,7 @@ use crate::move_in::MoveIn;
 use crate::path;
 use crate::reply::Reply;
 use crate::reserved::real_path;
-use crate::resolve::lookup_path;
+use crate::resolve::{ResolvedPath, lookup_path};
 use crate::rows::Rows;
 
 /// HDFS counts its ids, stamps and bytes up from small numbers. Below this, no sum overflows.
@@ -83,7 +83,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                     break;
                 }
                 Ordering::Less | Ordering::Equal => {}
-                Ordering::Greater => match self.apply_edit(edit) {
+                Ordering::Greater => match self.apply_edit(edit, edits.captures_open_files) {
                     Ok(()) => {
                         (record.txid, record.checksum) = (txid, Some(edit.checksum));
                         record.stopped = None;
@@ -107,7 +107,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Each edit has a journal of its own, because the one before may have made a snapshot.
-    fn apply_edit(&mut self, edit: &Edit) -> Result<(), Failure> {
+    fn apply_edit(&mut self, edit: &Edit, captures_open_files: bool) -> Result<(), Failure> {
         let reply = match &edit.change {
             Change::None => return Ok(()),
             Change::Unsupported(reason) => return misfit(reason),
@@ -117,7 +117,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             Change::At(path, action) => {
                 self.watch_for_snapshots()?;
-                let reply = self.apply_action(path, action)?;
+                let reply = self.apply_action(path, action, captures_open_files)?;
                 self.save_for_snapshots()?;
                 reply
             }
@@ -131,9 +131,22 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Returns the reply that the call would have got from metafs.
-    fn apply_action(&mut self, path: &str, action: &Action) -> Result<Reply, Failure> {
+    fn apply_action(
+        &mut self,
+        path: &str,
+        action: &Action,
+        captures_open_files: bool,
+    ) -> Result<Reply, Failure> {
         let path = self.path_of_edit(path)?;
         let at = lookup_path(self, &path)?;
+        let grow = |batch: &mut Self, at: &ResolvedPath<'_>| {
+            let file = at.file()?;
+            if !captures_open_files && file.file().is_some_and(|body| body.lease.is_some()) {
+                batch.save_growth(file)?;
+                batch.watch_for_snapshots()?;
+            }
+            Ok::<_, Failure>(())
+        };
         match action {
             Action::Create(new) => return self.follow_create(at, new),
             Action::Append { holder, new_block } => {
@@ -152,12 +165,21 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.at_time(*time, |batch| batch.follow_concat(&at, sources))?;
             }
             Action::AddBlock { previous, block } => {
-                self.follow_add_block(&at, *previous, *block)?
+                self.follow_add_block(&at, *previous, *block)?;
+                grow(self, &at)?;
             }
-            Action::SetBlocks(blocks) => self.follow_blocks(&at, blocks)?,
-            Action::Recover => self.follow_recovery(&at)?,
+            Action::SetBlocks(blocks) => {
+                self.follow_blocks(&at, blocks)?;
+                grow(self, &at)?;
+            }
+            Action::Recover => {
+                self.follow_recovery(&at)?;
+                grow(self, &at)?;
+            }
             Action::Close { blocks, mtime, atime } => {
-                self.follow_close(&at, blocks, (*mtime, *atime))?;
+                self.follow_last_blocks(&at, blocks)?;
+                grow(self, &at)?;
+                self.follow_close(&at, (*mtime, *atime))?;
             }
             Action::Truncate { length, block, time } => {
                 self.follow_truncate(&at, *length, *block, *time)?;

@@ -3,6 +3,7 @@
 
 mod blocks;
 mod charges;
+mod growth;
 mod guards;
 mod merge;
 mod save;

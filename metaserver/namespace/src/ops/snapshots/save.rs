@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use metafs_format::Form;
+use smallvec::SmallVec;
 
 use crate::batch::Batch;
 use crate::blocks::FileBlock;
@@ -73,12 +74,16 @@ enum Loss {
     Data(Vec<u8>, u64, Fate),
 }
 
+/// An inode, with the covers that count in place of its own.
+pub(super) type OtherCovers<'c> = (u64, &'c [(Cover, SnapshotRef)]);
+
 /// The state of [`Batch::save_for_snapshots`].
 struct Saver<'b, 'a, R: Rows + ?Sized> {
     batch: &'b mut Batch<'a, R>,
     journal: &'b Journal,
     counters: Counters,
     finder: CoverFinder,
+    other_covers: Option<OtherCovers<'b>>,
     losses: Vec<(SnapshotRef, Loss)>,
 }
 
@@ -87,6 +92,9 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         &mut self,
         id: u64,
     ) -> Result<impl Iterator<Item = (Cover, SnapshotRef)> + use<R>, RowsError> {
+        if let Some((_, covers)) = self.other_covers.filter(|(inode, _)| *inode == id) {
+            return Ok(SmallVec::from_slice(covers).into_iter());
+        }
         let before = &mut Before { now: &mut *self.batch, journal: self.journal };
         let is_old = id < self.counters.horizon;
         Ok(is_old
@@ -307,9 +315,18 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Ends the journal, saves the rows in it, and keeps the removed blocks that snapshots need.
     #[inline]
     pub(crate) fn save_for_snapshots(&mut self) -> Result<(), RowsError> {
+        self.save_with_covers(None)
+    }
+
+    #[inline]
+    pub(super) fn save_with_covers(
+        &mut self,
+        other_covers: Option<OtherCovers<'_>>,
+    ) -> Result<(), RowsError> {
         if let Some(journal) = &self.overlay.take_journal() {
             let (counters, finder) = (self.snapshot_counters()?, CoverFinder::default());
-            Saver { batch: self, journal, counters, finder, losses: Vec::new() }.run()?;
+            Saver { batch: self, journal, counters, finder, other_covers, losses: Vec::new() }
+                .run()?;
         }
         while let Some((_, block)) = self.removed_blocks.pop_first() {
             self.hold_or_forget(block)?;

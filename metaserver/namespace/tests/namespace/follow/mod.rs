@@ -41,7 +41,7 @@ fn record(fs: &Fs) -> MoveIn {
 
 fn batch(first_txid: u64, edits: &[Edit]) -> Op {
     let namespace_id = block_pool().namespace_id;
-    Op::Follow(Edits { namespace_id, first_txid, known_txid: 0, edits: edits.to_vec() })
+    Op::Follow(Edits { namespace_id, first_txid, edits: edits.to_vec(), ..Edits::default() })
 }
 
 /// Applies the next edits, which must fit.
@@ -142,7 +142,7 @@ fn edits_of_another_hdfs_and_edits_after_the_takeover_are_refused() {
     let mut fs = following();
     let edits = vec![at("/a", new_inode(1, None))];
     let other =
-        Edits { namespace_id: 8, first_txid: IMAGE + 1, known_txid: 99, edits: edits.clone() };
+        Edits { namespace_id: 8, first_txid: IMAGE + 1, edits: edits.clone(), ..Edits::default() };
     assert!(fs.apply(Op::Follow(other)).unwrap_err().message.contains("another HDFS"));
     take_over(&mut fs).unwrap();
     assert!(fs.apply(batch(IMAGE + 1, &edits)).unwrap_err().message.contains("has taken over"));
@@ -220,4 +220,39 @@ fn recoveries_that_hdfs_has_begun_wait_for_the_leader() {
         (block(3, 30), due(true), Some(block(2, 80)))
     );
     assert_eq!(fs.status("/.snapshot/s/cut").unwrap().length, 80);
+}
+
+#[test]
+fn snapshots_grow_with_an_open_file_unless_hdfs_captures_it() {
+    for (captures_open_files, expected) in [(false, [30, 150, 150]), (true, [30, 30, 100])] {
+        let mut fs = following();
+        let take = |name: &str| at("/", snapshot(SnapshotChange::Create(name.into())));
+        let next = Action::AddBlock { previous: Some(block(1, 100)), block: block(2, 0) };
+        let edits = vec![
+            at("/", snapshot(SnapshotChange::Allow)),
+            at("/d", new_inode(1, None)),
+            at("/d/f", new_file(2)),
+            at("/d/f", close(&[block(1, 30)])),
+            take("closed"),
+            at("/d/f", Action::Append { holder: "writer".into(), new_block: false }),
+            take("open"),
+            at("/d/f", next),
+            take("later"),
+            at("/d", Action::Rename { to: "/e".into(), enters: false, time: 5 }),
+            at("/e/f", close(&[block(1, 100), block(2, 50)])),
+            at("/e", Action::Delete { time: 6 }),
+        ];
+        let (namespace_id, first_txid) = (block_pool().namespace_id, IMAGE + 1);
+        let edits = Edits { namespace_id, first_txid, known_txid: 0, captures_open_files, edits };
+        fs.apply(Op::Follow(edits)).unwrap();
+        crate::check::reap(&mut fs.rows, 50);
+        for (name, length) in ["closed", "open", "later"].into_iter().zip(expected) {
+            let (view, top) = (fs.view(), format!("/.snapshot/{name}"));
+            let found = view.file_blocks(&fs.hdfs(), &format!("{top}/d/f"), 0, u64::MAX).unwrap();
+            let in_blocks: u64 = found.blocks.iter().map(|(_, row)| row.block.length).sum();
+            let counted = view.content_summary(&fs.hdfs(), &top).unwrap().length;
+            assert_eq!([found.length, counted], [length; 2], "{name}, {captures_open_files}");
+            assert!(in_blocks >= length, "{name}, {captures_open_files}");
+        }
+    }
 }

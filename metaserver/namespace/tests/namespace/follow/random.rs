@@ -1,6 +1,9 @@
 //! Applies random edits, of which many do not fit.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use metafs_namespace::acl::parse_acl_spec;
+use metafs_namespace::inode::Kind;
 use metafs_namespace::keys::table;
 use metafs_namespace::xattr::parse_name;
 use proptest::prelude::*;
@@ -74,6 +77,60 @@ fn without_meta(fs: &Fs) -> Vec<(&Vec<u8>, &bytes::Bytes)> {
     Vec::from_iter(fs.rows.rows.iter().filter(|(key, _)| key[0] != table::META))
 }
 
+/// The length of each file in each snapshot of `/r`, by the snapshot's name and the file's id.
+type Lengths = BTreeMap<(String, u64), u64>;
+
+/// Adds the files below `path` to `lengths`. Returns whether all directories count their sums.
+fn walk(fs: &Fs, snapshot: &str, path: &str, lengths: &mut Lengths) -> bool {
+    let (view, mut sum, mut is_right) = (fs.view(), 0, true);
+    for entry in view.list(&fs.hdfs(), path, None, 999).unwrap().unwrap().entries {
+        let below = format!("{path}/{}", entry.name);
+        sum += view.content_summary(&fs.hdfs(), &below).unwrap().length;
+        match entry.kind {
+            Kind::Directory => is_right &= walk(fs, snapshot, &below, lengths),
+            Kind::File => drop(lengths.insert((snapshot.into(), entry.inode), entry.length)),
+        }
+    }
+    is_right && sum == view.content_summary(&fs.hdfs(), path).unwrap().length
+}
+
+/// Knows which snapshots grow with which open files.
+#[derive(Default)]
+struct Growth {
+    lengths: Lengths,
+    growing: BTreeSet<(String, u64)>,
+    /// During a truncation, directories count more bytes than a snapshot shows.
+    has_truncated: bool,
+}
+
+impl Growth {
+    fn check(&mut self, fs: &Fs, edit: &Edit) {
+        let Change::At(_, action) = &edit.change else { return };
+        self.has_truncated |= matches!(action, Action::Truncate { block: Some(_), .. });
+        let mut lengths = Lengths::new();
+        for name in SNAPSHOTS {
+            let top = format!("/r/.snapshot/{name}");
+            if fs.view().file_status(&fs.hdfs(), &top).is_ok_and(|found| found.is_some()) {
+                assert!(walk(fs, name, &top, &mut lengths) || self.has_truncated, "{edit:?}");
+            }
+        }
+        let live = |id| fs.view().file_end(id).unwrap().map(|end| end.file);
+        let is_open = |id| live(id).is_some_and(|file| file.lease.is_some());
+        for (key, length) in &lengths {
+            match self.lengths.get(key) {
+                None => self.growing.extend(is_open(key.1).then(|| key.clone())),
+                Some(former) if former == length => {}
+                Some(_) => {
+                    assert!(self.growing.contains(key), "{key:?} has changed by {edit:?}");
+                    assert!(self.has_truncated || live(key.1).unwrap().length == *length);
+                }
+            }
+        }
+        self.growing.retain(|key| lengths.contains_key(key) && is_open(key.1));
+        self.lengths = lengths;
+    }
+}
+
 /// The leases then get the same time in all batches.
 fn apply_at_same_time(fs: &mut Fs, edits: &[Edit]) {
     fs.apply_all([batch(record(fs).txid + 1, edits)].into_iter());
@@ -90,10 +147,12 @@ proptest! {
         let allow = snapshot(SnapshotChange::Allow);
         let mut applied = vec![at("/r", new_inode(1, None)), at("/r", allow)];
         apply_at_same_time(&mut apart, &applied);
+        let mut growth = Growth::default();
         for (number, step) in (2..).zip(steps) {
             let (edit, mut before) = (edit(&apart, number, step), apart.rows.clone());
             apply_at_same_time(&mut apart, std::slice::from_ref(&edit));
             if record(&apart).stopped.is_none() {
+                growth.check(&apart, &edit);
                 applied.push(edit);
             } else {
                 let key = keys::MOVE_IN_KEY;
