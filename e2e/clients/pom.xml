@@ -41,6 +41,28 @@
         </dependency>
       </dependencies>
     </profile>
+    <!-- The same for Hadoop 2.7, whose client is part of hadoop-hdfs. -->
+    <profile>
+      <id>hadoop-2.7</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.hadoop</groupId>
+          <artifactId>hadoop-common</artifactId>
+          <version>${hadoop.version}</version>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.hadoop</groupId>
+          <artifactId>hadoop-hdfs</artifactId>
+          <version>${hadoop.version}</version>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.hadoop</groupId>
+          <artifactId>hadoop-hdfs</artifactId>
+          <version>${hadoop.version}</version>
+          <type>test-jar</type>
+        </dependency>
+      </dependencies>
+    </profile>
     <!-- JUnit 4 and 5 with their launcher, and the libraries that Hadoop's tests use. -->
     <profile>
       <id>junit</id>

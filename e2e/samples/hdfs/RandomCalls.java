@@ -18,7 +18,7 @@ final class RandomCalls {
 
   RandomCalls(DistributedFileSystem fs, long seed) {
     this.fs = fs;
-    calls = new Workload(fs, false);
+    calls = new Workload(fs);
     random = new Random(seed);
   }
 

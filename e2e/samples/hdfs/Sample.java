@@ -34,7 +34,7 @@ public final class Sample {
   public static void main(String[] args) {
     try {
       Sample sample = new Sample(configuration(args[1], args[3], args[4]), args[2]);
-      Workload workload = new Workload(sample.fs, args[0].startsWith("2."));
+      Workload workload = new Workload(sample.fs);
       if (args[0].equals("obstacles")) {
         workload.obstacles();
         sample.save();

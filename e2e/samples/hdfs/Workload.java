@@ -4,8 +4,11 @@ import static org.apache.hadoop.fs.CreateFlag.LAZY_PERSIST;
 import static org.apache.hadoop.fs.CreateFlag.NEW_BLOCK;
 
 import java.io.IOException;
+import java.lang.reflect.Method;
+import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.stream.Stream;
 import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Options.Rename;
@@ -18,19 +21,21 @@ import org.apache.hadoop.hdfs.client.HdfsDataOutputStream;
 import org.apache.hadoop.hdfs.client.HdfsDataOutputStream.SyncFlag;
 import org.apache.hadoop.hdfs.protocol.CacheDirectiveInfo;
 import org.apache.hadoop.hdfs.protocol.CachePoolInfo;
+import org.apache.hadoop.hdfs.protocol.ClientProtocol;
+import org.apache.hadoop.hdfs.protocol.LocatedBlock;
+import org.apache.hadoop.util.VersionInfo;
 
 /** The calls between the images. Each stage builds on the one before. */
 final class Workload {
   static final int BLOCK = 1024;
 
   private final DistributedFileSystem fs;
-  private final boolean isHadoop2;
+  private final String hadoop = VersionInfo.getVersion();
   private FSDataOutputStream log;
   private FSDataOutputStream logInSnapshot;
 
-  Workload(DistributedFileSystem fs, boolean isHadoop2) {
+  Workload(DistributedFileSystem fs) {
     this.fs = fs;
-    this.isHadoop2 = isHadoop2;
   }
 
   /** Every kind of attribute, odd names, and open files. */
@@ -136,8 +141,10 @@ final class Workload {
     fs.removeAclEntries(p("/acls"), AclEntry.parseAclSpec("user:bob", false));
     fs.setXAttr(p("/files/one"), "user.a", new byte[] {2});
     fs.removeXAttr(p("/files/one"), "trusted.t");
-    fs.unsetStoragePolicy(p("/policies/warm/hot"));
-    fs.unsetStoragePolicy(p("/policies/warm/cold"));
+    if (!hadoop.startsWith("2.7.")) {
+      call("unsetStoragePolicy", p("/policies/warm/hot"));
+      call("unsetStoragePolicy", p("/policies/warm/cold"));
+    }
     fs.setStoragePolicy(p("/concat"), "ALL_SSD");
 
     // What metafs drops.
@@ -146,7 +153,7 @@ final class Workload {
     fs.addCachePool(new CachePoolInfo("pool").setGroupName("staff"));
     fs.addCacheDirective(
         new CacheDirectiveInfo.Builder().setPool("pool").setPath(p("/tmp")).build());
-    if (!isHadoop2) {
+    if (!hadoop.startsWith("2.")) {
       call("enableErasureCodingPolicy", "XOR-2-1-1024k");
       call("disableErasureCodingPolicy", "XOR-2-1-1024k");
       call("setErasureCodingPolicy", p("/dropped"), "replication");
@@ -263,16 +270,20 @@ final class Workload {
     fs.createEncryptionZone(p("/zone"), "key");
   }
 
-  private void abandonBlock(String path) throws IOException {
+  private void abandonBlock(String path) throws Exception {
     fs.create(p(path));
     var client = fs.getClient();
     long id = client.getFileInfo(path).getFileId();
-    var block =
-        client.getNamenode().addBlock(path, client.getClientName(), null, null, id, null, null);
+    // Hadoop 2.7 has one argument less.
+    Method add = Stream.of(ClientProtocol.class.getMethods())
+        .filter(method -> method.getName().equals("addBlock")).findAny().orElseThrow();
+    Object[] arguments = {path, client.getClientName(), null, null, id};
+    var block = (LocatedBlock)
+        add.invoke(client.getNamenode(), Arrays.copyOf(arguments, add.getParameterCount()));
     client.getNamenode().abandonBlock(block.getBlock(), id, path, client.getClientName());
   }
 
-  /** Calls a method that Hadoop 2 lacks. */
+  /** Calls a method that an older Hadoop lacks. */
   private void call(String method, Object... arguments) throws Exception {
     Class<?>[] types = new Class<?>[arguments.length];
     for (int i = 0; i < types.length; i++) {

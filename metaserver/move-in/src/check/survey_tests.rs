@@ -56,7 +56,7 @@ fn obstacles_that_are_newer_than_the_image_are_found_in_the_edits() {
 
 #[test]
 fn the_images_of_each_hadoop_have_no_obstacle() {
-    for version in ["2.10.2", "3.1.4", "3.5.0"] {
+    for version in ["2.7.7", "2.10.2", "3.1.4", "3.5.0"] {
         let Survey { counts, root_owner, findings } = survey(&sample(version)).unwrap();
         assert_eq!((findings.obstacles, root_owner), (vec![], "hdfs".to_owned()), "{version}");
         assert!(counts.snapshots > 0 && counts.open_files > 0, "{version}: {counts:?}");

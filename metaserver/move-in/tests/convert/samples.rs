@@ -42,7 +42,7 @@ impl Sample {
         let more = std::env::var_os("HDFS_SAMPLES").into_iter();
         let more: Vec<PathBuf> =
             more.flat_map(|list| Vec::from_iter(std::env::split_paths(&list))).collect();
-        let all = ["2.10.2", "3.1.4", PLAIN].map(Self::of).into_iter();
+        let all = ["2.7.7", "2.10.2", "3.1.4", PLAIN].map(Self::of).into_iter();
         all.chain(more.iter().map(|path| Self::at(path))).collect()
     }
 
