@@ -71,6 +71,13 @@ impl Side<'_> {
     }
 }
 
+/// When a NameNode loads a directory that has only quotas by storage type, it gives it the largest
+/// name quota. No edit records that, and it means the same as none.
+fn name_quota(inode: &Inode) -> Option<u64> {
+    let by_type = StorageType::ALL.iter().any(|kind| inode.type_quotas.get(*kind).is_some());
+    inode.directory()?.quota.filter(|quota| !by_type || *quota != i64::MAX as u64)
+}
+
 /// The descriptions of what differs.
 #[derive(Default)]
 pub(super) struct Findings(pub Vec<(String, Option<Cause>)>);
@@ -116,7 +123,7 @@ impl Findings {
     fn directories(&mut self, inodes: [&Inode; 2], of_mtime: Option<Cause>) {
         self.compare("the modification time", inodes.map(|it| it.mtime), of_mtime);
         let bodies = inodes.map(Inode::directory);
-        self.compare("the name quota", bodies.map(|it| it?.quota), None);
+        self.compare("the name quota", inodes.map(name_quota), None);
         self.compare("the space quota", bodies.map(|it| it?.space_quota), None);
         let by_type = |it: &Inode| StorageType::ALL.map(|kind| it.type_quotas.get(kind));
         self.compare("the list of quotas by storage type", inodes.map(by_type), None);

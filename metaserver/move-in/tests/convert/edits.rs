@@ -7,11 +7,12 @@ use metafs_hdfs_storage::edits::{Next, Record, Tail};
 use metafs_hdfs_storage::image::Image;
 use metafs_move_in::edits::{Found, Source, decode};
 use metafs_move_in::rehearsal::{Cause, Loader, Report, compare};
+use metafs_namespace::command::QuotaChange;
 use metafs_namespace::follow::{Action, Attribute, Change, Edit, Edits};
 use metafs_namespace::keys::table;
 use metafs_namespace::move_in::MoveIn;
 use metafs_namespace::xattr::parse_name;
-use metafs_namespace::{Op, Rows};
+use metafs_namespace::{Mutation, Op, Rows};
 
 use crate::cluster::Cluster;
 use crate::samples::{PLAIN, Sample};
@@ -87,6 +88,22 @@ fn each_image_with_its_edits_equals_all_later_images() {
                 cluster.settle();
             }
         }
+    }
+}
+
+#[test]
+fn the_name_quota_that_a_restart_of_hdfs_adds_is_no_difference() {
+    let cluster = Cluster::serving(&Sample::of(PLAIN)[1].export().unwrap().0);
+    // Only the first directory has quotas by storage type.
+    let largest = i64::MAX as u64;
+    for (path, quota, errors) in
+        [("/policies", largest, 0), ("/policies", 9, 1), ("/tmp", largest, 1)]
+    {
+        let (mut image, namespace) = (cluster.clone(), QuotaChange::Set(quota));
+        let set = Mutation::SetQuota { path: path.into(), namespace, space: QuotaChange::Keep };
+        image.mutate(set).unwrap();
+        let report = compare(&cluster.rows, &image.rows, -67, &mut drop).unwrap();
+        assert_eq!(report.errors.count, errors, "{path} {quota}");
     }
 }
 
