@@ -232,3 +232,26 @@ impl<W: Write> Writer<W> {
         Ok((!list.is_empty()).then_some(messages::XAttrs { list }))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_image_that_a_name_node_would_misread_is_not_written() {
+        let new = || Writer::new(io::sink(), -67).unwrap();
+        let (mut resumed, mut incomplete) = (new(), new());
+        resumed.entries(1, &[2]).unwrap();
+        resumed.open_file(2, "/a".into()).unwrap();
+        incomplete.start_inodes(1, 1).unwrap();
+        for (result, expected) in [
+            (Writer::new(io::sink(), -62).map(drop), "the layout version -62"),
+            (new().entries(1, &vec![0; MAX_ENTRIES + 1]), "over 6400000 entries"),
+            (resumed.entries(3, &[4]), "INODE_DIR has ended"),
+            (incomplete.finish(&Info::default(), &[]).map(drop), "inodes are missing"),
+        ] {
+            let error = result.unwrap_err();
+            assert!(error.to_string().contains(expected), "{error}");
+        }
+    }
+}

@@ -12,12 +12,13 @@ mod walk;
 
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use metafs_hdfs_storage::directory::{DirectoryError, Version};
 use metafs_hdfs_storage::image::{ImageError, Info, Writer};
 use metafs_hdfs_storage::new_directory::{self, NewDirectory, NewDirectoryError, Verified};
 use metafs_namespace::blocks::{BlockPool, LAST_RESERVED_BLOCK};
+use metafs_namespace::export::ExportError;
 use metafs_namespace::{Rows, RowsError, keys};
 
 pub use self::obstacle::{Obstacle, Obstacles};
@@ -47,6 +48,8 @@ pub enum BackError {
     Image(#[from] ImageError),
     #[error(transparent)]
     Rows(#[from] RowsError),
+    #[error("cannot write a temporary file in {}: {error}", path.display())]
+    Scratch { path: PathBuf, error: io::Error },
     #[error("cannot {action}: {error}")]
     Io { action: &'static str, error: io::Error },
 }
@@ -82,7 +85,7 @@ pub struct Written {
     pub directory_access_times: u64,
 }
 
-/// The image in a directory of [`write`].
+/// The image in a directory of [`write()`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Image {
     pub txid: u64,
@@ -90,7 +93,7 @@ pub struct Image {
     pub is_sealed: bool,
 }
 
-/// Checks that [`write`] can use the directory. It changes nothing.
+/// Checks that [`write()`] can use the directory. It changes nothing.
 ///
 /// # Errors
 /// If it is not writable, or has other files than those of a sealed attempt.
@@ -127,7 +130,7 @@ pub fn write(
     Ok(written)
 }
 
-/// Reads the whole image in a directory of [`write`], to compare it with its digest.
+/// Reads the whole image in a directory of [`write()`], to compare it with its digest.
 ///
 /// # Errors
 /// Unless it was verified, and has not changed since.
@@ -162,8 +165,7 @@ impl<'a> Source<'a> {
         scratch: &'a Path,
         progress: &mut dyn FnMut(String),
     ) -> Result<Self, BackError> {
-        let (next_inode, rows) =
-            read_rows(export, scratch, progress).map_err(failed("read the export"))?;
+        let (next_inode, rows) = read_rows(export, scratch, progress)?;
         let Some(pool) = rows.get(keys::BLOCK_POOL_KEY)? else {
             return Err(BackError::Refused("the cluster has never had DataNodes".into()));
         };
@@ -199,15 +201,21 @@ fn read_rows(
     mut export: &File,
     scratch: &Path,
     progress: &mut dyn FnMut(String),
-) -> io::Result<(u64, RowFile)> {
-    let in_scratch = |error| io::Error::other(format!("{}: {error}", scratch.display()));
-    let mut loader = Loader::new(scratch).map_err(in_scratch)?;
+) -> Result<(u64, RowFile), BackError> {
+    let not_read = failed("read the export");
+    // The loader reports both a flaw of the export and a full disk.
+    let not_loaded = |error: io::Error| match error.get_ref() {
+        Some(flaw) if flaw.is::<ExportError>() => not_read(error),
+        _ => BackError::Scratch { path: scratch.to_owned(), error },
+    };
+    let mut loader = Loader::new(scratch).map_err(not_loaded)?;
     let (mut buffer, mut done) = (vec![0; 1 << 20], 0);
-    export.rewind()?;
-    while let count @ 1.. = export.read(&mut buffer)? {
-        loader.write_all(&buffer[..count])?;
+    export.rewind().map_err(&not_read)?;
+    while let count @ 1.. = export.read(&mut buffer).map_err(&not_read)? {
+        loader.write_all(&buffer[..count]).map_err(not_loaded)?;
         done += count as u64;
         progress(format!("read {} MiB of the export", done >> 20));
     }
-    Ok((loader.header().map_or(0, |header| header.next_inode), loader.finish()?))
+    let next_inode = loader.header().map_or(0, |header| header.next_inode);
+    Ok((next_inode, loader.finish().map_err(not_loaded)?))
 }

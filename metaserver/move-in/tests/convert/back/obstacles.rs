@@ -75,6 +75,23 @@ fn storage_types_go_back_only_to_a_hadoop_that_has_them() {
 }
 
 #[test]
+fn a_reserved_name_and_huge_xattrs_are_obstacles() {
+    let mut cluster = serving();
+    let mut inode = Inode::clone(&cluster.view().find(&cluster.caller, "/tmp").unwrap().unwrap());
+    let (rows, xattr) = (&mut cluster.rows.rows, parse_name("user.a").unwrap());
+    (inode.name, inode.xattrs) = (".reserved".into(), 1);
+    let entry = rows.remove(&keys::dentry(ROOT, b"tmp")).unwrap();
+    rows.insert(keys::dentry(ROOT, b".reserved"), entry);
+    rows.insert(keys::inode(inode.id), keys::encode(&inode).unwrap());
+    rows.insert(keys::xattr(inode.id, &xattr), keys::encode_raw(&vec![0; 3 << 20]));
+    let root = tempfile::tempdir().unwrap();
+    let result = write(&cluster.export_of_rows(), TARGET, root.path());
+    let Err(BackError::Obstacles(found)) = result else { panic!("{result:?}") };
+    let expected = [Obstacle::ReservedName, Obstacle::LargeXattrs];
+    assert_eq!(found.0, expected.map(|it| (it, (1, vec!["/.reserved".to_owned()]))).into());
+}
+
+#[test]
 fn rows_that_are_no_tree_give_an_error() {
     let whole = serving();
     let find = |path| Inode::clone(&whole.view().find(&whole.caller, path).unwrap().unwrap());
@@ -106,10 +123,13 @@ fn rows_that_are_no_tree_give_an_error() {
 }
 
 #[test]
-fn a_cut_export_leaves_no_directory() {
+fn a_cut_export_or_a_missing_temporary_directory_leaves_nothing() {
     let (bytes, root) = (serving().export_bytes(), tempfile::tempdir().unwrap());
     let directory = root.path().join("name");
     let error = write(&as_file(&bytes[..bytes.len() - 1]), TARGET, &directory).unwrap_err();
     assert!(error.to_string().contains("the export is truncated"), "{error}");
+    let scratch = root.path().join("missing");
+    let error = back::write(&as_file(&bytes), TARGET, &directory, &scratch, &mut drop).unwrap_err();
+    assert!(matches!(&error, BackError::Scratch { path, .. } if *path == scratch), "{error}");
     assert!(!directory.exists());
 }

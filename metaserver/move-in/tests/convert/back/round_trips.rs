@@ -88,7 +88,7 @@ fn an_image_goes_back_with_the_records_that_the_name_node_wrote() {
 
 #[test]
 fn images_with_snapshots_go_back_without_them() {
-    for name in ["2.10.2", "3.1.4", "3.5.0", "whole"] {
+    for name in ["2.7.7", "2.10.2", "3.1.4", "3.5.0", "whole"] {
         let sample = Sample::newest(name);
         let cluster = Cluster::serving(&sample.export().unwrap().0);
         assert!(assert_round_trip(&cluster, sample.directory.version.layout).left_out > 0);
@@ -162,7 +162,7 @@ fn random_namespaces_go_back_and_move_in_again() {
         let mut cluster = Cluster::following(&source.export_bytes());
         let mut rng = StdRng::seed_from_u64(seed);
         assert!(read_state(&cluster.rows).unwrap().next_inode > 10_u64.pow(15));
-        if seed % 2 == 0 {
+        if seed < 2 {
             let keeps = serde_json::from_str(r#"{ "retentionHours": 1 }"#).unwrap();
             let settings = Settings { undelete: Some(keeps), ..Settings::default() };
             cluster.apply(Op::SetSettings(Box::new(settings))).unwrap();
