@@ -31,6 +31,7 @@ use crate::body::{CODING, Chain, sign_stream, verify_stream};
 use crate::credentials::Credentials;
 use crate::events::{Events, EventsRequest};
 use crate::follow::Followed;
+use crate::move_out::{CancelRequest, HandOverRequest, MoveOutStatus, StopRequest, Stopped};
 use crate::relay::{RelayRequest, Relayed};
 use crate::signature::{RequestLine, is_token, sign};
 use crate::{
@@ -51,6 +52,8 @@ const MAX_EVENTS: usize = 128 << 20;
 const MAX_TEXT: usize = 1000;
 /// Timeout of an export or import. It is long, as their duration depends on the namespace.
 const STREAM_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
+/// Timeout of a request for which the leader reads all inline files.
+const SCAN_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Why a call failed.
 #[derive(Debug, thiserror::Error)]
@@ -381,6 +384,36 @@ impl Client {
         self.call(Method::POST, "/v1/move-in/finalize", None::<&()>).await
     }
 
+    /// Returns a client for calls that read all inline files.
+    fn for_scans(&self) -> Self {
+        Self { timeout: self.timeout.max(SCAN_TIMEOUT), ..self.clone() }
+    }
+
+    /// Returns how far the way back to HDFS is.
+    pub async fn move_out(&self) -> Result<MoveOutStatus, ClientError> {
+        self.for_scans().call(Method::GET, "/v1/move-out", None::<&()>).await
+    }
+
+    /// Makes the leader move all bytes to DataNodes.
+    pub async fn prepare_move_out(&self) -> Result<Done, ClientError> {
+        self.call(Method::POST, "/v1/move-out/prepare", None::<&()>).await
+    }
+
+    /// Makes all servers standbys, so that an image can be written. The error lists all obstacles.
+    pub async fn stop_for_move_out(&self, request: &StopRequest) -> Result<Stopped, ClientError> {
+        self.for_scans().call(Method::POST, "/v1/move-out/stop", Some(request)).await
+    }
+
+    /// Retires the cluster for good.
+    pub async fn hand_over(&self, request: &HandOverRequest) -> Result<Done, ClientError> {
+        self.for_scans().call(Method::POST, "/v1/move-out/hand-over", Some(request)).await
+    }
+
+    /// Makes the cluster serve as before. It fails after the hand-over.
+    pub async fn cancel_move_out(&self, request: &CancelRequest) -> Result<Done, ClientError> {
+        self.call(Method::POST, "/v1/move-out/cancel", Some(request)).await
+    }
+
     /// Closes an open file without its last block, which must be missing.
     pub async fn give_up_block(&self, path: String) -> Result<GivenUp, ClientError> {
         self.call(Method::POST, "/v1/blocks/give-up", Some(&GiveUpRequest { path })).await
@@ -513,6 +546,7 @@ impl Client {
         let limit = match path {
             "/v1/settings" | "/v1/datanodes" | "/v1/orphans" | "/v1/deletions/search" => MAX_LIST,
             "/v1/blocks/lost-ends" | "/v1/blocks/work" | "/v1/blocks/catalog" => MAX_LIST,
+            "/v1/move-out" => MAX_LIST,
             "/v1/events" => MAX_EVENTS,
             _ if path.starts_with("/v1/top/") => MAX_LIST,
             _ => MAX_RESPONSE,

@@ -51,6 +51,11 @@
 //! | POST /v1/move-in/unseal | [`UnsealRequest`] -> [`Done`] | the leader |
 //! | POST /v1/move-in/take-over | [`TakeOverRequest`] -> [`Done`] | the leader |
 //! | POST /v1/move-in/finalize | -> [`Done`] | the leader |
+//! | GET /v1/move-out | -> [`MoveOutStatus`] | the leader |
+//! | POST /v1/move-out/prepare | -> [`Done`] | the leader |
+//! | POST /v1/move-out/stop | [`StopRequest`] -> [`Stopped`] | the leader |
+//! | POST /v1/move-out/hand-over | [`HandOverRequest`] -> [`Done`] | the leader |
+//! | POST /v1/move-out/cancel | [`CancelRequest`] -> [`Done`] | the leader |
 //! | GET /v1/log-level, PUT /v1/log-level | [`LogLevel`] | every server |
 //! | POST /v1/relay | [`RelayRequest`] -> [`Relayed`] | the leader |
 //! | GET /v1/export | -> the export as a byte stream | the leader |
@@ -66,6 +71,7 @@ mod credentials;
 mod events;
 mod follow;
 mod give_up;
+mod move_out;
 mod relay;
 mod server;
 mod signature;
@@ -77,6 +83,10 @@ pub use follow::Followed;
 pub use give_up::{GiveUpRequest, GivenUp, LostEnds};
 pub use metafs_cluster_key::ClusterKey;
 pub use metafs_types::*;
+pub use move_out::{
+    CancelRequest, Counted, HandOverRequest, Loss, MoveOutBlocks, MoveOutObstacle, MoveOutStatus,
+    StopRequest, Stopped,
+};
 pub use relay::{RelayRequest, Relayed};
 pub use server::{Certified, ForgedRequest, Guard, KeyInClear, authenticate};
 

@@ -86,7 +86,7 @@ pub async fn password(
 /// would not try the NameNodes.
 fn check_not_following(backend: &dyn Backend) -> Result<(), FsError> {
     let message = "This server is a standby: it follows an HDFS, and knows none of its tokens";
-    if backend.is_following() { Err(FsError::new(ErrorKind::Standby, message)) } else { Ok(()) }
+    if backend.is_passive() { Err(FsError::new(ErrorKind::Standby, message)) } else { Ok(()) }
 }
 
 /// Like [`password`], in the applied state.

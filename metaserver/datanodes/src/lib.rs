@@ -47,6 +47,7 @@ pub use metafs_types::{AdminState, BlocksStatus, ExternalAddress};
 pub use registry::Datanodes;
 pub use registry::finder::ReplicaFinder;
 pub use registry::move_in::MoveCounts;
+pub use registry::move_out::AbsentBlocks;
 pub use registry::network::{External, Route};
 pub use state::{FullReportError, RegistrationError};
 

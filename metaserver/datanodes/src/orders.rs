@@ -48,6 +48,10 @@ pub(crate) struct Leadership {
     pub orphans: Vec<u64>,
     /// The ids of the first missing blocks. Valid only with a status.
     pub missing: Vec<u64>,
+    /// Likewise for the blocks that only the object store has.
+    pub only_in_store: Vec<u64>,
+    /// Number of finished blocks whose replicas are being cut back to their length.
+    pub being_cut_back: u64,
     /// DataNodes have blocks that are newer than the namespace.
     pub is_behind: bool,
     /// Valid only with a status.

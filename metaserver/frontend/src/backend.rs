@@ -104,6 +104,12 @@ pub trait Backend: HaService + 'static {
         false
     }
 
+    /// Whether even the leader is a standby: the cluster follows an HDFS, or has stopped for the
+    /// way back.
+    fn is_passive(&self) -> bool {
+        self.is_following()
+    }
+
     /// Returns the state id: a replicated base plus the log index of the last applied entry.
     ///
     /// Earlier responses never show a later state.
@@ -121,7 +127,7 @@ pub trait Backend: HaService + 'static {
     /// Returns what this server knows about DataNodes.
     fn datanodes(&self) -> &Datanodes;
 
-    /// Returns Raft's term if this server leads. It is then active, unless it follows an HDFS.
+    /// Returns Raft's term if this server leads. It is then active, unless it is passive.
     fn leader_term(&self) -> Option<u64>;
 
     /// Replicates the result of a block's recovery.

@@ -14,6 +14,7 @@ mod format;
 pub mod formation;
 mod health;
 mod move_in;
+mod move_out;
 mod output;
 mod progress;
 mod render;
@@ -143,6 +144,9 @@ enum Command {
     /// Moves a running HDFS to metafs, without copying its data.
     #[command(subcommand)]
     MoveIn(move_in::Command),
+    /// Moves the cluster back to HDFS, without copying its data.
+    #[command(subcommand)]
+    MoveOut(move_out::Command),
     /// Shows the state and the progress of a restore from a backup.
     Recovery {
         /// Wait until the restore has ended, and show its progress. Fails if the restore fails.
@@ -230,6 +234,7 @@ async fn run_command(cli: Cli, commit: &str) -> anyhow::Result<String> {
     };
     let cluster = connection.connect()?;
     match command {
+        Command::MoveOut(command) => move_out::run(cluster, command, output).await,
         Command::Status { detail } => {
             let servers = cluster.all_servers().await?;
             let facts = health::facts(&cluster, &servers).await;

@@ -235,6 +235,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             }
             Op::MoveIn(op) => self.change_move(op),
             Op::Follow(edits) => self.follow(edits),
+            Op::MoveOut(op) => self.change_move_out(op),
         };
         if !matches!(result, Err(Failure::Rows(_))) {
             self.save_for_snapshots()?;
@@ -300,12 +301,14 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         operation(self)
     }
 
-    /// Runs a step of the leader's housekeeping. It fails while the cluster follows an HDFS.
+    /// Runs a step of the leader's housekeeping. It fails while the cluster follows an HDFS, and
+    /// after it has stopped for the way back.
     pub(crate) fn housekeeping(
         &mut self,
         step: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
     ) -> Result<Reply, Failure> {
         self.check_not_following()?;
+        self.check_not_stopped()?;
         self.housekeeping_beside_hdfs(step)
     }
 
@@ -344,6 +347,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             return Err(not_formed().into());
         };
         self.check_not_following()?;
+        self.check_not_stopped()?;
         self.check_no_import()?;
         self.check_writable(&settings)?;
         self.check_safe_mode(mutation)?;

@@ -21,6 +21,7 @@ use crate::differences::SurveyStep;
 use crate::error::{ErrorKind, FsError};
 use crate::follow::Edits;
 use crate::move_in::MoveOp;
+use crate::move_out::MoveOutOp;
 use crate::principal::check_name;
 use crate::settings::{DatanodeSettings, DeclaredRole, MAX_XATTR_SIZE, Settings};
 use crate::snapshots::SnapshotOp;
@@ -126,6 +127,7 @@ pub enum Op {
     MoveIn(MoveOp),
     /// Applies edits of the HDFS that the cluster follows; see [`crate::follow`].
     Follow(Edits),
+    MoveOut(MoveOutOp),
 }
 
 /// An operation with which the leader, a DataNode or an administrator manages blocks.

@@ -129,3 +129,6 @@ pub const EVENTS: Feature = Feature { format: Format::V5, name: "events" };
 
 /// The record and the operations of [`crate::move_in`].
 pub const MOVE_IN: Feature = Feature { format: Format::V5, name: "A move from HDFS" };
+
+/// The record and the operations of [`crate::move_out`].
+pub const MOVE_OUT: Feature = Feature { format: Format::V5, name: "The way back to HDFS" };

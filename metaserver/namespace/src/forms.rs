@@ -15,13 +15,14 @@ use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ACCOUNT_USERS, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_BACKUP,
     BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH, EVENTS, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE, MOVE_IN,
-    PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP,
+    MOVE_OUT, PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP,
     SNAPSHOT_SCHEDULES, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TEAMS, TIERS, TOKENS,
     TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_WEIGHTS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
 use crate::move_in::MoveIn;
+use crate::move_out::{MoveOut, MoveOutPhase};
 use crate::reply::{FileStatus, Reply};
 use crate::settings::{
     BackupSettings, BlockBackupSettings, BlockPlace, DatanodeSettings, EventSettings, ProxyUser,
@@ -59,6 +60,7 @@ form!(State {
     3 => tokens_from_ms since TOKENS,
     4 => drain_started_ms since BLOCK_BACKUP,
     5 => is_following since MOVE_IN,
+    9 => move_out since MOVE_OUT,
 } from_format_1 heads::state);
 form!(Inode {
     1 => storage_policy since STORAGE_POLICY,
@@ -102,6 +104,8 @@ form!(Lost);
 form!(Mark);
 form!(Merge);
 form!(MoveIn);
+form!(MoveOut);
+form!(MoveOutPhase);
 form!(ProxyUser);
 form!(RestoreState);
 form!(S3Location { 1 => kms_key_id since KMS_KEY });
@@ -153,6 +157,7 @@ macro_rules! with_content {
             | Op::MergeSnapshots { .. }
             | Op::MoveIn(_)
             | Op::Follow(_)
+            | Op::MoveOut(_)
             | Op::Blocks(
                 BlockOp::StartRecovery(_)
                 | BlockOp::CommitRecovery(_)
@@ -199,6 +204,7 @@ impl Form for Op {
             Op::Tokens(_) => Some(TOKENS),
             Op::MergeSnapshots { .. } => Some(SNAPSHOTS),
             Op::MoveIn(_) | Op::Follow(_) => Some(MOVE_IN),
+            Op::MoveOut(_) => Some(MOVE_OUT),
             Op::ExpireKept | Op::CloseKept { .. } => Some(UNDELETE),
             _ => with_content!(self, content => content.needs(), None),
         }

@@ -14,7 +14,7 @@
 //! - [`tokens`] has the delegation tokens, and [`token_keys`] the keys that sign tokens.
 //! - [`undelete`] has the records of deleted trees that can be brought back.
 //! - [`snapshots`] has the snapshots of directories, and [`events`] the stream of changes.
-//! - [`move_in`] has the record of a move from HDFS.
+//! - [`move_in`] has the record of a move from HDFS, and [`move_out`] that of the way back.
 //! - [`build`] computes the rows of a tree that comes from another file system.
 //! - [`format_1`] reads what the first release stored.
 
@@ -46,6 +46,7 @@ pub mod keys;
 mod layout;
 pub mod memory;
 pub mod move_in;
+pub mod move_out;
 mod ops;
 mod overlay;
 pub mod path;

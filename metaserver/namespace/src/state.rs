@@ -10,6 +10,7 @@ use crate::caller::Caller;
 use crate::error::RowsError;
 use crate::inode::{Inode, ROOT};
 use crate::keys::{self, row_hash};
+use crate::move_out::MoveOutPhase;
 
 /// The namespace's counters: the row under [`keys::STATE_KEY`], written with every batch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +62,9 @@ pub struct State {
     /// Whether the record of a move has [`crate::move_in::Phase::Following`]. Each call needs it.
     #[serde(skip)]
     pub is_following: bool,
+    /// The phase of the way back to HDFS. Each call needs it.
+    #[serde(skip)]
+    pub move_out: MoveOutPhase,
 }
 
 /// The current generation of the retry cache.
@@ -127,12 +131,14 @@ impl State {
             tokens_from_ms: 0,
             drain_started_ms: None,
             is_following: false,
+            move_out: MoveOutPhase::Serving,
         }
     }
 
     /// Whether no inode but the root was ever created in a namespace with this checksum.
     pub(crate) fn is_untouched(&self, root: &Inode, checksum: u128) -> Result<bool, RowsError> {
         let only = row_hash(&keys::inode(ROOT), &keys::encode(root)?, &mut Vec::new());
-        Ok(self.next_inode == ROOT + 1 && checksum == only && !self.is_following)
+        let moves = self.is_following || self.move_out != MoveOutPhase::Serving;
+        Ok(self.next_inode == ROOT + 1 && checksum == only && !moves)
     }
 }

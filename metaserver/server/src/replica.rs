@@ -14,6 +14,7 @@ use metafs_consensus::{
 use metafs_format::Form as _;
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::events::log::EventPage;
+use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::{Command, ErrorKind, Failure, FsError, Rows, RowsError, Settings, View};
 use metafs_store::command::{self, CommandResult};
 use metafs_store::{CacheSizes, SnapshotRows, Store, StoreMetrics, convert_old_log};
@@ -140,6 +141,16 @@ impl Replica {
         self.store.is_following()
     }
 
+    /// The phase of the way back to HDFS, as far as this replica has applied the log.
+    pub fn move_out_phase(&self) -> MoveOutPhase {
+        self.store.move_out_phase()
+    }
+
+    /// See [`View::is_passive`].
+    pub fn is_passive(&self) -> bool {
+        self.is_following() || self.move_out_phase().is_stopped()
+    }
+
     /// The state id of log index 0.
     pub fn state_id_base(&self) -> u64 {
         self.store.state_id_base()
@@ -153,6 +164,11 @@ impl Replica {
     /// The replicated settings; `None` before the cluster is formed.
     pub fn settings(&self) -> Option<Arc<Settings>> {
         self.store.settings()
+    }
+
+    /// See [`Store::frontend_settings`].
+    pub fn frontend_settings(&self) -> Option<Arc<Settings>> {
+        self.store.frontend_settings()
     }
 
     /// Why the rows or the log are known to be damaged.

@@ -46,6 +46,7 @@ pub use datanodes::{
 };
 pub use integrity::{Integrity, Verification};
 pub use metafs_format::{Feature, Format, FormatRange};
+pub use metafs_namespace::move_out::MoveOutPhase;
 pub use move_in::{MoveInStatus, MovePhase, SealRequest, TakeOverRequest, UnsealRequest};
 pub use network::{ExternalAddress, ExternalAddresses, Machine, MachinesUpdate};
 pub use node_id::NodeId;

@@ -45,6 +45,9 @@ pub struct Vitals {
     /// The move from HDFS, if the namespace comes from there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub move_in: Option<MoveInStatus>,
+    /// The phase of the way back to HDFS, if one is under way.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub move_out: Option<crate::MoveOutPhase>,
 }
 
 /// How clients connect to one server.

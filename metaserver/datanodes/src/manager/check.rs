@@ -99,6 +99,8 @@ impl Manager {
                 self.check_committed(state, round, (stored, tiered), &holders, may_copy)
             }
         }
+        let is_cut_back = recovered.is_some_and(|own| !own.block.is_being_written());
+        self.being_cut_back.set(id, is_cut_back && !self.findings.missing.contains(id));
         if is_only_in_store {
             self.findings.missing.set(id, self.backup.fails_unreported(id));
             self.findings.under_replicated.set(id, tiered != Some(0));

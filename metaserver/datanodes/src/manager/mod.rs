@@ -31,6 +31,7 @@ use metafs_namespace::block_ids::Counters;
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::features::GIVE_UP_BLOCK;
+use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Rows, RowsError, View};
 
@@ -103,6 +104,8 @@ pub struct Manager {
     highest: Counters,
     findings: Findings,
     held: Held,
+    /// Finished blocks whose replicas are being cut back.
+    being_cut_back: BlockSet,
     write_offs: WriteOffs,
     /// Exists while the namespace is restored, and not open yet.
     forecast: Option<Forecast>,
@@ -156,6 +159,7 @@ impl Manager {
             highest: Counters::default(),
             findings: Findings::default(),
             held: Held::default(),
+            being_cut_back: BlockSet::default(),
             write_offs: WriteOffs::default(),
             forecast: None,
             topology: Topology::default(),
@@ -205,7 +209,7 @@ impl Manager {
         let highest =
             std::mem::replace(&mut self.highest, self.datanodes.state.read().highest(now));
         // The reports of DataNodes overtake the edits of HDFS all the time.
-        let is_following = view.is_following();
+        let is_following = view.is_following() || view.move_out_phase() == MoveOutPhase::HandedOver;
         let is_behind =
             !is_following && (!future.is_empty() || highest.lead(Counters::of(&pool)) > 0);
         let may_command = !is_behind && !view.is_read_only()?;
@@ -341,6 +345,7 @@ impl Manager {
                     let id = stored.block.block.id;
                     let needs_check = self.findings.has(id)
                         || self.write_offs.blocks.contains(id)
+                        || self.being_cut_back.contains(id)
                         || self.backup.concerns(&stored.block)
                         || self.forecast.as_ref().is_some_and(|forecast| forecast.has(id))
                         || !sieve.is_sound(state, round, stored);
@@ -449,6 +454,9 @@ impl Manager {
             leadership.board.report = Some(report);
             leadership.redundancy = redundancy;
             leadership.missing = missing.from(0).take(MAX_MISSING_LISTED).collect();
+            let only_in_store = self.backup.only_in_store.from(0);
+            leadership.only_in_store = only_in_store.take(MAX_MISSING_LISTED).collect();
+            leadership.being_cut_back = self.being_cut_back.len();
             if is_behind && !leadership.is_behind {
                 tracing::error!(
                     blocks = future.len(),

@@ -46,7 +46,7 @@ pub(super) struct Round {
     pub is_short_of_space: bool,
     /// The settings turn tiering on.
     pub is_tiering: bool,
-    /// The cluster follows an HDFS, which looks after the blocks.
+    /// An HDFS looks after the blocks: the cluster follows it, or has handed over to it.
     pub is_following: bool,
 }
 

@@ -5,6 +5,7 @@ pub(crate) mod finder;
 mod give_up;
 mod guard;
 pub(crate) mod move_in;
+pub(crate) mod move_out;
 pub(crate) mod network;
 mod objects;
 

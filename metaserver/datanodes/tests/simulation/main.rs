@@ -10,6 +10,7 @@ mod datanode;
 mod deleted;
 mod faults;
 mod move_in;
+mod move_out;
 mod open_files;
 mod redundancy;
 mod resets;

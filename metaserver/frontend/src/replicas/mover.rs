@@ -1,4 +1,5 @@
-//! Moves the content of inline files to DataNodes, before an append or a concat needs it there.
+//! Moves the content of inline files to DataNodes, before an append, a concat or the way back to
+//! HDFS needs it there.
 //!
 //! The leader writes a temporary file as a client would. One command then gives its blocks to the
 //! inline file. If the leader fails, the client's retry replaces the temporary file.
@@ -133,6 +134,25 @@ pub async fn prepare_concat(
         }
     }
     Ok(())
+}
+
+/// Moves the content of a file for the way back to HDFS, unless it is deleted or has moved already.
+///
+/// # Errors
+/// The file stays inline, for example while it is open.
+pub async fn move_out(backend: Arc<dyn Backend>, inode: u64) -> Result<(), FsError> {
+    let settings = backend.settings()?;
+    let superuser = settings.caller(&settings.superuser);
+    let find = |view: &CommittedView<'_>| {
+        let Some(path) = view.path_of(inode)? else { return Ok(None) };
+        let unreachable = || retriable(format!("{path} cannot be opened. Rename it"));
+        Ok(Some(File::find(view, &superuser, &path, Access::READ).ok_or_else(unreachable)?))
+    };
+    match backend.applied(find)?.filter(|file| file.layout.is_inline()) {
+        Some(file) if has_datanodes(&*backend)? => move_file(&backend, file).await,
+        Some(_) => Err(retriable("No DataNode is live")),
+        None => Ok(()),
+    }
 }
 
 fn retriable(message: impl Into<String>) -> FsError {

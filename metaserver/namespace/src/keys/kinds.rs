@@ -12,10 +12,11 @@ use crate::block_backup::Era;
 use crate::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool};
 use crate::features::{
-    BLOCK_BACKUP, BLOCK_FLOOR, CUT_BACK, MOVE_IN, ROLLING_UPGRADE, SETTINGS_IN_BACKUP, SNAPSHOTS,
-    TIERS, UNDELETE,
+    BLOCK_BACKUP, BLOCK_FLOOR, CUT_BACK, MOVE_IN, MOVE_OUT, ROLLING_UPGRADE, SETTINGS_IN_BACKUP,
+    SNAPSHOTS, TIERS, UNDELETE,
 };
 use crate::move_in::MoveIn;
+use crate::move_out::MoveOut;
 use crate::settings::Settings;
 use crate::state::Lease;
 
@@ -142,6 +143,8 @@ kinds! {
             Backup(decode::singleton::<u64>), since ROLLING_UPGRADE;
         /// Key of [`crate::move_in::MoveIn`].
         MOVE_IN_KEY = b"\x00movein", Backup(decode::singleton::<MoveIn>), since MOVE_IN;
+        /// Key of [`crate::move_out::MoveOut`].
+        MOVE_OUT_KEY = b"\x00moveout", Backup(decode::singleton::<MoveOut>), since MOVE_OUT;
         /// Key of the sealed [`crate::token_keys::Keys`].
         SEALED_KEYS_KEY = b"\x00sealed", Cluster;
         /// Prefix of the keys of `keys::token`.

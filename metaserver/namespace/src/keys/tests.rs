@@ -121,6 +121,7 @@ fn values_keep_their_bytes() {
         tokens_from_ms: 0,
         drain_started_ms: None,
         is_following: false,
+        move_out: Default::default(),
         subtree_checks: Arc::from([SubtreeCheck {
             id: 16399,
             directory: 16390,

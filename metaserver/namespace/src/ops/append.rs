@@ -102,6 +102,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let mut bytes = self.content(&inode)?.to_vec();
             let length = bytes.len() as u64 + content.len() as u64;
             verify_inline(actor.settings, path, length)?;
+            self.check_not_preparing(path, length)?;
             verify_quota(&ancestors, 0, Delta::resize(&inode, length))?;
             bytes.extend_from_slice(content);
             self.replace_content(&ids(&ancestors), &inode, &bytes)?;

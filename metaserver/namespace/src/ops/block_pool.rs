@@ -198,7 +198,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.state.state_id_base = self.state.state_id_base.max(self.state_id_floor());
     }
 
-    fn state_id_floor(&self) -> u64 {
+    pub(super) fn state_id_floor(&self) -> u64 {
         self.now().clamp(0, MAX_TIME_MS).unsigned_abs() * STATE_IDS_PER_MS
     }
 

@@ -62,6 +62,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let added: u64 = parts.iter().map(|part| part.usage().length).sum();
         let length = body.length + added;
         verify_contents(actor.settings, target, inode, &parts, length)?;
+        if parts.iter().all(|part| part.is_inline()) {
+            self.check_not_preparing(target, added)?;
+        }
         let delta = removal_of(&parts).plus(Delta::resize(inode, length));
         verify_quota(to.ancestors(), 0, delta)?;
         verify_total(to.ancestors(), delta)?;

@@ -92,6 +92,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             None => {}
         }
         verify_inline(actor.settings, path, content.len() as u64)?;
+        self.check_not_preparing(path, content.len() as u64)?;
         let file = FileBody {
             length: content.len() as u64,
             replication: options.replication,

@@ -71,6 +71,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.forget_pool_history()?;
             }
             self.load_move_in(key, Some(value))?;
+            self.load_move_out(key, Some(value))?;
             self.import_row(row, key, value)?;
         }
         self.state.import = match (chunk.finish, chunk.rows.last()) {

@@ -24,6 +24,7 @@ mod keep;
 mod leases;
 mod mkdirs;
 mod move_in;
+mod move_out;
 mod quota;
 mod reap;
 mod recovery;
@@ -142,7 +143,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             Mutation::RecoverLease { path, holder } => self.recover_lease(actor, path, holder),
             Mutation::Rename { src, dst, mode } => self.rename(actor, src, dst, *mode),
             Mutation::Delete { path, recursive } => self.delete(actor, path, *recursive),
-            Mutation::Truncate { path, length } => self.truncate(actor, path, *length),
+            Mutation::Truncate { path, length } => {
+                self.truncate(actor, path, *length).and_then(|reply| self.outdate_checks(reply))
+            }
             Mutation::Concat { target, sources } => self.concat(actor, target, sources),
             Mutation::AdoptBlocks(adoption) => self.adopt_blocks(actor, adoption),
             Mutation::SetPermission { path, permission } => {
@@ -170,7 +173,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.set_rolling_upgrade(actor, *in_progress)
             }
             Mutation::Snapshot(op) => self.change_snapshots(actor, op),
-            Mutation::Undelete(request) => self.undelete(actor, request),
+            Mutation::Undelete(request) => {
+                self.undelete(actor, request).and_then(|reply| self.outdate_checks(reply))
+            }
             Mutation::Release(which) => self.release(actor, *which),
             Mutation::ModifyAcl { path, change } => self.modify_acl(actor, path, change),
             Mutation::SetXAttr { path, name, value, create, replace } => {

@@ -24,6 +24,7 @@ use crate::error::{ErrorKind, Failure, RowsError};
 use crate::features::{LARGE_ACL_IN_INODE, RESUMED_RESTORE};
 use crate::inode::{Inode, MAX_NUMBER, ROOT};
 use crate::keys::{self, Origin, Row};
+use crate::move_out::MoveOutPhase;
 use crate::reply::Reply;
 use crate::resolve::not_formed;
 use crate::rows::Rows;
@@ -290,6 +291,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         fresh: bool,
     ) -> Result<(), RowsError> {
         self.load_move_in(key, value)?;
+        self.load_move_out(key, value)?;
         match row {
             Row::Inode(id, inode) => self.restore_inode(id, inode, fresh)?,
             Row::Dentry(parent, entry) => {
@@ -357,7 +359,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.overlay.delete_all();
         self.overlay.set_raw(keys::BLOCK_POOL_KEY, None)?;
         self.forget_pool_history()?;
-        for prefix in [keys::CUT_BACK_PREFIX, keys::ROLLING_UPGRADE_KEY, keys::MOVE_IN_KEY] {
+        let moves = [keys::MOVE_IN_KEY, keys::MOVE_OUT_KEY];
+        for prefix in [keys::CUT_BACK_PREFIX, keys::ROLLING_UPGRADE_KEY].into_iter().chain(moves) {
             for (key, value) in self.overlay.scan_raw(prefix, usize::MAX)? {
                 self.overlay.set_known_raw(&key, Some(value), None);
             }
@@ -381,8 +384,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             tokens_from_ms: _,
             drain_started_ms: _,
             is_following,
+            move_out,
         } = &mut self.state;
         *is_following = false;
+        *move_out = MoveOutPhase::Serving;
         (*checksum, *backup_checksum, *open_files) = (0, 0, 0);
         (*reap_roots, *reap_from) = (0, u64::MAX);
         let root = Inode::root(settings, self.state.time_ms);

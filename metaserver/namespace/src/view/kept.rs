@@ -226,7 +226,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
     }
 
     /// Reads the first `limit` deletions with ids in `start..end`.
-    fn deletions(
+    pub(super) fn deletions(
         &self,
         start: u64,
         end: u64,

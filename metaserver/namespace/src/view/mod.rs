@@ -9,6 +9,7 @@ mod inodes;
 mod kept;
 mod listable;
 mod listing;
+mod move_out;
 mod snapshots;
 mod tiers;
 
@@ -204,15 +205,15 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     }
 
     /// Whether this cluster must not change the namespace: during an import, during and after a
-    /// restore, in safe mode, and while it follows an HDFS.
+    /// restore, in safe mode, and while it [is passive](Self::is_passive).
     ///
     /// # Errors
     /// If rows cannot be read.
     pub fn is_read_only(&self) -> Result<bool, RowsError> {
-        Ok(self.is_following() || self.is_frozen()?)
+        Ok(self.is_passive() || self.is_frozen()?)
     }
 
-    /// Like [`Self::is_read_only`], but false if the cluster only follows an HDFS. The leader then
+    /// Like [`Self::is_read_only`], but false if the cluster is only passive. The leader then
     /// still does the work that edits leave behind, such as the removal of deleted trees.
     ///
     /// # Errors

@@ -19,6 +19,7 @@ mod inode_paths;
 mod limits;
 mod model;
 mod move_in;
+mod move_out;
 mod policies;
 mod random;
 mod restore;

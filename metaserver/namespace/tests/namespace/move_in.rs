@@ -30,7 +30,7 @@ fn following(mut hdfs: Fs) -> Fs {
     fs
 }
 
-fn with_a_file() -> Fs {
+pub fn with_a_file() -> Fs {
     let mut hdfs = with_pool();
     write(&mut hdfs, "/f", &[100, 7]);
     following(hdfs)
@@ -49,7 +49,7 @@ fn seal(fs: &mut Fs, name: &str, seal: Seal) -> Result<Reply, FsError> {
     fs.apply(Op::MoveIn(MoveOp::Seal { name_node: name.into(), seal, configured }))
 }
 
-fn seal_all(fs: &mut Fs) {
+pub fn seal_all(fs: &mut Fs) {
     seal(fs, "nn1", Seal::Directories { txid: TXID }).unwrap();
     seal(fs, "nn2", Seal::Directories { txid: TXID - 9 }).unwrap();
 }
@@ -58,16 +58,16 @@ fn unseal(fs: &mut Fs, name: &str) -> Result<Reply, FsError> {
     fs.apply(Op::MoveIn(MoveOp::Unseal { name_node: name.into() }))
 }
 
-fn take_over(fs: &mut Fs) -> Result<Reply, FsError> {
+pub fn take_over(fs: &mut Fs) -> Result<Reply, FsError> {
     fs.apply(Op::MoveIn(MoveOp::TakeOver { reported: Counters::default() }))
 }
 
 #[track_caller]
-fn assert_refused(reply: Result<Reply, FsError>, text: &str) {
+pub fn assert_refused(reply: Result<Reply, FsError>, text: &str) {
     assert!(reply.as_ref().is_err_and(|error| error.message.contains(text)), "{reply:?}");
 }
 
-fn copies(source: &Fs) -> [Fs; 2] {
+pub fn copies(source: &Fs) -> [Fs; 2] {
     let mut imported = newest();
     imported.import(source);
     let recovery = settings(1, TablestoreMode::Recovery, OnRecovered::AsyncUpload);

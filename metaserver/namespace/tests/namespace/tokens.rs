@@ -13,7 +13,7 @@ use crate::restore::{backup, loaded, restored};
 
 const LIMIT: u32 = 3;
 
-fn issue(id: u8, owner: &str, expires_ms: i64) -> Op {
+pub fn issue(id: u8, owner: &str, expires_ms: i64) -> Op {
     let token = StoredToken { owner: owner.into(), expires_ms };
     Op::Tokens(TokenOp::Issue { id: [id; 16], token, limit: LIMIT })
 }

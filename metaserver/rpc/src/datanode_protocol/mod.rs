@@ -19,6 +19,7 @@ use metafs_datanodes::{Commands, Heartbeat, HeartbeatReply, NotRegistered};
 use metafs_frontend::replicas::BlockAccess;
 use metafs_frontend::{Backend, CommittedView, Freshness};
 use metafs_namespace::blocks::{Block, BlockPool};
+use metafs_namespace::move_out::MoveOutPhase;
 
 use crate::call::{Call, CallResult, decode_nested, encode};
 use crate::datanodes;
@@ -112,11 +113,11 @@ async fn heartbeat(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let reports = request.request_full_block_report_lease();
     // DataNodes follow the active server with the highest state id. The id must include an entry of
     // this server's term, and none of a later one.
-    let (is_following, before) = (backend.is_following(), backend.leader_term());
+    let (is_passive, before) = (backend.is_passive(), backend.leader_term());
     let txid = backend.state_id();
     let leading = backend.leader_term().filter(|term| before == Some(*term));
     // DataNodes take block keys from a standby too, and need them before the takeover from HDFS.
-    let term = leading.filter(|_| !is_following);
+    let term = leading.filter(|_| !is_passive);
     let heartbeat = Heartbeat {
         term,
         transfers: request.xceiver_count(),
@@ -143,7 +144,7 @@ async fn heartbeat(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     // A report lease of this answer proves that the DataNode has seen this server as active.
     let state = match term {
         Some(_) => State::Active,
-        None if is_following => State::Standby,
+        None if is_passive => State::Standby,
         None => ha_state(backend),
     };
     let upgrade = call.server.upgrade_status.for_heartbeat(backend, &pool, reports);
@@ -164,6 +165,12 @@ const KEY_REPETITION: Duration = Duration::from_secs(600);
 /// Returns the block keys if they are due. Only the leader sends them: a server that is behind
 /// would make the DataNode sign with an old key.
 fn key_update(backend: &dyn Backend, uuid: &str, term: u64) -> Option<DatanodeCommandProto> {
+    if backend.is_passive()
+        && backend.peek(|view| Ok(view.move_out_phase()))? == MoveOutPhase::HandedOver
+    {
+        // The DataNode must sign with a key of HDFS.
+        return None;
+    }
     let access = BlockAccess::of(backend).ok()?;
     let version = access.version()?;
     let repeat = KEY_REPETITION.min(backend.security().block_tokens.key_interval / 4);

@@ -15,6 +15,7 @@ mod give_up;
 mod key_in_clear;
 mod members;
 mod move_in;
+mod move_out;
 mod network;
 mod relay;
 mod roles;
@@ -180,6 +181,11 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/move-in/unseal", post(move_in::unseal))
         .route("/v1/move-in/take-over", post(move_in::take_over))
         .route("/v1/move-in/finalize", post(move_in::finalize))
+        .route("/v1/move-out", get(move_out::get))
+        .route("/v1/move-out/prepare", post(move_out::prepare))
+        .route("/v1/move-out/stop", post(move_out::stop))
+        .route("/v1/move-out/hand-over", post(move_out::hand_over))
+        .route("/v1/move-out/cancel", post(move_out::cancel))
         .route("/v1/log-level", get(log_level).put(set_log_level))
         .route("/v1/relay", post(relay::post))
         .route("/v1/export", get(export::export))

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use metafs_admin_api::{StorageTotals, Vitals};
+use metafs_admin_api::{MoveOutPhase, StorageTotals, Vitals};
 
 use crate::backup::has_suspect_files;
 use crate::serving::client_config::client_access;
@@ -27,6 +27,10 @@ pub(super) fn vitals(server: &ServerState) -> Vitals {
         client_access: Some(client_access(server.config())),
         failing_schedules: server.failing_schedules().lock().clone(),
         move_in: server.node().and_then(|node| super::move_in::status(server, node).ok()?),
+        move_out: server
+            .node()
+            .map(|node| node.move_out_phase())
+            .filter(|phase| *phase != MoveOutPhase::Serving),
     }
 }
 

@@ -42,7 +42,11 @@ pub(super) async fn sweep(datanodes: Arc<Datanodes>) {
 }
 
 #[derive(Default)]
-pub(super) struct Blocks(Option<Manager>);
+pub(super) struct Blocks {
+    manager: Option<Manager>,
+    /// The transaction id of the last stop that was cancelled.
+    cancelled: u64,
+}
 
 impl Duty for Blocks {
     const NAME: &'static str = "the block manager";
@@ -55,8 +59,13 @@ impl Duty for Blocks {
         if term.is_regained && server.datanodes().capacity(Instant::now()).capacity > 0 {
             propose(server, Op::RestartLeases).await;
         }
-        let has_more =
-            advance(server, node, term.number, &mut self.0).await.inspect_err(|_| self.0 = None)?;
+        // The jobs that workers had at a stop are lost, as at the end of a term.
+        let stop = node.view(|view| view.move_out())??;
+        if !stop.phase.is_stopped() && stop.txid != self.cancelled {
+            *self = Self { manager: None, cancelled: stop.txid };
+        }
+        let advanced = advance(server, node, term.number, &mut self.manager).await;
+        let has_more = advanced.inspect_err(|_| self.manager = None)?;
         Ok(if has_more { Duration::ZERO } else { IDLE_PAUSE })
     }
 

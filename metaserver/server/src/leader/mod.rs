@@ -8,6 +8,7 @@ mod block_backup;
 mod block_manager;
 mod healing;
 mod housekeeping;
+mod inline_files;
 mod runner;
 mod schedules;
 mod standing;
@@ -49,15 +50,16 @@ pub(crate) fn start_healing(server: &Arc<ServerState>, node: &Arc<Replica>, task
     spawn(tasks, &member, healing::Healing::default);
 }
 
-/// Starts the task that looks after tokens, if the frontends authenticate.
-pub(crate) fn start_for_tokens(
+/// Starts the tasks that act like a frontend. That for tokens runs if the frontends authenticate.
+pub(crate) fn start_with_backend(
     server: &Arc<ServerState>,
     node: &Arc<Replica>,
     backend: Arc<dyn Backend>,
     tasks: &mut Tasks,
 ) {
+    let (member, own) = (Member { server: server.clone(), node: node.clone() }, backend.clone());
+    spawn(tasks, &member, move || inline_files::InlineFiles::new(own.clone()));
     if backend.security().is_on() {
-        let member = Member { server: server.clone(), node: node.clone() };
         spawn(tasks, &member, move || token_housekeeping::Tokens(backend.clone()));
     }
 }

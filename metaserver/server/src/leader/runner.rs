@@ -23,8 +23,8 @@ pub(super) trait Duty: Send + 'static {
     /// For the log.
     const NAME: &'static str;
     const ERROR_PAUSE: Duration = IDLE_PAUSE;
-    /// Whether the leader does it while the cluster follows an HDFS. Otherwise it rests until the
-    /// takeover, as on the other members.
+    /// Whether the leader does it while the cluster follows an HDFS, and after it has stopped for
+    /// the way back. Otherwise it rests then, as on the other members.
     const RUNS_BEFORE_TAKEOVER: bool = false;
 
     /// Takes a step while this server is the confirmed leader.
@@ -63,7 +63,7 @@ impl Member {
             Ok(Standing {
                 is_loading: view.is_importing() || view.check_readable().is_err(),
                 is_read_only: view.is_read_only()?,
-                only_follows: view.is_following() && !view.is_frozen()?,
+                only_follows: view.is_passive() && !view.is_frozen()?,
                 awaits_reports: awaits_reports && view.block_pool()?.is_some(),
                 is_behind,
             })
@@ -76,7 +76,7 @@ pub(super) async fn run<D: Duty>(member: Member, new: impl Fn() -> D) {
     let mut role = member.node.role();
     let (mut duty, mut last_term, mut is_regained, mut last_error) = (new(), None, false, None);
     loop {
-        let rests = !D::RUNS_BEFORE_TAKEOVER && member.node.is_following();
+        let rests = !D::RUNS_BEFORE_TAKEOVER && member.node.is_passive();
         let term = leader_term(&member.node).filter(|_| !rests);
         if std::mem::replace(&mut last_term, term) != term {
             duty = new();

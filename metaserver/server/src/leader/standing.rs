@@ -7,7 +7,7 @@ pub(super) struct Standing {
     pub is_loading: bool,
     /// The namespace must not change.
     pub is_read_only: bool,
-    /// It is read-only only because it follows an HDFS, whose edits leave rows to remove.
+    /// It is read-only only because it is passive. Rows of deleted trees can still be removed.
     pub only_follows: bool,
     /// The reports are due that show whether the namespace is older than the DataNodes.
     pub awaits_reports: bool,

@@ -20,6 +20,7 @@ use metafs_load::WritePermit;
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::events::log::EventPage;
+use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
     CallId, Caller, ErrorKind, FsError, Mutation, Op, Reply, RowsError, Settings,
@@ -134,14 +135,23 @@ impl RaftBackend {
             .map_or(Ok(()), |reason| Err(FsError::new(ErrorKind::Standby, reason)))
     }
 
-    /// Sends clients on to the NameNodes as long as the cluster follows them.
-    fn check_not_following(&self, category: Category) -> Result<(), FsError> {
-        if !self.node.is_following() {
-            return Ok(());
+    /// Why even the leader is a standby.
+    pub(super) fn passive_reason(&self) -> Option<&'static str> {
+        match self.node.move_out_phase() {
+            MoveOutPhase::HandedOver => Some("This server has handed over to HDFS"),
+            phase if phase.is_stopped() => Some("This server has stopped for the way back to HDFS"),
+            _ => self
+                .node
+                .is_following()
+                .then_some("This server follows an HDFS until `metactl move-in take-over`"),
         }
+    }
+
+    /// Sends clients on to the NameNodes as long as the cluster is passive.
+    fn check_not_passive(&self, category: Category) -> Result<(), FsError> {
+        let Some(reason) = self.passive_reason() else { return Ok(()) };
         let message = format!(
-            "Operation category {} is not supported in state standby. This server follows an HDFS, \
-             and has not taken over",
+            "Operation category {} is not supported in state standby. {reason}",
             category.name()
         );
         Err(FsError::new(ErrorKind::Standby, message))
@@ -245,13 +255,13 @@ fn unavailable(error: ProposeError, category: Category, state: Role) -> FsError 
 impl Backend for RaftBackend {
     fn settings(&self) -> Result<Arc<Settings>, FsError> {
         self.check_serving()?;
-        self.node.settings().ok_or_else(|| {
+        self.node.frontend_settings().ok_or_else(|| {
             FsError::new(ErrorKind::Retriable, "The cluster is not formed yet; retry")
         })
     }
 
     fn read_barrier(&self, freshness: Freshness) -> Option<BoxFuture<'_, Result<(), FsError>>> {
-        let serves = self.check_serving().and_then(|()| self.check_not_following(Category::Read));
+        let serves = self.check_serving().and_then(|()| self.check_not_passive(Category::Read));
         if let Err(error) = serves {
             return Some(Box::pin(std::future::ready(Err(error))));
         }
@@ -271,7 +281,7 @@ impl Backend for RaftBackend {
         mutation: Mutation,
         call: Option<CallId>,
     ) -> Result<Reply, FsError> {
-        self.check_not_following(Category::Write)?;
+        self.check_not_passive(Category::Write)?;
         self.check_writable()?;
         mutation.check()?;
         let removal = subtree_removal::removed_path(&caller, &mutation).map(|path| Removal {
@@ -316,7 +326,7 @@ impl Backend for RaftBackend {
     }
 
     async fn mutate_or_relay(&self, caller: &Caller, mutation: Mutation) -> Result<Reply, FsError> {
-        self.check_not_following(Category::Write)?;
+        self.check_not_passive(Category::Write)?;
         self.check_writable()?;
         mutation.check()?;
         let permit = self.admit(caller, &mutation).await;
@@ -344,7 +354,7 @@ impl Backend for RaftBackend {
 
     fn ha_state(&self) -> Role {
         match roles::ha_state(self.node.raft_role(), roles::declared(&self.node)) {
-            Role::Active | Role::Observer if self.is_following() => Role::Standby,
+            Role::Active | Role::Observer if self.is_passive() => Role::Standby,
             role => role,
         }
     }
@@ -353,10 +363,14 @@ impl Backend for RaftBackend {
         self.node.is_following()
     }
 
+    fn is_passive(&self) -> bool {
+        self.node.is_passive()
+    }
+
     fn state_id(&self) -> u64 {
         // Clients and DataNodes would expect the ids of the temporary log from later servers.
-        // Likewise, they would expect those of a following cluster from the NameNodes.
-        if self.is_salvage || self.is_following() { 0 } else { self.node.state_id() }
+        // Likewise, they would expect those of a passive cluster from the NameNodes.
+        if self.is_salvage || self.is_passive() { 0 } else { self.node.state_id() }
     }
 
     fn events(&self, from: u64, limit: usize) -> Result<EventPage, FsError> {

@@ -52,7 +52,7 @@ pub(crate) fn open_frontends(
     let backend = RaftBackend::new(server.clone(), node.clone(), key, access, waiting_reads);
     let backend = Arc::new(backend);
     let _ = server.block_backup().backend.set(Arc::<RaftBackend>::downgrade(&backend));
-    leader::start_for_tokens(server, node, backend.clone(), tasks);
+    leader::start_with_backend(server, node, backend.clone(), tasks);
     let web_limits = metafs_webhdfs::Limits {
         rest_csrf: config.webhdfs.rest_csrf_enabled,
         relay_contents: config.webhdfs.relay_contents,

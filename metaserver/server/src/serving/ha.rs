@@ -13,8 +13,6 @@ use metafs_namespace::{ErrorKind, FsError, Op, Settings};
 use crate::serving::backend::RaftBackend;
 use crate::state::notice;
 
-const FOLLOWING: &str = "This server follows an HDFS until `metactl move-in take-over`";
-
 /// What to do for a transition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Transition {
@@ -80,7 +78,7 @@ fn forced_role(settings: &Settings, name: &str, role: DeclaredRole) -> Option<De
 impl HaService for RaftBackend {
     fn not_ready_reason(&self) -> Option<String> {
         match self.ha_state() {
-            _ if self.is_following() => Some(FOLLOWING.to_owned()),
+            _ if self.is_passive() => self.passive_reason().map(str::to_owned),
             Role::Active | Role::Standby => None,
             state => Some(format!("State is {state}")),
         }
@@ -93,8 +91,8 @@ impl HaService for RaftBackend {
 
     async fn transition(&self, to: Role, forced: bool) -> Result<(), HaError> {
         let settings = self.settings().map_err(HaError::Refused)?;
-        if self.is_following() {
-            return (to == Role::Standby).then_some(()).ok_or(HaError::Failed(FOLLOWING.into()));
+        if let Some(reason) = self.passive_reason() {
+            return (to == Role::Standby).then_some(()).ok_or(HaError::Failed(reason.into()));
         }
         let node = self.node();
         let status = node.status();

@@ -54,6 +54,7 @@ pub struct ServerState {
     teams: parking_lot::Mutex<Option<TeamsStatus>>,
     failing_schedules: parking_lot::Mutex<BTreeMap<String, ScheduleFailure>>,
     verdict: parking_lot::Mutex<Option<Verdict>>,
+    move_problem: parking_lot::Mutex<Option<String>>,
     clock: Clock,
     verifier: Arc<Verifier>,
     peers: Peers,
@@ -90,6 +91,7 @@ impl ServerState {
             teams: parking_lot::Mutex::default(),
             failing_schedules: parking_lot::Mutex::default(),
             verdict: parking_lot::Mutex::default(),
+            move_problem: parking_lot::Mutex::default(),
             clock: Clock::default(),
             verifier: Arc::default(),
             notice: Notice::default(),
@@ -156,6 +158,11 @@ impl ServerState {
     /// The last verdict on the cluster's health, while this server leads.
     pub(crate) fn verdict(&self) -> &parking_lot::Mutex<Option<Verdict>> {
         &self.verdict
+    }
+
+    /// Why this leader has last failed to move an inline file for the way back to HDFS.
+    pub(crate) fn move_problem(&self) -> &parking_lot::Mutex<Option<String>> {
+        &self.move_problem
     }
 
     pub(crate) fn peers(&self) -> &Peers {

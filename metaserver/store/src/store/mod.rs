@@ -23,6 +23,7 @@ use metafs_consensus::types::{Entry, LogId, Outcome, SnapshotMeta, StoredMembers
 use metafs_consensus::{FatalReason, Observers, OnProgress, Pace, StateMachine, Verdict, Volume};
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::events::log::Recorder;
+use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::settings::DeclaredRole;
 use metafs_namespace::state::State;
 use metafs_namespace::{Batch, Rows, RowsError, Settings};
@@ -85,6 +86,9 @@ struct Summary {
     /// See [`metafs_namespace::state::State::state_id_base`].
     state_id_base: u64,
     is_following: bool,
+    move_out: MoveOutPhase,
+    /// See [`Store::frontend_settings`].
+    frontend_settings: Option<Arc<Settings>>,
 }
 
 impl Summary {
@@ -92,9 +96,16 @@ impl Summary {
         self.applied = current.meta.last_log_id;
         self.state_id_base = current.counters.state_id_base;
         self.is_following = current.counters.is_following;
-        if self.settings.as_ref().map(Arc::as_ptr) != current.settings.as_ref().map(Arc::as_ptr) {
+        let former = std::mem::replace(&mut self.move_out, current.counters.move_out);
+        if self.settings.as_ref().map(Arc::as_ptr) != current.settings.as_ref().map(Arc::as_ptr)
+            || former != self.move_out
+        {
             self.settings.clone_from(&current.settings);
             self.observers = self.settings.as_deref().map(observers);
+            self.frontend_settings = self.settings.clone().map(|all| match self.move_out {
+                MoveOutPhase::Preparing => Arc::new(Settings { inline_limit: 0, ..(*all).clone() }),
+                _ => all,
+            });
         }
     }
 }
@@ -153,6 +164,12 @@ impl Store {
         self.summary.read().settings.clone()
     }
 
+    /// Like [`Self::settings`], but without room for inline files while the cluster prepares the
+    /// way back to HDFS. So the frontends send all data to DataNodes.
+    pub fn frontend_settings(&self) -> Option<Arc<Settings>> {
+        self.summary.read().frontend_settings.clone()
+    }
+
     /// Runs a long `scan` on a snapshot of the current rows. The scan does not block the apply
     /// thread.
     pub fn with_snapshot<T, E: From<RowsError>>(
@@ -181,6 +198,11 @@ impl Store {
     /// See [`metafs_namespace::View::is_following`].
     pub fn is_following(&self) -> bool {
         self.summary.read().is_following
+    }
+
+    /// See [`metafs_namespace::View::move_out_phase`].
+    pub fn move_out_phase(&self) -> MoveOutPhase {
+        self.summary.read().move_out
     }
 
     /// The state id of log index 0.

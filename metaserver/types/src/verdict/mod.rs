@@ -6,6 +6,7 @@
 mod backup;
 mod block_backup;
 mod move_in;
+mod move_out;
 mod reason;
 mod schedules;
 mod servers;
@@ -16,7 +17,7 @@ mod tests;
 use serde::Serialize;
 
 pub use self::reason::{Level, Reason};
-use crate::{Phase, Role, Status, StorageTotals};
+use crate::{MoveOutPhase, Phase, Role, Status, StorageTotals};
 
 /// One thing that is wrong.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -110,9 +111,13 @@ pub fn assess(facts: &Facts<'_>) -> Verdict {
         found.add(Reason::NoLeader, "No server leads.");
     }
     servers::check(facts, &mut found);
-    storage::check(facts, &mut found);
-    schedules::check(facts, &mut found);
-    move_in::check(facts, &mut found);
+    // After the hand-over, HDFS looks after the DataNodes and their blocks.
+    if move_out::phase(facts) != MoveOutPhase::HandedOver {
+        storage::check(facts, &mut found);
+        schedules::check(facts, &mut found);
+        move_in::check(facts, &mut found);
+    }
+    move_out::check(facts, &mut found);
     facts.best().into_iter().for_each(|best| backup::check(best, &mut found));
     let sentence = headline(facts, &found);
     let Found(mut problems) = found;
@@ -124,6 +129,9 @@ pub fn assess(facts: &Facts<'_>) -> Verdict {
 fn headline(facts: &Facts<'_>, found: &Found) -> String {
     use Reason::{BlocksMissing, Recovering, RecoveryFailed, RecoveryHeldUp, RestoredFilesLost};
     let text = match facts.leader() {
+        _ if found.has_any(&[Reason::HandedOver]) => {
+            "The cluster has handed over to HDFS, and serves no client."
+        }
         None if found.has_any(&[Reason::NoLeader]) => {
             "The cluster has no leader, so clients must wait."
         }
@@ -138,6 +146,9 @@ fn headline(facts: &Facts<'_>, found: &Found) -> String {
         _ if found.has_any(&[Recovering, RecoveryHeldUp, RecoveryFailed]) => {
             "The cluster is not restored, so it serves no client."
         }
+        _ if found.has_any(&[Reason::StoppedForMoveOut]) => {
+            "The cluster has stopped for the way back to HDFS, and serves no client."
+        }
         _ if found.has_any(&[BlocksMissing, RestoredFilesLost, Reason::StoredBlocksUnreadable]) => {
             "Some files cannot be read."
         }
@@ -151,6 +162,9 @@ fn headline(facts: &Facts<'_>, found: &Found) -> String {
             "The cluster follows HDFS, and serves no client until it takes over."
         }
         _ if found.has_any(&[Reason::Draining]) => "The cluster refuses writes because of a drain.",
+        _ if found.0.iter().all(|problem| problem.reason == Reason::PreparingMoveOut) => {
+            "The cluster serves its clients, and prepares the way back to HDFS."
+        }
         _ => "The cluster runs, but needs attention.",
     };
     text.to_owned()

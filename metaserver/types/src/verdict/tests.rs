@@ -286,6 +286,19 @@ fn a_cluster_that_moves_in_is_neither_healthy_nor_blamed_for_the_blocks_of_hdfs(
 }
 
 #[test]
+fn a_cluster_that_moves_out_tells_its_phase_and_is_not_blamed_for_the_blocks_of_hdfs() {
+    let in_phase = |phase: &str| {
+        let storage = json!({"hasBlockPool": true, "blocks": null});
+        with_leader(json!({"vitals": {"moveOut": phase, "storage": storage}}))
+    };
+    assert_eq!(in_phase("Preparing"), [PreparingMoveOut, BlocksUnchecked]);
+    for phase in ["Stopped", "StoppedCopy"] {
+        assert_eq!(in_phase(phase), [StoppedForMoveOut, BlocksUnchecked]);
+    }
+    assert_eq!(in_phase("HandedOver"), [HandedOver]);
+}
+
+#[test]
 fn each_reason_is_in_the_manual_and_its_runbook_exists() {
     let docs = std::path::Path::new("../../docs");
     let page = std::fs::read_to_string(docs.join("operate/health.md")).unwrap();

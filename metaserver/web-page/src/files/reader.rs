@@ -7,6 +7,7 @@ use axum::response::Response;
 use metafs_auth::{Visitor, audit};
 use metafs_datanodes::Datanodes;
 use metafs_frontend::{CommittedView, groups};
+use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::permission::check_superuser;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError};
 use serde::Serialize;
@@ -103,6 +104,10 @@ impl Reader {
                 if view.is_following() {
                     // The groups and the rules of this cluster are not in force yet.
                     check_superuser(&caller, Some("browsing before the takeover from HDFS"))?;
+                }
+                if view.move_out_phase() == MoveOutPhase::HandedOver {
+                    // HDFS may have taken away the rights that this cluster still shows.
+                    check_superuser(&caller, Some("browsing after the hand-over to HDFS"))?;
                 }
                 let (datanodes, is_secure) = (host.datanodes(), host.security().is_on());
                 let (caller, path) = (&caller, path.as_str());

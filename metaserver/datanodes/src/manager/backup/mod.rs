@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 use metafs_namespace::block_backup::{BlockBackupOp, Eras, Mark};
 use metafs_namespace::blocks::{BlockChanges, FileBlock};
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Rows, RowsError, View};
 use metafs_types::BlockBackupStatus;
@@ -136,7 +137,10 @@ impl Backup {
             era,
             is_reported,
             is_detached: mode == BackupMode::Disabled || self.facts.is_fenced,
-            is_tiering: settings.tiers_blocks() && !self.facts.is_fenced && !view.is_following(),
+            is_tiering: settings.tiers_blocks()
+                && !self.facts.is_fenced
+                && !view.is_following()
+                && view.move_out_phase() == MoveOutPhase::Serving,
             held_through: view.block_pool()?.map_or(0, |pool| pool.held_through),
             is_restored: mode == BackupMode::Recovery,
         };

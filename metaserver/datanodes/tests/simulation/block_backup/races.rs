@@ -3,6 +3,7 @@
 use metafs_namespace::blocks::BlockPool;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::keys;
+use metafs_namespace::move_out::MoveOutOp;
 use metafs_namespace::storage_policy::StoragePolicy;
 
 use super::site::Role;
@@ -167,4 +168,31 @@ fn a_block_of_hdfs_is_not_evicted_until_the_move_is_finalized() {
     assert_eq!(world.replicas(0, id), 1);
     hold_through(&mut world, 0);
     world.run_until(|world| world.replicas(0, id) == 0);
+}
+
+#[test]
+fn the_way_back_loads_evicted_blocks_and_is_never_ready_while_one_lacks_a_replica() {
+    // The preparation begins at each moment of an eviction, and after it.
+    for (seconds, is_slow) in (0..12).flat_map(|seconds| [(seconds, false), (seconds, true)]) {
+        let (mut world, id) = with_block();
+        world.sites[0].set_policy(path(id), StoragePolicy::Cold);
+        world.sites[0].is_slow[0] = is_slow;
+        world.run(seconds);
+        let cluster = &mut world.sites[0].cluster;
+        crate::move_out::step(cluster, MoveOutOp::Prepare);
+        let index = cluster.index;
+        let is_ready = |world: &World| {
+            let cluster = &world.sites[0].cluster;
+            cluster.known().absent_blocks(index, cluster.now) == Some(Default::default())
+        };
+        assert!(!is_ready(&world));
+        let mut was_ready = false;
+        for second in 0..60 {
+            world.sites[0].is_slow[0] &= second < 5;
+            world.run(1);
+            was_ready |= is_ready(&world);
+            assert!(!was_ready || world.replicas(0, id) == 1, "{seconds} s, slow: {is_slow}");
+        }
+        assert!(was_ready);
+    }
 }

@@ -1,0 +1,66 @@
+//! Stops for the way back to HDFS, and cancels or hands over.
+
+use metafs_datanodes::{AbsentBlocks, ReplicaState};
+use metafs_namespace::Op;
+use metafs_namespace::blocks::Block;
+use metafs_namespace::move_out::{Confirmed, MoveOutOp};
+
+use crate::cluster::{Cluster, DEAD_AFTER};
+use crate::datanode::replica;
+
+pub fn step(cluster: &mut Cluster, op: MoveOutOp) {
+    cluster.apply(Op::MoveOut(op)).unwrap();
+}
+
+fn stop(cluster: &mut Cluster) {
+    step(cluster, MoveOutOp::Prepare);
+    let (revision, index) = (cluster.view().move_out().unwrap().revision, cluster.index);
+    step(cluster, MoveOutOp::Stop { revision, index, confirmed: Confirmed::default() });
+    assert!(cluster.view().is_passive());
+    cluster.step(cluster.leader);
+}
+
+fn absent(cluster: &Cluster) -> Option<AbsentBlocks> {
+    cluster.known().absent_blocks(0, cluster.now)
+}
+
+#[test]
+fn no_leader_gives_a_command_between_the_stop_and_its_cancellation() {
+    let mut cluster = Cluster::new(3);
+    let [too_few, too_many, deleted] = [(3, &[0][..]), (1, &[0, 1]), (1, &[2])]
+        .map(|(replication, datanodes)| cluster.write(replication, datanodes, false));
+    cluster.delete(deleted);
+    // The orders exist, and wait for heartbeats.
+    cluster.step(cluster.leader);
+    stop(&mut cluster);
+    let commands = cluster.commands;
+    cluster.run(DEAD_AFTER);
+    cluster.elect((cluster.leader + 1) % 2);
+    cluster.run(DEAD_AFTER);
+    assert_eq!((cluster.commands, absent(&cluster)), (commands, Some(AbsentBlocks::default())));
+
+    step(&mut cluster, MoveOutOp::Cancel { never_handed_over: false });
+    cluster.run(2 * DEAD_AFTER);
+    assert_eq!([too_few, too_many, deleted].map(|id| cluster.holders(id).len()), [3, 1, 0]);
+}
+
+#[test]
+fn a_block_that_is_lost_after_the_stop_shows_until_hdfs_has_the_datanodes() {
+    let mut cluster = Cluster::new(2);
+    let id = cluster.write(1, &[0], false);
+    stop(&mut cluster);
+    cluster.datanodes[0].kill();
+    cluster.run(2 * DEAD_AFTER);
+    let lost = AbsentBlocks { missing: 1, first_missing: vec![id], ..Default::default() };
+    assert_eq!(absent(&cluster), Some(lost));
+
+    let txid = cluster.view().move_out().unwrap().txid;
+    step(&mut cluster, MoveOutOp::HandOver { txid });
+    let id = cluster.view().block_pool().unwrap().unwrap().last_block + 1;
+    let of_hdfs = Block { id, generation_stamp: 1001, length: 1 };
+    cluster.datanodes[1].store(replica(of_hdfs, ReplicaState::Finalized));
+    let commands = cluster.commands;
+    cluster.run(2 * DEAD_AFTER);
+    assert_eq!((cluster.commands, cluster.known().blocks_status()), (commands, None));
+    assert!(!cluster.known().is_namespace_behind());
+}

@@ -1,0 +1,99 @@
+//! Runs `metactl move-out`, the steps by which a cluster goes back to HDFS.
+
+mod hand_over;
+mod prepare;
+mod status;
+mod write;
+
+use std::time::{Duration, Instant};
+
+use clap::Subcommand;
+use metafs_admin_api::{CancelRequest, Client, ClientError, ErrorCode};
+
+use crate::cluster_client::ClusterClient;
+use crate::output::Output;
+use crate::progress::Progress;
+
+/// For so long a request is repeated that may succeed later.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(120);
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
+
+#[derive(Subcommand, Debug)]
+pub enum Command {
+    /// Shows the phase, what must still go to DataNodes, and what cannot go back.
+    Status,
+    /// Moves inline files, and blocks that are only in the object store, to DataNodes.
+    ///
+    /// The cluster keeps serving, and continues the work if this command is interrupted.
+    Prepare,
+    /// Stops the cluster, and writes its namespace as the directory of a NameNode.
+    ///
+    /// The directory is sealed, so that no NameNode can start on it before the hand-over.
+    Write(write::Options),
+    /// Retires the cluster, and unseals the directory. This cannot be undone.
+    HandOver(hand_over::Options),
+    /// Makes the cluster serve as before. It is refused after the hand-over.
+    Cancel {
+        /// For a cluster that was restored or imported from a stopped one: declares that the
+        /// original has not handed over. Otherwise this cluster would delete blocks of HDFS.
+        #[arg(long)]
+        never_handed_over: bool,
+    },
+}
+
+pub async fn run(
+    cluster: ClusterClient,
+    command: Command,
+    output: Output,
+) -> anyhow::Result<String> {
+    let cluster = &cluster.with_all_members().await?;
+    match command {
+        Command::Status => {
+            let status = status::get(cluster).await?;
+            output.show(&status, status::text(&status))
+        }
+        Command::Prepare => {
+            let status = prepare::run(cluster).await?;
+            output.show(&status, status::text(&status))
+        }
+        Command::Write(options) => write::run(cluster, options, output).await,
+        Command::HandOver(options) => hand_over::run(cluster, options, output).await,
+        Command::Cancel { never_handed_over } => {
+            let request = CancelRequest { never_handed_over };
+            let progress = Progress::new("cancelling");
+            let cancel = ask(cluster, &progress, async |it| it.cancel_move_out(&request).await);
+            progress.during(cancel).await?;
+            output.confirm("The cluster serves its clients, and is not moving out.\n".to_owned())
+        }
+    }
+}
+
+/// Sends a request to the leader. Repeats it after a lost answer, and during an election.
+async fn ask<T>(
+    cluster: &ClusterClient,
+    progress: &Progress,
+    request: impl AsyncFn(&Client) -> Result<T, ClientError>,
+) -> anyhow::Result<T> {
+    let mut deadline = None;
+    loop {
+        let error = match cluster.wait_for_leader().await {
+            Ok((_, leader)) => match request(&leader).await {
+                Ok(answer) => return Ok(answer),
+                Err(error) if may_pass(&error) => error.into(),
+                Err(error) => return Err(error.into()),
+            },
+            Err(error) => error,
+        };
+        if Instant::now() >= *deadline.get_or_insert(Instant::now() + RETRY_TIMEOUT) {
+            return Err(error);
+        }
+        progress.set(format!("waiting: {error}").replace("\n-", ""));
+        tokio::time::sleep(RETRY_PAUSE).await;
+    }
+}
+
+fn may_pass(error: &ClientError) -> bool {
+    let code = error.api_error().map(|error| error.code);
+    matches!(code, Some(ErrorCode::NotLeader | ErrorCode::Unavailable))
+        || matches!(error, ClientError::Transport { .. })
+}

@@ -1,0 +1,140 @@
+//! Runs `metactl move-out write`.
+
+use std::fs::File;
+use std::io::Write as _;
+use std::path::PathBuf;
+
+use anyhow::{Context as _, bail};
+use clap::Args;
+use futures::TryStreamExt as _;
+use indicatif::HumanBytes;
+use metafs_admin_api::{MoveOutPhase, StopRequest, Stopped};
+use metafs_move_in::back::{self, Target, Written};
+use serde_json::json;
+
+use super::{ask, status};
+use crate::cluster_client::ClusterClient;
+use crate::output::Output;
+use crate::progress::Progress;
+
+#[derive(Args, Debug)]
+pub struct Options {
+    /// A new or empty directory, which becomes dfs.namenode.name.dir.
+    directory: PathBuf,
+    /// The version of the NameNode, such as 3.5.
+    #[arg(long, value_name = "VERSION")]
+    hadoop: String,
+    /// Confirms the listed losses, and that clients wait until a NameNode serves them.
+    #[arg(long)]
+    yes: bool,
+    /// Number of blocks that may have no replica on a live DataNode.
+    #[arg(long, value_name = "BLOCKS", default_value_t = 0)]
+    missing_blocks: u64,
+    /// Directory for temporary files, which need twice the size of an export. The default is
+    /// $TMPDIR.
+    #[arg(long, value_name = "DIR")]
+    temp_dir: Option<PathBuf>,
+}
+
+pub async fn run(
+    cluster: &ClusterClient,
+    options: Options,
+    output: Output,
+) -> anyhow::Result<String> {
+    let Options { directory, hadoop, yes, missing_blocks, temp_dir } = options;
+    // Whatever is wrong with the arguments must show before the cluster stops.
+    let layout_version = back::layout_of(&hadoop)?;
+    back::check_directory(&directory)?;
+    let scratch = temp_dir.unwrap_or_else(std::env::temp_dir);
+    let no_room =
+        format!("cannot write to {}; name another directory with --temp-dir", scratch.display());
+    let mut file = tempfile::tempfile_in(&scratch).context(no_room.clone())?;
+    let (Stopped { txid }, phase) = stop(cluster, yes, missing_blocks).await?;
+
+    let progress = Progress::new("starting the export");
+    let work = async {
+        export(cluster, &mut file, &no_room, &progress).await?;
+        let (target, directory) = (Target { layout_version, txid: txid.0 }, directory.clone());
+        let shown = progress.clone();
+        let write =
+            move || back::write(&file, target, &directory, &scratch, &mut |text| shown.set(text));
+        anyhow::Ok(tokio::task::spawn_blocking(write).await??)
+    };
+    let written = progress.during(work).await.context(match phase {
+        MoveOutPhase::HandedOver => "the image is not written",
+        _ => {
+            "the cluster has stopped, but the image is not written. Repeat this command, or run \
+             `metactl move-out cancel`"
+        }
+    })?;
+    let shown = directory.display();
+    if let count @ 1.. = written.directory_access_times {
+        eprintln!("An image has no access times of directories, so {count} of them are lost.");
+    }
+    let Written { directories, files, blocks, open_files, .. } = written;
+    let message = format!(
+        "The cluster has stopped. {shown} is sealed, and has the verified image of {directories} \
+         directories and {files} files, of which {open_files} are open.\nRun `metactl move-out \
+         hand-over {shown}`, or `metactl move-out cancel`."
+    );
+    let value = json!({
+        "message": message, "txid": txid, "directories": directories, "files": files,
+        "openFiles": open_files, "blocks": blocks,
+    });
+    output.show(&value, message + "\n")
+}
+
+/// Lists the losses, and stops the cluster if they are confirmed. Also returns the former phase.
+async fn stop(
+    cluster: &ClusterClient,
+    is_confirmed: bool,
+    missing_blocks: u64,
+) -> anyhow::Result<(Stopped, MoveOutPhase)> {
+    let status = status::get(cluster).await?;
+    let mut obstacles = status.obstacles_besides_losses(missing_blocks);
+    obstacles.retain(|obstacle| !obstacle.is_brief() && status.phase != MoveOutPhase::Stopped);
+    if !obstacles.is_empty() {
+        let list: String = obstacles.iter().map(|obstacle| format!("\n- {obstacle}.")).collect();
+        bail!("cannot write an image:{list}");
+    }
+    let losses = status::losses(&status);
+    match status.phase {
+        MoveOutPhase::Preparing if !is_confirmed => bail!(
+            "nothing has stopped yet.\n{losses}Pass --yes to stop the cluster. Clients then wait \
+             until a NameNode serves them, or until `metactl move-out cancel`"
+        ),
+        MoveOutPhase::HandedOver if !is_confirmed => bail!(
+            "the cluster has handed over already, and a second image lacks all that HDFS has \
+             written since. Pass --yes only if no NameNode has ever run on the first one"
+        ),
+        MoveOutPhase::Preparing => eprint!("{losses}"),
+        _ => {}
+    }
+    let request = match is_confirmed {
+        true => StopRequest { losses: status.losses.into_keys().collect(), missing_blocks },
+        // A repetition confirms nothing more, and must not stop a cluster that serves again.
+        false => match status.txid.filter(|_| status.phase == MoveOutPhase::Stopped) {
+            Some(txid) => return Ok((Stopped { txid }, status.phase)),
+            None => bail!("{}", status::text(&status).trim_end()),
+        },
+    };
+    let progress = Progress::new("stopping the cluster");
+    let stop = ask(cluster, &progress, async |leader| leader.stop_for_move_out(&request).await);
+    Ok((progress.during(stop).await?, status.phase))
+}
+
+async fn export(
+    cluster: &ClusterClient,
+    file: &mut File,
+    no_room: &str,
+    progress: &Progress,
+) -> anyhow::Result<()> {
+    let mut stream = ask(cluster, progress, async |leader| leader.export().await).await?;
+    let mut done = 0;
+    while let Some(bytes) = stream.try_next().await.context("the export was interrupted")? {
+        file.write_all(&bytes).with_context(|| no_room.to_owned())?;
+        done += bytes.len() as u64;
+        progress.set(format!("exported {}", HumanBytes(done)));
+    }
+    Ok(())
+}
