@@ -120,33 +120,16 @@ start_backed_up_cluster() {
 # has_reported NUMBER: so many DataNodes have reported their blocks.
 has_reported() { (($(metactl datanodes list --json | grep -c '"reported": true') == $1)); }
 
+# shellcheck source=SCRIPTDIR/../cluster/realm.sh
+source "$(dirname "$FIXTURES")/../cluster/realm.sh"
+
 # start_realm: gives the hosts of example.com loopback addresses, and starts a KDC for them.
 start_realm() {
   local realm
-  # It must change neither the name nor the hosts of the real machine.
-  [[ -n ${ISOLATED:-} ]] || { echo "this page needs root, for namespaces of its own" && return 1; }
   realm=$(mktemp -d)
-  printf '%s\n' '127.0.0.1 dn-1.example.com localhost' '127.0.0.11 meta-1.example.com' \
-    '127.0.0.12 meta-2.example.com' '127.0.0.13 meta-3.example.com' >"$realm/hosts"
-  export KRB5_CONFIG=$realm/krb5.conf KRB5_KDC_PROFILE=$realm/krb5.conf KRB5CCNAME=$realm/tickets
-  export KRB5RCACHEDIR=$realm HADOOP_OPTS=-Djava.security.krb5.conf=$KRB5_CONFIG
-  export PATH=$METAFS_BIN_DIR:$PATH:/usr/sbin no_proxy='*'
-  cat >"$KRB5_CONFIG" <<CONF
-[libdefaults]
-  default_realm = EXAMPLE.COM
-  dns_lookup_kdc = false
-  udp_preference_limit = 1
-[realms]
-  EXAMPLE.COM = {
-    kdc = 127.0.0.1:88
-    kdc_listen = 127.0.0.1:88
-    kdc_tcp_listen = 127.0.0.1:88
-    database_name = $realm/principals
-    key_stash_file = $realm/stash
-  }
-CONF
-  mount --bind "$realm/hosts" /etc/hosts && hostname dn-1.example.com &&
-    kdb5_util create -s -P "$SRANDOM$SRANDOM" || return
+  export PATH=$METAFS_BIN_DIR:$PATH:/usr/sbin
+  name_hosts "$realm" && create_realm "$realm" || return
+  export HADOOP_OPTS=-Djava.security.krb5.conf=$KRB5_CONFIG
   krb5kdc -n &
 }
 

@@ -1,0 +1,118 @@
+package dev.metafs.blocks;
+
+import static org.junit.Assert.assertArrayEquals;
+import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertNotNull;
+
+import java.io.File;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.Future;
+import java.util.stream.Stream;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.hbase.TableName;
+import org.apache.hadoop.hbase.client.ColumnFamilyDescriptorBuilder;
+import org.apache.hadoop.hbase.client.Connection;
+import org.apache.hadoop.hbase.client.Put;
+import org.apache.hadoop.hbase.client.Scan;
+import org.apache.hadoop.hbase.client.Table;
+import org.apache.hadoop.hbase.client.TableDescriptorBuilder;
+import org.apache.hadoop.hbase.util.Bytes;
+
+/** Writes numbered rows to a standalone HBase, and checks that none is lost. */
+public final class HBaseRows {
+  /** What HBase's start script opens for Java 17. */
+  public static final List<String> JAVA_OPTIONS =
+      Stream.of("java.nio", "sun.nio.ch", "java.lang", "java.lang.reflect", "jdk.internal.misc")
+          .map(name -> "--add-opens=java.base/" + name + "=ALL-UNNAMED")
+          .toList();
+
+  static final TableName TABLE = TableName.valueOf("rows");
+  private static final byte[] COLUMN = Bytes.toBytes("c");
+  private static final int BATCH = 20;
+  private static final int ROWS_BETWEEN_FAULTS = 2000;
+
+  /** The rows below this number are acknowledged. */
+  private volatile long acknowledged;
+
+  private volatile boolean isOver;
+
+  /** Returns the contents of hbase-site.xml. */
+  public static Configuration site(String root, File localDirectory) {
+    Configuration site = new Configuration(false);
+    site.set("hbase.rootdir", root);
+    site.set("hbase.tmp.dir", localDirectory.getPath());
+    for (String role : List.of("master", "regionserver")) {
+      site.set("hbase." + role + ".info.port", "-1");
+      site.set("hbase." + role + ".ipc.address", "127.0.0.1");
+    }
+    site.set("hbase.master.hostname", "localhost");
+    site.set("hbase.unsafe.regionserver.hostname", "localhost");
+    // The next master waits until the session of the killed one has expired.
+    site.set("zookeeper.session.timeout", "20000");
+    // Small enough for flushes and compactions in a short run.
+    site.setInt("hbase.hregion.memstore.flush.size", 3 << 20);
+    site.set("hbase.client.retries.number", "100");
+    return site;
+  }
+
+  public void createTable(Connection connection) throws IOException {
+    var table = TableDescriptorBuilder.newBuilder(TABLE);
+    table.setColumnFamily(ColumnFamilyDescriptorBuilder.of(COLUMN));
+    connection.getAdmin().createTable(table.build());
+  }
+
+  /** Writes rows until {@link #endLoad}. HBase's client retries while HBase is down. */
+  public Void load(Connection connection) throws Exception {
+    Table table = connection.getTable(TABLE);
+    while (!isOver) {
+      List<Put> puts = new ArrayList<>();
+      for (long row = acknowledged; row < acknowledged + BATCH; row++) {
+        puts.add(new Put(Bytes.toBytes(row)).addColumn(COLUMN, COLUMN, value(row)));
+      }
+      table.put(puts);
+      acknowledged += BATCH;
+      Thread.sleep(20);
+    }
+    return null;
+  }
+
+  public void endLoad() {
+    isOver = true;
+  }
+
+  long acknowledged() {
+    return acknowledged;
+  }
+
+  /** Waits for further rows of a running {@link #load}. */
+  public void awaitMore(Future<?> load) throws Exception {
+    long goal = acknowledged + ROWS_BETWEEN_FAULTS;
+    while (acknowledged < goal) {
+      if (load.isDone()) load.get();
+      Thread.sleep(100);
+    }
+  }
+
+  /** Reads all acknowledged rows, and returns their number. */
+  public long verify(Connection connection) throws IOException {
+    long rows = acknowledged;
+    try (var scanner = connection.getTable(TABLE).getScanner(new Scan())) {
+      for (long row = 0; row < rows; row++) {
+        var found = scanner.next();
+        assertNotNull("row " + row + " is lost", found);
+        assertEquals("the next row", row, Bytes.toLong(found.getRow()));
+        assertArrayEquals("row " + row, value(row), found.value());
+      }
+    }
+    return rows;
+  }
+
+  private static byte[] value(long row) {
+    byte[] value = new byte[1000];
+    new Random(row).nextBytes(value);
+    return value;
+  }
+}

@@ -1,0 +1,150 @@
+# What the test and the campaign share: an HDFS, its writers, and the steps of the manual.
+# Sourced after java.sh.
+# shellcheck shell=bash
+
+# shellcheck disable=SC2034 # `daemon` reads them.
+LOGS=$WORK PIDS=$WORK/pids
+PATH=$PROGRAM_DIR:$PATH
+# Timeout of each wait, in seconds.
+LIMIT=300
+# The caller fills them with entries ID=HOST.
+NAMENODES=() SERVERS=()
+# The settings of NameNodes, DataNodes and clients. Clients outlast each pause.
+HA=org.apache.hadoop.hdfs.server.namenode.ha
+SITE=(fs.defaultFS=hdfs://test dfs.nameservices=test hadoop.tmp.dir="$WORK/tmp" dfs.replication=2
+  "dfs.client.failover.proxy.provider.test=$HA.ConfiguredFailoverProxyProvider"
+  dfs.client.failover.{max.attempts=5000,sleep.base.millis=20}
+  dfs.namenode.{accesstime.precision=0,fs-limits.min-block-size=1,safemode.extension=0}
+  dfs.namenode.redundancy.considerLoad=false
+  hadoop.user.group.static.mapping.overrides=hdfs=supergroup)
+
+cleanup() {
+  local file
+  for file in "$PIDS"/*; do stop_daemon "${file##*/}" 0; done
+  clean_suite
+}
+
+# configure DIR [ID=HOST...]: writes a configuration with SITE, these servers, and the NameNodes.
+configure() {
+  local dir=$WORK/$1 site=("${SITE[@]}") ids=() entry
+  for entry in "${@:2}" "${NAMENODES[@]}"; do
+    ids+=("${entry%=*}")
+    site+=(dfs.namenode.{"rpc-address.test.$entry:8020","http-address.test.$entry:9870"})
+    site+=("dfs.namenode.https-address.test.$entry:9871")
+  done
+  site+=("dfs.ha.namenodes.test=$(IFS=, && echo "${ids[*]}")")
+  mkdir -p "$dir"
+  for entry in "${site[@]}"; do
+    echo "<property><name>${entry%%=*}</name><value>${entry#*=}</value></property>"
+  done | sed '1i <configuration>' | sed '$a </configuration>' |
+    tee "$dir/core-site.xml" >"$dir/hdfs-site.xml"
+}
+
+# configure_namenode ID [NAME=VALUE...]: the directory ID stands for the host of that NameNode.
+configure_namenode() {
+  local SITE=("${SITE[@]}" "${@:2}" dfs.ha.namenode.id="$1"
+    dfs.namenode.{name.dir,edits.dir.required}"=$WORK/$1/name")
+  configure "$1/conf"
+}
+
+# on ID COMMAND...: runs the command as on the host of that NameNode.
+on() { OWN_ID=$1 NAME_DIR=$WORK/$1/name HADOOP_CONF_DIR=$WORK/$1/conf "${@:2}"; }
+
+# manual PATTERN: runs the first command of the manual that matches.
+manual() {
+  local line
+  # shellcheck disable=SC2016 # The fences of Markdown.
+  line=$(sed -n '/^```sh$/,/^```$/p' "$REPO"/docs/start/move-{in,out}.md |
+    grep -E -- "$1") || die "the manual has no command like: $1"
+  echo "+ ${line%%$'\n'*}" >&2
+  eval "${line%%$'\n'*}"
+}
+
+# Stands for Hadoop's script, which only its archive has.
+hdfs() {
+  case $* in
+    '--daemon start namenode') daemon "$OWN_ID" "$HADOOP_SCRIPT" namenode 7>&- ;;
+    '--daemon stop namenode') stop_daemon "$OWN_ID" 60 ;;
+    *) hadoop "$@" ;;
+  esac
+}
+start_namenode() { on "$1" manual '--daemon start namenode'; }
+stop_namenode() { on "$1" manual '--daemon stop namenode'; }
+seal() { on "$1" manual "move-in seal .* $1"; }
+activate() { on "$1" hdfs haadmin -transitionToActive --forceactive "$1"; }
+
+start_follower() { daemon "follower-$1" metactl move-in follow "$WORK/$1/name" 7>&-; }
+
+# start_datanode NUMBER [OPTION...]
+start_datanode() {
+  daemon "datanode$1" "$HADOOP_SCRIPT" datanode "-Ddfs.datanode.data.dir=$WORK/datanode$1" \
+    "${@:2}" 7>&-
+}
+
+# web HOST PATH [OPTION...]
+web() { curl -sS -m 60 --noproxy '*' --fail-with-body "${@:3}" "http://$1:9870$2"; }
+
+host_of() { printf '%s\n' "${NAMENODES[@]}" | sed -n "s/^$1=//p"; }
+namenode_info() { web "$(host_of "$1")" '/jmx?qry=Hadoop:service=NameNode,name=NameNodeInfo'; }
+is_ready() {
+  namenode_info "$1" | jq -e ".beans[0] | .Safemode == \"\" and
+    (.LiveNodes | fromjson | map(select(.lastBlockReport >= 0)) | length) == $DATANODES"
+}
+# await_namenode ID: waits until it has the reports of all DATANODES, and has left safe mode.
+await_namenode() {
+  wait_for "$LIMIT" "the NameNode $1" eval "! is_running $1 || is_ready $1"
+  check_alive "$1"
+}
+
+has_move() { metactl move-in status -o json | jq -e "$1"; }
+await_move() { wait_for "$LIMIT" "$1" has_move "$1" || { metactl move-in status && false; }; }
+
+# ask DAEMON WORD...: prints the answer of a client that uses Requests.java.
+ask() {
+  echo "${@:2}" >"$WORK/$1.new"
+  rm -f "$WORK/$1.answer"
+  mv "$WORK/$1.new" "$WORK/$1.request"
+  wait_for "$LIMIT" "an answer to: $*" eval "[[ -f $WORK/$1.answer ]] || ! is_running $1" ||
+    { tail -n 25 "$WORK/$1.log" >&2 && return 1; }
+  check_alive "$1"
+  cat "$WORK/$1.answer"
+}
+
+# start_sealed ID: tries to start that NameNode. `sealed_exits` awaits the result.
+start_sealed() {
+  rm -f "$WORK/sealed.log"
+  on "$1" daemon sealed "$HADOOP_SCRIPT" namenode 7>&-
+}
+sealed_exits() {
+  wait_for "$LIMIT" "its exit" not is_running sealed
+  grep -a "Unexpected version of storage directory" "$WORK/sealed.log"
+}
+
+# Hadoop's client writes no inline file.
+write_inline_files() {
+  local size
+  echo 'inlineLimit: 65536' >"$WORK/inline.yaml"
+  metactl settings --set "$WORK/inline.yaml"
+  for size in 1 60000; do
+    head -c "$size" /dev/urandom >"$WORK/inline"
+    web "$(leader)" "/webhdfs/v1/inline/$size?op=CREATE&data=true&user.name=hdfs" -T "$WORK/inline"
+  done
+  has_move_out '.inlineFiles.count == 2'
+  ask writer remember /inline
+}
+
+has_move_out() { metactl move-out status -o json | jq -e "$1"; }
+write_unconfirmed() { metactl move-out write "$WORK/nn1/name" --hadoop 3.5; }
+
+# empty_directory ID: the sealed one is outdated.
+empty_directory() { mv "$WORK/$1"/{name,old} && mkdir "$WORK/$1/name"; }
+
+# The steps from the stop of the cluster to an active NameNode.
+move_back() {
+  on nn1 manual 'move-out write'
+  on nn1 manual 'move-out hand-over'
+  on nn1 manual 'namenode -initializeSharedEdits'
+  start_namenode nn1
+  await_namenode nn1
+  on nn1 manual 'haadmin -transitionToActive'
+}

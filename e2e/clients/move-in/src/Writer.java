@@ -1,0 +1,191 @@
+import java.net.URI;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import org.apache.hadoop.fs.FSDataOutputStream;
+import org.apache.hadoop.fs.FileStatus;
+import org.apache.hadoop.fs.FileSystem;
+import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.fs.SafeModeAction;
+import org.apache.hadoop.fs.StorageType;
+import org.apache.hadoop.fs.permission.AclEntry;
+import org.apache.hadoop.fs.permission.FsPermission;
+import org.apache.hadoop.hdfs.DistributedFileSystem;
+import org.apache.hadoop.hdfs.HdfsConfiguration;
+import org.apache.hadoop.hdfs.protocol.HdfsFileStatus;
+
+/**
+ * The superuser's clients, which exit at their first failed call.
+ *
+ * <p>"prepare" writes some trees and saves an image. "write MILLIS" runs two writers that rest so
+ * long after each round, and answers requests.
+ */
+public final class Writer {
+  private static final Path DOOMED = new Path("/doomed");
+
+  private final DistributedFileSystem fs = connect();
+  private final List<Rounds> writers = new ArrayList<>();
+  /** The description of each file and directory, by the tree that has it. */
+  private final Map<Path, Map<Path, String>> remembered = new TreeMap<>();
+  /** The SHA-256 of what was flushed to each. */
+  private final Map<Path, String> abandoned = new TreeMap<>();
+
+  private Writer() throws Exception {}
+
+  public static void main(String[] arguments) throws Exception {
+    Requests.exitOnFailure();
+    if (arguments[0].equals("prepare")) {
+      new Writer().prepare();
+    } else {
+      new Writer().write(Integer.parseInt(arguments[1]));
+    }
+  }
+
+  private static DistributedFileSystem connect() throws Exception {
+    return (DistributedFileSystem) FileSystem.newInstance(new HdfsConfiguration());
+  }
+
+  private void prepare() throws Exception {
+    tree(new Path("/image"));
+    Contents.put(fs, DOOMED, 3 * Contents.BLOCK);
+    Path versions = new Path("/versions");
+    Contents.put(fs, new Path(versions, "deleted"), 100);
+    fs.allowSnapshot(versions);
+    fs.createSnapshot(versions, "first");
+    fs.delete(new Path(versions, "deleted"), false);
+    fs.mkdirs(new Path("/jobs"));
+    fs.setPermission(new Path("/jobs"), new FsPermission((short) 01777));
+    fs.setSafeMode(SafeModeAction.ENTER);
+    fs.saveNamespace();
+    fs.setSafeMode(SafeModeAction.LEAVE);
+  }
+
+  private void write(int restMillis) throws Exception {
+    for (String directory : List.of("/first", "/second")) {
+      writers.add(new Rounds(connect(), new Path(directory), restMillis));
+    }
+    Requests.serve("writer", this::answer);
+  }
+
+  private Object answer(String[] words) throws Exception {
+    Path path = words.length > 1 ? new Path(words[1]) : null;
+    switch (words[0]) {
+      case "continue" -> Rounds.awaitMore(writers);
+      case "add" -> {
+        tree(path);
+        abandon(path.suffix("-abandoned"));
+        remember(path);
+      }
+      case "remember" -> remember(path);
+      case "forget" -> remembered.remove(path);
+      case "delete" -> delete();
+      case "close" -> {
+        for (Rounds writer : writers) writer.finish();
+      }
+      case "web" -> compareOverHttp(path.toUri());
+      case "compare" -> {
+        return compare();
+      }
+      case "pause" -> {
+        double seconds = writers.stream().mapToDouble(Rounds::takePause).max().orElseThrow();
+        return String.format(Locale.ROOT, "%.1f", seconds);
+      }
+      default -> throw new IllegalArgumentException(words[0]);
+    }
+    return "done";
+  }
+
+  private void remember(Path root) throws Exception {
+    remembered.put(root, describe(root));
+  }
+
+  /** Flushes without recording a length, as HBase does, and never closes the file. */
+  private void abandon(Path file) throws Exception {
+    byte[] flushed = Contents.bytes(1000);
+    FSDataOutputStream out = Contents.create(connect(), file);
+    out.write(flushed);
+    out.hflush();
+    abandoned.put(file, Contents.sha256(flushed));
+  }
+
+  /** Recovers the abandoned files, reads everything, and returns the number of paths. */
+  private int compare() throws Exception {
+    int count = abandoned.size();
+    for (Path file : abandoned.keySet()) {
+      // Each call of recoverLease starts the recovery again.
+      for (int polls = 0; !fs.isFileClosed(file); polls++) {
+        if (polls % 100 == 0) fs.recoverLease(file);
+        Thread.sleep(100);
+      }
+      Contents.expect(file, abandoned.get(file), Contents.read(fs, file));
+    }
+    for (Path root : remembered.keySet()) {
+      Map<Path, String> found = describe(root);
+      Contents.expect(root, remembered.get(root).keySet(), found.keySet());
+      remembered.get(root).forEach((path, text) -> Contents.expect(path, text, found.get(path)));
+      count += found.size();
+    }
+    for (Rounds writer : writers) count += writer.compare();
+    return count;
+  }
+
+  /** A DataNode that serves WebHDFS has a list of NameNodes of its own. */
+  private void compareOverHttp(URI uri) throws Exception {
+    try (FileSystem web = FileSystem.newInstance(uri, fs.getConf())) {
+      Path file = new Path("/web-" + System.nanoTime());
+      Contents.expect(file, Contents.put(web, file, 2 * Contents.BLOCK), Contents.read(web, file));
+    }
+  }
+
+  /** Deletes a file of the image, and the log of one writer. */
+  private void delete() throws Exception {
+    Rounds writer = writers.remove(1);
+    writer.finish();
+    for (Path file : List.of(DOOMED, writer.log)) {
+      Contents.expect(file, true, fs.delete(file, false));
+    }
+  }
+
+  private void tree(Path root) throws Exception {
+    Path shared = new Path(root, "shared/größer 😀");
+    fs.mkdirs(shared, new FsPermission((short) 01750));
+    String acl = "default:group:staff:r-x,user:bob:rwx";
+    fs.modifyAclEntries(shared, AclEntry.parseAclSpec(acl, true));
+    fs.setQuota(root, 1000, 1L << 30);
+    fs.setQuotaByStorageType(root, StorageType.DISK, 1L << 29);
+    fs.setStoragePolicy(shared, "HOT");
+    Path file = new Path(shared, "blocks");
+    Contents.put(fs, file, 2 * Contents.BLOCK + 7);
+    try (FSDataOutputStream out = fs.append(file)) {
+      out.write(Contents.bytes(100));
+    }
+    fs.setOwner(file, "alice", "staff");
+    fs.setXAttr(file, "user.origin", Contents.bytes(8));
+    fs.setTimes(file, 1_000_000, 2_000_000);
+    Contents.put(fs, new Path(root, "empty"), 0);
+  }
+
+  private Map<Path, String> describe(Path path) throws Exception {
+    FileStatus status = fs.getFileStatus(path);
+    Map<String, String> xattrs = new TreeMap<>();
+    fs.getXAttrs(path).forEach((name, value) -> xattrs.put(name, Arrays.toString(value)));
+    List<Object> attributes =
+        List.of(
+            status,
+            ((HdfsFileStatus) status).getFileId(),
+            fs.getAclStatus(path),
+            xattrs,
+            fs.getStoragePolicy(path).getName(),
+            fs.getContentSummary(path),
+            fs.getQuotaUsage(path).getTypeQuota(StorageType.DISK),
+            status.isFile() ? Contents.read(fs, path) : "");
+    Map<Path, String> all = new TreeMap<>(Map.of(path, attributes.toString()));
+    if (status.isDirectory()) {
+      for (FileStatus child : fs.listStatus(path)) all.putAll(describe(child.getPath()));
+    }
+    return all;
+  }
+}
