@@ -33,11 +33,17 @@ public final class Sample {
   /** Arguments: the sample, a work directory, the output, an address, a codec, a seed, steps. */
   public static void main(String[] args) {
     try {
-      Sample sample = new Sample(configuration(args[1], args[3], args[4]), args[2]);
+      Configuration conf = configuration(args[1], args[3], args[4]);
+      if (args[0].equals("tokens")) {
+        Tokens.configure(conf);
+      }
+      Sample sample = new Sample(conf, args[2]);
       Workload workload = new Workload(sample.fs);
       if (args[0].equals("obstacles")) {
         workload.obstacles();
         sample.save();
+      } else if (args[0].equals("tokens")) {
+        sample.tokens(new Tokens(conf));
       } else if (args[0].equals("whole")) {
         workload.snapshotsOfTheRoot();
         sample.save();
@@ -97,6 +103,15 @@ public final class Sample {
     conf.setInt("dfs.image.parallel.inode.threshold", 1);
     conf.setInt("dfs.image.parallel.target.sections", 3);
     return conf;
+  }
+
+  /** After safe mode, the NameNode draws a new key. So the first image lacks the late one. */
+  private void tokens(Tokens tokens) throws Exception {
+    tokens.early();
+    save();
+    tokens.late();
+    save();
+    tokens.write(new File(out, "tokens.tsv"));
   }
 
   /** Saves an image and the answers. In safe mode, reading changes no access time. */

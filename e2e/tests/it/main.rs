@@ -19,6 +19,7 @@ mod formats;
 mod frontends;
 mod full_disk;
 mod handover;
+mod hdfs_tokens;
 mod kept_trees;
 mod kerberos;
 mod ldap;

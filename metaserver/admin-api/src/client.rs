@@ -14,6 +14,7 @@ use futures::{Stream, StreamExt as _, TryStreamExt as _};
 use http_body_util::BodyExt as _;
 use metafs_cluster_key::{ClusterKey, Purpose, Secret};
 use metafs_namespace::follow::Edits;
+use metafs_namespace::hdfs_tokens::{HdfsKey, TokenPage};
 use metafs_namespace::settings::DatanodeSettings;
 use metafs_tls::Tls;
 use metafs_types::{
@@ -30,7 +31,7 @@ use crate::block_jobs::{WorkReply, WorkRequest};
 use crate::body::{CODING, Chain, sign_stream, verify_stream};
 use crate::credentials::Credentials;
 use crate::events::{Events, EventsRequest};
-use crate::follow::Followed;
+use crate::follow::{Followed, TokensRequest};
 use crate::move_out::{CancelRequest, HandOverRequest, MoveOutStatus, StopRequest, Stopped};
 use crate::relay::{RelayRequest, Relayed};
 use crate::signature::{RequestLine, is_token, sign};
@@ -503,6 +504,18 @@ impl Client {
     /// Applies edits of the HDFS that the cluster follows.
     pub async fn follow(&self, edits: &Edits) -> Result<Followed, ClientError> {
         self.call(Method::POST, "/v1/move-in/edits", Some(edits)).await
+    }
+
+    /// Adds keys and delegation tokens of the HDFS that the cluster follows.
+    pub async fn add_hdfs_tokens(
+        &self,
+        namespace_id: u32,
+        keys: &[HdfsKey],
+        page: Option<TokenPage>,
+    ) -> Result<Followed, ClientError> {
+        let request = TokensRequest::new(&self.secret, namespace_id, keys, page);
+        let request = request.ok_or_else(|| self.invalid("cannot seal the keys of HDFS"))?;
+        self.call(Method::POST, "/v1/move-in/tokens", Some(&request)).await
     }
 
     /// Starts an export of the namespace and returns its content.

@@ -46,6 +46,7 @@
 //! | POST /v1/deletions/release | [`ReleaseRequest`] -> [`Released`] | the leader |
 //! | POST /v1/events | [`EventsRequest`] -> [`Events`] | the leader |
 //! | POST /v1/move-in/edits | [`metafs_namespace::follow::Edits`] -> [`Followed`] | the leader |
+//! | POST /v1/move-in/tokens | [`TokensRequest`] -> [`Followed`] | the leader |
 //! | GET /v1/move-in | -> [`MoveInStatus`] | the leader |
 //! | POST /v1/move-in/seal | [`SealRequest`] -> [`Done`] | the leader |
 //! | POST /v1/move-in/unseal | [`UnsealRequest`] -> [`Done`] | the leader |
@@ -79,7 +80,7 @@ mod signature;
 pub use client::{Client, ClientError, sign_request};
 pub use credentials::{Authentication, Credentials, TlsStatus};
 pub use events::{EventLine, Events, EventsFrom, EventsRequest, Txid};
-pub use follow::Followed;
+pub use follow::{Followed, TokensRequest};
 pub use give_up::{GiveUpRequest, GivenUp, LostEnds};
 pub use metafs_cluster_key::ClusterKey;
 pub use metafs_types::*;

@@ -11,10 +11,10 @@ use metafs_frontend::security::{keys, millis};
 use metafs_frontend::{Backend, Freshness};
 use metafs_namespace::principal::check_name;
 use metafs_namespace::token_keys::{Key, MAX_UNSTORED_LIFETIME};
-use metafs_namespace::tokens::{self, StoredToken, TokenId, TokenOp};
+use metafs_namespace::tokens::{self, StoredToken, TokenOp};
 use metafs_namespace::{ErrorKind, FsError};
-use metafs_types::token::{HDFS_KIND, Identifier, Token};
-use ring::{digest, hmac};
+use metafs_types::token::{HDFS_KIND, Identifier, Token, id_of};
+use ring::hmac;
 
 use crate::identity::{AuthMethod, Identity};
 
@@ -85,27 +85,20 @@ pub async fn password(
 /// The token is one of HDFS as long as the cluster follows that. After InvalidToken, its client
 /// would not try the NameNodes.
 fn check_not_following(backend: &dyn Backend) -> Result<(), FsError> {
-    let message = "This server is a standby: it follows an HDFS, and knows none of its tokens";
+    let message = "This server is a standby: it follows an HDFS, or has stopped for one";
     if backend.is_passive() { Err(FsError::new(ErrorKind::Standby, message)) } else { Ok(()) }
 }
 
 /// Like [`password`], in the applied state.
 fn look_up(backend: &dyn Backend, identifier: &Identifier) -> Result<(Identity, Vec<u8>), FsError> {
-    let token = sign_again(backend, identifier)?;
-    let id = id_of(&token.identifier);
-    let expires_ms = if identifier.sequence == NOT_STORED {
-        identifier.max_ms
-    } else {
-        let stored = backend.applied(|view| Ok(tokens::find(view.rows(), &id)?))?;
-        let unknown = "can't be found in cache: it has expired, or was cancelled";
-        stored.ok_or_else(|| invalid(identifier, unknown))?.expires_ms
-    };
-    if expires_ms < backend.time_ms() {
-        return Err(invalid(identifier, "has expired"));
+    let Signed { identifier, password, expires_ms } = sign_again(backend, identifier)?;
+    let unknown = "can't be found in cache: it has expired, or was cancelled";
+    if expires_ms.ok_or_else(|| invalid(&identifier, unknown))? < backend.time_ms() {
+        return Err(invalid(&identifier, "has expired"));
     }
-    let Identifier { owner, real_user, .. } = identifier;
+    let Identifier { owner, real_user, .. } = &identifier;
     let client = if real_user.is_empty() { owner } else { real_user };
-    Ok((Identity::new(AuthMethod::Token, client, Some(owner)), token.password))
+    Ok((Identity::new(AuthMethod::Token, client, Some(owner)), password))
 }
 
 /// Returns whose token it is.
@@ -177,26 +170,57 @@ fn require_credentials(
     }
 }
 
-/// Returns the token with its right password.
-fn sign_again(backend: &dyn Backend, identifier: &Identifier) -> Result<Token, FsError> {
+/// What the cluster knows of a token.
+struct Signed {
+    /// With short names.
+    identifier: Identifier,
+    password: Vec<u8>,
+    /// `None`: it was never issued, was cancelled, or has expired.
+    expires_ms: Option<i64>,
+}
+
+/// Computes the right password. The row of a token says whether a key of HDFS has signed it.
+fn sign_again(backend: &dyn Backend, identifier: &Identifier) -> Result<Signed, FsError> {
     if !backend.security().is_on() {
         return Err(invalid(identifier, "is of no use: this cluster does not authenticate"));
     }
     if identifier.max_ms < backend.time_ms() {
         return Err(invalid(identifier, "has expired: its maximum lifetime has ended"));
     }
-    let keys = &keys(backend)?.delegation;
-    let key = match identifier.sequence {
-        NOT_STORED => keys.recent(identifier.key_id, backend.time_ms()),
-        _ => keys.get(identifier.key_id),
+    let (keys, bytes) = (keys(backend)?, identifier.encode());
+    let stored = backend.applied(|view| Ok(tokens::find(view.rows(), &id_of(&bytes))?))?;
+    let no_key = || {
+        let problem = "can't be found in cache: it was cancelled, or this cluster lacks its key";
+        invalid(identifier, problem)
     };
-    match key {
-        Some(key) => Ok(sign(key, identifier)),
-        None => Err(invalid(identifier, "can't be found in cache: this cluster lacks its key")),
+    let expires_ms = stored.as_ref().map(|stored| stored.expires_ms);
+    if stored.is_some_and(|stored| stored.is_of_hdfs()) {
+        let key = keys.hdfs.iter().find(|key| key.id == identifier.key_id).ok_or_else(no_key)?;
+        // With another algorithm, the DataNodes would reject our block tokens too.
+        let password = mac(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, &key.secret, &bytes);
+        return Ok(Signed { identifier: with_users(backend, identifier)?, password, expires_ms });
     }
+    let (set, now_ms) = (&keys.delegation, backend.time_ms());
+    let (key, expires_ms) = match identifier.sequence {
+        NOT_STORED => (set.recent(identifier.key_id, now_ms), Some(identifier.max_ms)),
+        _ => (set.get(identifier.key_id), expires_ms),
+    };
+    let password = sign(key.ok_or_else(no_key)?, identifier).password;
+    Ok(Signed { identifier: identifier.clone(), password, expires_ms })
 }
 
-/// Checks the password of a token that `caller` wants to change.
+/// Replaces the principals in a token of HDFS by their users. Its renewer is a user already.
+fn with_users(backend: &dyn Backend, identifier: &Identifier) -> Result<Identifier, FsError> {
+    let mut short = identifier.clone();
+    for name in [&mut short.owner, &mut short.real_user].into_iter().filter(|it| !it.is_empty()) {
+        let no_user =
+            |error: FsError| invalid(identifier, &format!("has no user: {}", error.message));
+        *name = backend.security().short_name(name).map_err(no_user)?;
+    }
+    Ok(short)
+}
+
+/// Checks the password of a token that `caller` wants to change. Returns short names.
 async fn genuine(
     backend: &dyn Backend,
     caller: &Identity,
@@ -204,7 +228,8 @@ async fn genuine(
 ) -> Result<Identifier, FsError> {
     let identifier = Identifier::decode(&token.identifier)?;
     backend.catch_up(Freshness::Linearizable).await?;
-    if !same_mac(&sign_again(backend, &identifier)?.password, &token.password) {
+    let Signed { identifier, password, .. } = sign_again(backend, &identifier)?;
+    if !same_mac(&password, &token.password) {
         let user = &caller.user;
         return Err(denied(format!("{user} has sent a token ({identifier}) with wrong password")));
     }
@@ -245,13 +270,12 @@ fn next_expiry(backend: &dyn Backend, identifier: &Identifier) -> i64 {
 
 pub(crate) fn sign(key: &Key, identifier: &Identifier) -> Token {
     let identifier = identifier.encode();
-    let code = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &key.secret), &identifier);
-    Token { identifier, password: code.as_ref().into(), kind: HDFS_KIND.into(), ..Token::default() }
+    let password = mac(hmac::HMAC_SHA256, &key.secret, &identifier);
+    Token { identifier, password, kind: HDFS_KIND.into(), ..Token::default() }
 }
 
-fn id_of(identifier: &[u8]) -> TokenId {
-    let digest = digest::digest(&digest::SHA256, identifier);
-    std::array::from_fn(|at| digest.as_ref()[at])
+fn mac(algorithm: hmac::Algorithm, secret: &[u8], identifier: &[u8]) -> Vec<u8> {
+    hmac::sign(&hmac::Key::new(algorithm, secret), identifier).as_ref().into()
 }
 
 fn invalid(identifier: &Identifier, problem: &str) -> FsError {

@@ -8,6 +8,7 @@
 //! one signs and seals, and all are accepted.
 
 mod file;
+mod seal;
 
 use std::fmt;
 use std::sync::Arc;

@@ -5,3 +5,4 @@ pub mod check;
 pub mod convert;
 pub mod edits;
 pub mod rehearsal;
+pub mod tokens;

@@ -10,6 +10,7 @@ use crate::acl::AclEntry;
 use crate::block_ids::Counters;
 use crate::blocks::Block;
 use crate::caller::CallId;
+use crate::hdfs_tokens::TokenEdit;
 use crate::storage_type::StorageType;
 use crate::xattr::XAttrName;
 
@@ -50,6 +51,7 @@ pub enum Change {
     Counters(Counters),
     /// Changes the inode at a path.
     At(String, Action),
+    Token(TokenEdit),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

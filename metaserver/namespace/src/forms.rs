@@ -20,6 +20,7 @@ use crate::features::{
     TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_WEIGHTS,
 };
 use crate::format_1::heads;
+use crate::hdfs_tokens::HdfsKey;
 use crate::inode::{Dentry, Inode};
 use crate::move_in::MoveIn;
 use crate::move_out::{MoveOut, MoveOutPhase};
@@ -36,7 +37,7 @@ use crate::storage_type::{StoredTypeCounts, StoredTypeQuotas};
 use crate::tiers::TierTotals;
 use crate::time_jumps::TimeJumps;
 use crate::token_keys::Keys;
-use crate::tokens::StoredToken;
+use crate::tokens::{StoredToken, TokenOp};
 use crate::undelete::{Deletion, KeptTotals};
 
 form!(Settings {
@@ -96,9 +97,10 @@ form!(FileBlock {
     4 => has_unknown_pipeline since MOVE_IN,
 });
 form!(Era { 1 => place });
+form!(HdfsKey);
 form!(Jump);
 form!(KeptTotals);
-form!(Keys);
+form!(Keys { 1 => hdfs since MOVE_IN });
 form!(Lease);
 form!(Lost);
 form!(Mark);
@@ -201,6 +203,7 @@ impl Form for Op {
             Op::Survey(_) => Some(DIFFERENCES),
             Op::RecordAccess { .. } => Some(ACCESS_TIMES),
             Op::RecordTime { .. } => Some(RUNNING_TIME),
+            Op::Tokens(TokenOp::LoadHdfs(_) | TokenOp::MissHdfs) => Some(MOVE_IN),
             Op::Tokens(_) => Some(TOKENS),
             Op::MergeSnapshots { .. } => Some(SNAPSHOTS),
             Op::MoveIn(_) | Op::Follow(_) => Some(MOVE_IN),

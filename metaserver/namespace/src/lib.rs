@@ -38,6 +38,7 @@ pub mod features;
 pub mod follow;
 pub mod format_1;
 mod forms;
+pub mod hdfs_tokens;
 mod hidden_names;
 pub mod inode;
 mod journal;

@@ -94,6 +94,8 @@ pub enum Obstacle {
     MissingEdits(u64, u64),
     /// The namespace has transactions after this one, with which all sealed directories end.
     EditsAfterSeals(u64),
+    /// The delegation tokens of HDFS are not loaded; see [`crate::hdfs_tokens`].
+    MissingTokens,
     /// The leader has not compared all blocks with the reports yet.
     Counting,
     MissingBlocks {
@@ -109,6 +111,8 @@ pub enum Obstacle {
 pub struct Facts {
     pub is_importing: bool,
     pub is_read_only: bool,
+    /// The cluster authenticates, and has not loaded the delegation tokens of HDFS.
+    pub lacks_tokens: bool,
     /// Those of the block pool.
     pub counters: Counters,
     /// The highest numbers that DataNodes have reported.
@@ -197,6 +201,7 @@ impl MoveIn {
         }
         let mut found = self.own_obstacles();
         found.extend(facts.is_read_only.then_some(Obstacle::ReadOnly));
+        found.extend(facts.lacks_tokens.then_some(Obstacle::MissingTokens));
         match facts.missing_blocks {
             None => found.push(Obstacle::Counting),
             Some(count) if count > accepted.missing_blocks => {
@@ -239,6 +244,11 @@ impl fmt::Display for Obstacle {
                 "The sealed directories end with the edit {txid}, but HDFS has written later ones. \
                  Seal the NameNode that wrote them. If that one is gone, unseal another one, make \
                  it active once, and seal it again"
+            ),
+            Self::MissingTokens => write!(
+                f,
+                "The delegation tokens of HDFS have not arrived. Run `metactl move-in tokens` on \
+                 the directory of a NameNode"
             ),
             Self::Counting => write!(f, "The leader is still counting the replicas of blocks"),
             Self::MissingBlocks { count, accepted } => write!(

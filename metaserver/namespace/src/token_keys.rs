@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::hdfs_tokens::HdfsKey;
+
 /// With so many keys in a set, its rotation waits until one has expired.
 pub const MAX_KEYS: usize = 1024;
 
@@ -42,6 +44,9 @@ pub struct Keys {
     pub version: u64,
     pub delegation: KeySet,
     pub block: KeySet,
+    /// They only verify the tokens that came with a move from HDFS. Sorted by their ids.
+    #[serde(skip)]
+    pub hdfs: Vec<HdfsKey>,
 }
 
 /// The times of a [`KeySet`], ms.

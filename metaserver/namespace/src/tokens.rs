@@ -9,6 +9,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::error::RowsError;
+use crate::hdfs_tokens::TokenPage;
 use crate::keys;
 use crate::rows::{Rows, read_row};
 
@@ -18,6 +19,7 @@ pub type TokenId = [u8; 16];
 /// A delegation token that was issued and not cancelled.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredToken {
+    /// For whom it counts: a user, or a key of HDFS; see [`crate::hdfs_tokens`].
     pub owner: String,
     /// The token is invalid after this time, ms since the epoch.
     pub expires_ms: i64,
@@ -36,6 +38,10 @@ pub enum TokenOp {
     Cancel { id: TokenId },
     /// Removes at most so many expired tokens. Proposed by the leader.
     Expire { max_tokens: u32 },
+    /// Adds tokens of the HDFS that the cluster follows.
+    LoadHdfs(TokenPage),
+    /// The keys of that HDFS are lost, so its tokens must be loaded again.
+    MissHdfs,
 }
 
 /// Reads a token, which may have expired.
@@ -51,7 +57,12 @@ pub fn find<R: Rows + ?Sized>(rows: &R, id: &TokenId) -> Result<Option<StoredTok
 /// # Errors
 /// If the rows cannot be read.
 pub fn any_expired<R: Rows + ?Sized>(rows: &R, now_ms: i64) -> Result<bool, RowsError> {
-    let from = keys::token_expiry(rows.state()?.tokens_from_ms, &TokenId::default());
+    let state = rows.state()?;
+    // HDFS may have renewed the token in an edit that has not arrived yet.
+    if state.is_following {
+        return Ok(false);
+    }
+    let from = keys::token_expiry(state.tokens_from_ms, &TokenId::default());
     let mut first = None;
     rows.scan(keys::TOKEN_EXPIRY_PREFIX, Bound::Included(&from), &mut |key, _| {
         first = keys::token_expiry_parts(key);

@@ -5,7 +5,9 @@ use std::fmt;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use metafs_namespace::principal::check_name;
+use metafs_namespace::tokens::TokenId;
 use metafs_namespace::{ErrorKind, FsError};
+use sha2::{Digest as _, Sha256};
 
 use crate::writable::{self, put_bytes, put_number};
 
@@ -35,7 +37,8 @@ pub struct Token {
     pub service: String,
 }
 
-/// What a token says. It is not secret. All names are short ones.
+/// What a token says. It is not secret. All names are short ones, but in a token that HDFS has
+/// issued, the owner and the real user may be principals.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identifier {
     /// The user as whom the holder acts.
@@ -52,6 +55,12 @@ pub struct Identifier {
     pub sequence: i32,
     /// The key that has made the password.
     pub key_id: i32,
+}
+
+/// Returns the id under which the token with this encoded [`Identifier`] is stored.
+pub fn id_of(identifier: &[u8]) -> TokenId {
+    let digest = Sha256::digest(identifier);
+    std::array::from_fn(|at| digest[at])
 }
 
 fn malformed(what: &str) -> FsError {

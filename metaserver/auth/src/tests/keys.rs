@@ -17,7 +17,7 @@ use crate::Identifier;
 use crate::tokens::{issue, sign, verify};
 
 /// Forgets the opened keys. Returns the content of the new key file.
-fn restart(backend: &mut MemoryBackend, keys: &'static str) -> Arc<Mutex<&'static str>> {
+pub(super) fn restart(backend: &mut MemoryBackend, keys: &'static str) -> Arc<Mutex<&'static str>> {
     let file = Arc::new(Mutex::new(keys));
     let read = file.clone();
     let secret = |key| ClusterKey::from(key).secret(Purpose::Seal);
@@ -96,11 +96,8 @@ async fn format_3_has_no_tokens_until_the_raise() {
     verify(&old, &issued(&old).await).await.unwrap();
 }
 
-/// Backups and snapshots consist of rows.
-#[tokio::test]
-async fn no_row_export_or_debug_output_has_a_key_or_a_password() {
-    let backend = backend();
-    let (token, keys) = (issued(&backend).await, keys(&backend).unwrap());
+/// An export and all rows. Backups and snapshots consist of rows.
+pub(super) fn stored_bytes(backend: &MemoryBackend) -> Vec<u8> {
     let stored = backend.peek(|view| {
         let mut all = [export::header(view)?, export::part(view, &[], usize::MAX)?.bytes].concat();
         view.rows().scan(&[], Bound::Unbounded, &mut |key, value| {
@@ -109,6 +106,14 @@ async fn no_row_export_or_debug_output_has_a_key_or_a_password() {
         })?;
         Ok(all)
     });
+    stored.unwrap()
+}
+
+#[tokio::test]
+async fn no_row_export_or_debug_output_has_a_key_or_a_password() {
+    let backend = backend();
+    let (token, keys) = (issued(&backend).await, keys(&backend).unwrap());
+    let stored = stored_bytes(&backend);
     let shown = format!("{stored:?} {token:?} {keys:?}");
     let has = |bytes: &[u8]| shown.contains(format!("{bytes:?}").trim_matches(['[', ']']));
     assert!(has(b"sealed") && has(b"ann") && !has(&token.password));

@@ -1,6 +1,7 @@
 //! Tests tokens and their keys on a [`MemoryBackend`].
 
 mod forms;
+mod hdfs;
 mod keys;
 mod lifecycle;
 

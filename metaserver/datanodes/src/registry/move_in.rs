@@ -44,6 +44,7 @@ impl Datanodes {
         Ok(Facts {
             is_importing: view.is_importing(),
             is_read_only: view.is_frozen()?,
+            lacks_tokens: false,
             counters: view.block_pool()?.as_ref().map(Counters::of).unwrap_or_default(),
             reported: self.state.read().highest(now),
             missing_blocks,

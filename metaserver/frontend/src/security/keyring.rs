@@ -8,9 +8,11 @@ use metafs_namespace::features::TOKENS;
 use metafs_namespace::token_keys::Keys;
 use metafs_namespace::{ErrorKind, Failure, FsError, Rows, View, keys, tokens};
 use parking_lot::RwLock;
-use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 
 use crate::backend::Backend;
+
+/// See [`Secret::seal`].
+const LABEL: &str = "token keys";
 
 /// Returns the secrets that may open the keys. The first one seals them.
 type ReadSecrets = dyn Fn() -> Result<Vec<Secret>, KeyError> + Send + Sync;
@@ -72,7 +74,7 @@ impl Keyring {
     pub(crate) fn seal_block_keys(&self, keys: &Keys) -> Result<Bytes, FsError> {
         // The keys of delegation tokens stay on the servers.
         let (delegation, block) = (keys.block.clone(), keys.block.clone());
-        let keys = Keys { version: keys.version, delegation, block };
+        let keys = Keys { version: keys.version, delegation, block, hdfs: Vec::new() };
         let sealed = self.secrets()?.first().and_then(|secret| seal(secret, &keys));
         sealed.ok_or_else(|| retriable("The server cannot seal the block keys"))
     }
@@ -94,28 +96,15 @@ impl Keyring {
 
     /// Opens the result of [`seal`] with any of the secrets, and keeps the keys.
     pub(super) fn open(&self, secrets: &[Secret], sealed: &[u8]) -> Option<Arc<Keys>> {
-        let (nonce, body) = sealed.split_first_chunk()?;
-        let keys: Arc<Keys> = secrets.iter().find_map(|secret| {
-            let (nonce, mut body) = (Nonce::assume_unique_for_key(*nonce), body.to_vec());
-            let clear = cipher(secret)?.open_in_place(nonce, Aad::empty(), &mut body).ok()?;
-            keys::decode(keys::SEALED_KEYS_KEY, clear).ok().map(Arc::new)
-        })?;
+        let clear = secrets.iter().find_map(|secret| secret.open(LABEL, sealed))?;
+        let keys: Arc<Keys> = Arc::new(keys::decode(keys::SEALED_KEYS_KEY, &clear).ok()?);
         *self.opened.write() = Some(keys.clone());
         Some(keys)
     }
 }
 
-/// Returns a random nonce, the encrypted keys and their tag. This is a stored form.
 pub(super) fn seal(secret: &Secret, keys: &Keys) -> Option<Bytes> {
-    let random: [u8; NONCE_LEN] = rand::random();
-    let mut body = keys::encode(keys).ok()?.to_vec();
-    let nonce = Nonce::assume_unique_for_key(random);
-    cipher(secret)?.seal_in_place_append_tag(nonce, Aad::empty(), &mut body).ok()?;
-    Some([&random[..], &body].concat().into())
-}
-
-fn cipher(secret: &Secret) -> Option<LessSafeKey> {
-    UnboundKey::new(&CHACHA20_POLY1305, &secret.mac(&[b"token keys"])).ok().map(LessSafeKey::new)
+    secret.seal(LABEL, &keys::encode(keys).ok()?).map(Bytes::from)
 }
 
 pub(super) fn retriable(reason: &str) -> FsError {

@@ -285,6 +285,8 @@ pub struct Created {
 
 #[derive(Message)]
 pub struct SecretsHead {
+    #[prost(uint32, tag = "3")]
+    pub keys: u32,
     #[prost(uint32, tag = "4")]
     pub tokens: u32,
 }

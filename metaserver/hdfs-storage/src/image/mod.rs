@@ -8,6 +8,7 @@ mod inode;
 mod lists;
 mod messages;
 mod parents;
+mod secrets;
 mod section;
 mod snapshots;
 mod strings;
@@ -22,8 +23,9 @@ use prost::Message;
 
 pub use self::inode::{AclEntry, AclKind, Body, Directory, File, Inode, XAttr, XAttrNamespace};
 pub use self::messages::Block;
-use self::messages::{CachesHead, InodesHead, Place, SecretsHead, Summary};
+use self::messages::{CachesHead, InodesHead, Place, Summary};
 pub use self::parents::Parents;
+pub use self::secrets::{Secret, SecretKey, SecretToken};
 use self::section::{Codec, Section, USUAL_RECORD};
 pub use self::snapshots::{Change, Diff, Diffs, Entry, Snapshot, Snapshots};
 use self::strings::Strings;
@@ -88,11 +90,9 @@ pub struct Info {
     pub is_rolling_upgrade: bool,
 }
 
-/// Counts of what an image has besides the namespace.
+/// Counts of the centralized cache.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Delegation tokens.
-    pub tokens: u64,
     pub cache_pools: u64,
     pub cache_directives: u64,
 }
@@ -191,15 +191,9 @@ impl Image {
     /// # Errors
     /// If a section is damaged.
     pub fn counts(&self) -> Result<Counts, ImageError> {
-        let secrets = self.section("SECRET_MANAGER").next::<SecretsHead>(USUAL_RECORD);
-        let secrets = secrets.map_err(|problem| self.error(problem))?.unwrap_or_default();
         let caches = self.section("CACHE_MANAGER").next::<CachesHead>(USUAL_RECORD);
         let caches = caches.map_err(|problem| self.error(problem))?.unwrap_or_default();
-        Ok(Counts {
-            tokens: secrets.tokens.into(),
-            cache_pools: caches.pools.into(),
-            cache_directives: caches.directives.into(),
-        })
+        Ok(Counts { cache_pools: caches.pools.into(), cache_directives: caches.directives.into() })
     }
 
     /// The error for records that contradict each other.

@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::bail;
 use clap::Args;
-use metafs_admin_api::{Client, ErrorCode, Followed};
+use metafs_admin_api::{Client, ClientError, ErrorCode, Followed};
 use metafs_hdfs_storage::configuration::{Configuration, Environment};
 use metafs_hdfs_storage::edits::{Tail, last_txid};
 use metafs_move_in::edits::{Found, Source};
 use metafs_namespace::follow::Edits;
+use metafs_namespace::hdfs_tokens::{HdfsKey, TokenPage};
 
 use crate::cluster_client::ClusterClient;
 use crate::progress::Progress;
@@ -25,7 +26,7 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 /// How often it prints how far it is.
 const PRINT_INTERVAL: Duration = Duration::from_secs(60);
 /// How long a command that should end waits for a leader.
-const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Args, Debug)]
 pub struct Options {
@@ -58,24 +59,52 @@ pub(super) fn captures_open_files(configuration: &Configuration) -> anyhow::Resu
     Ok(configuration.boolean("dfs.namenode.snapshot.capture.openfiles")?.unwrap_or(false))
 }
 
-/// Sends edits to whichever server leads.
-struct Sender {
+/// Sends edits and tokens to whichever server leads.
+pub(super) struct Sender {
     cluster: ClusterClient,
     leader: Option<Client>,
     timeout: Duration,
 }
 
 impl Sender {
-    fn new(cluster: &ClusterClient, timeout: Duration) -> Self {
+    pub(super) fn new(cluster: &ClusterClient, timeout: Duration) -> Self {
         Self { cluster: cluster.clone(), leader: None, timeout }
     }
 
-    /// Repeats the request until a leader has answered. The cluster skips edits that it has.
-    async fn send(&mut self, edits: &Edits) -> anyhow::Result<Followed> {
+    /// The cluster skips edits that it has.
+    pub(super) async fn send(&mut self, edits: &Edits) -> anyhow::Result<Followed> {
+        check(edits, self.repeat(|leader| async move { leader.follow(edits).await }).await?)
+    }
+
+    /// Sends edits that `source` has just read, after the keys in them.
+    async fn send_read(&mut self, source: &Source, edits: &Edits) -> anyhow::Result<Followed> {
+        if !source.keys().is_empty() {
+            self.send_tokens(edits.namespace_id, source.keys(), None).await?;
+        }
+        self.send(edits).await
+    }
+
+    pub(super) async fn send_tokens(
+        &mut self,
+        namespace_id: u32,
+        keys: &[HdfsKey],
+        page: Option<&TokenPage>,
+    ) -> anyhow::Result<Followed> {
+        self.repeat(|leader| async move {
+            leader.add_hdfs_tokens(namespace_id, keys, page.cloned()).await
+        })
+        .await
+    }
+
+    /// Repeats a request until a leader has answered.
+    async fn repeat<F>(&mut self, request: impl Fn(Client) -> F) -> anyhow::Result<Followed>
+    where
+        F: Future<Output = Result<Followed, ClientError>>,
+    {
         let (started, mut printed) = (Instant::now(), None::<Instant>);
         loop {
-            let error = match self.attempt(edits).await {
-                Ok(answer) => return check(edits, answer?),
+            let error = match self.attempt(&request).await {
+                Ok(answer) => return answer,
                 Err(error) if started.elapsed() >= self.timeout => return Err(error),
                 Err(error) => error,
             };
@@ -88,7 +117,10 @@ impl Sender {
     }
 
     /// The outer error may pass, and the inner one stays.
-    async fn attempt(&mut self, edits: &Edits) -> anyhow::Result<anyhow::Result<Followed>> {
+    async fn attempt<F: Future<Output = Result<Followed, ClientError>>>(
+        &mut self,
+        request: impl Fn(Client) -> F,
+    ) -> anyhow::Result<anyhow::Result<Followed>> {
         use ErrorCode::{Internal, NotLeader, Unavailable};
         let leader = match self.leader.take() {
             Some(leader) => leader,
@@ -98,7 +130,7 @@ impl Sender {
                 leader
             }
         };
-        match leader.follow(edits).await {
+        match request(leader.clone()).await {
             Ok(answer) => {
                 self.leader = Some(leader);
                 Ok(Ok(answer))
@@ -157,7 +189,7 @@ pub(super) async fn send_until(
                 Found::Gap(_) | Found::End => (source.empty(), true),
             };
             let before = answer.txid;
-            answer = sender.send(&Edits { known_txid: until, ..edits }).await?;
+            answer = sender.send_read(&source, &Edits { known_txid: until, ..edits }).await?;
             if is_last && answer.txid == before {
                 break;
             }
@@ -234,7 +266,7 @@ pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<St
             }
         };
         let before = answer.txid;
-        answer = sender.send(&request).await?;
+        answer = sender.send_read(&source, &request).await?;
         if answer.txid != before {
             stalled.restart();
             if printed.is_due() {

@@ -31,7 +31,7 @@ const INCOMPLETE: &str = "the import is incomplete; repeat the command to contin
 #[derive(Args, Debug)]
 pub struct Options {
     /// A directory of dfs.namenode.name.dir, or a copy of its VERSION, an image and its .md5 file.
-    directory: PathBuf,
+    pub(super) directory: PathBuf,
     /// The transaction id in the name of the image. The default is the image of an interrupted
     /// import, or else the newest one.
     #[arg(long, value_name = "TXID")]

@@ -7,7 +7,9 @@ mod rehearse;
 mod seal;
 mod status;
 mod take_over;
+mod tokens;
 
+use anyhow::Context as _;
 use clap::Subcommand;
 
 pub use check::NotPossible;
@@ -27,6 +29,11 @@ pub enum Command {
     /// A damaged image or an obstacle leaves the cluster unchanged. After an interruption, the same
     /// command continues the import.
     Import(import::Options),
+    /// Loads the delegation tokens of HDFS, if the cluster lacks them.
+    ///
+    /// The import does this too. Run it after a following cluster was restored, because no backup
+    /// and no export has tokens.
+    Tokens(tokens::Options),
     /// Sends the edits of a NameNode to the cluster, until that takes over. Run it on the host of
     /// each NameNode. It changes nothing in HDFS.
     Follow(follow::Options),
@@ -75,7 +82,16 @@ pub async fn run(
 ) -> anyhow::Result<String> {
     match command {
         Command::Check(args) => check::run(args, output).await,
-        Command::Import(options) => import::run(&connection.connect()?, options, output).await,
+        Command::Import(options) => {
+            let (cluster, directory) = (connection.connect()?, options.directory.clone());
+            let imported = import::run(&cluster, options, output).await?;
+            let advice = "the delegation tokens are not imported; repeat the command to continue";
+            tokens::send(&cluster, &directory, false).await.context(advice)?;
+            Ok(imported)
+        }
+        Command::Tokens(options) => {
+            output.confirm(tokens::run(&connection.connect()?, options).await?)
+        }
         Command::Follow(options) => {
             output.confirm(follow::run(&connection.connect()?, options).await?)
         }

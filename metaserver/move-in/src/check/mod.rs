@@ -4,6 +4,7 @@
 //!   `inodes` and `path_lengths`. `later_edits` looks in the edits after the image.
 //! - `plan` translates Hadoop's configuration, and `keys` accounts for the keys that are left.
 //! - `datanodes` checks the versions of the DataNodes, and `sizes` sizes the servers.
+//! - `tokens` finds the delegation tokens that do not carry over.
 
 mod datanodes;
 mod finding;
@@ -19,6 +20,7 @@ mod survey;
 mod survey_tests;
 #[cfg(test)]
 mod tests;
+mod tokens;
 
 use metafs_hdfs_storage::configuration::{Configuration, Error, Nameservice};
 use serde::Serialize;
@@ -89,6 +91,7 @@ pub fn check(hdfs: &Hdfs<'_>, target: &Target) -> Result<Report, Error> {
     let files = plan.files(sizes, datanodes.map(DataNodes::commands).unwrap_or_default());
 
     datanodes::check(datanodes, has_kerberos, &mut findings);
+    tokens::check_are_used(survey.counts.tokens, has_kerberos, &mut findings);
     let keys = keys::check(configuration, &carried, &mut findings);
     let possible = findings.obstacles.is_empty();
     Ok(Report { possible, namespace: survey.counts, sizes, findings, keys, files })

@@ -13,9 +13,9 @@ use serde::Serialize;
 
 use super::finding::{Finding, Findings, MAX_EXAMPLES};
 use super::inodes::{self, Remark};
-use super::later_edits;
 use super::obstacle::{self, Obstacle};
 use super::path_lengths::{name_length, near_the_limit};
+use super::{later_edits, tokens};
 
 /// Inodes between two reports of the progress.
 const PROGRESS_INTERVAL: usize = 1 << 16;
@@ -47,6 +47,9 @@ pub struct Counts {
     /// Names, ACLs and xattrs.
     #[serde(skip)]
     pub attribute_bytes: u64,
+    /// Delegation tokens.
+    #[serde(skip)]
+    pub tokens: u64,
 }
 
 /// What the check needs to know of an image.
@@ -108,6 +111,7 @@ impl Survey {
         progress("finding example paths".into());
         found.report(image, &parents, &mut survey.findings)?;
         check_image(image, &mut survey.findings)?;
+        survey.counts.tokens = tokens::check_names(image, &mut survey.findings)?;
         check_directory(directory, &mut survey.findings)?;
         Ok(survey)
     }
@@ -242,14 +246,6 @@ fn check_image(image: &Image, findings: &mut Findings) -> Result<(), ImageError>
         findings.stop(finding.of(&image.unknown_sections));
     }
     let counts = image.counts()?;
-    if counts.tokens > 0 {
-        let problem = "The delegation tokens of HDFS are invalid after the takeover";
-        let remedy = "Let jobs end before the takeover, and restart services that use tokens";
-        findings.warn(Finding {
-            count: counts.tokens,
-            ..Finding::new("DelegationTokens", problem, remedy)
-        });
-    }
     if counts.cache_pools > 0 {
         let problem = format!(
             "metafs has no cache pools, so these are dropped. Directives in them: {}",

@@ -66,6 +66,16 @@ fn the_images_of_each_hadoop_have_no_obstacle() {
 }
 
 #[test]
+fn only_tokens_that_do_not_carry_over_get_a_warning() {
+    let Survey { counts, mut findings, .. } = survey(&sample("tokens")).unwrap();
+    tokens::check_are_used(counts.tokens, true, &mut findings);
+    let expected = "DelegationTokens 2 token 6 of ann@EXAMPLE.COM token 9 of ann@EXAMPLE.COM";
+    assert_eq!(summary(&findings.warnings), [expected]);
+    tokens::check_are_used(counts.tokens, false, &mut findings);
+    assert_eq!(summary(&findings.warnings), [expected, "IgnoredTokens 6 "]);
+}
+
+#[test]
 fn the_counts_are_those_of_the_namenode() {
     // The last image without snapshots, which the NameNode's counts would leave out.
     let image = &NameDirectory::open(&sample("3.5.0")).unwrap().images().unwrap()[2];

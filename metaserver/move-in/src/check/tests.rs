@@ -97,6 +97,7 @@ fn each_key_is_accounted_for_and_no_secret_is_shown() {
 #[test]
 fn keys_that_metafs_cannot_honour_stop_the_move() {
     let provider = "dfs.namenode.inode.attributes.provider.class";
+    let algorithm = "hadoop.security.secret-manager.key-generator.algorithm";
     let with_kerberos = |pair| [&KERBEROS[..], &[pair]].concat();
     for (pairs, expected) in [
         (
@@ -121,6 +122,10 @@ fn keys_that_metafs_cannot_honour_stop_the_move() {
             with_kerberos(("hadoop.security.auth_to_local", "RULE:[1:$1]((?!a).*)")),
             &["SettingInvalid"],
         ),
+        (vec![(algorithm, "HmacSHA256")], &[]),
+        (with_kerberos((algorithm, "HmacSHA1")), &[]),
+        (with_kerberos((algorithm, "HmacSHA256")), &["TokenAlgorithm"]),
+        (with_kerberos(("hadoop.security.sasl.mechanism", "SCRAM-SHA-256")), &["TokenAlgorithm"]),
         (with_kerberos(("hadoop.rpc.protection", "secrecy")), &["SettingInvalid"]),
     ] {
         let report = report(&pairs, &Target::Standalone);

@@ -15,6 +15,7 @@ use metafs_namespace::storage_type::StorageType;
 use metafs_namespace::xattr::{XAttrName, XAttrNamespace};
 use prost::Message;
 
+use super::tokens;
 use crate::check::obstacle::{self, Obstacle, XattrUse};
 
 /// Limit of a record's body, bytes. A concat of the most files with usual paths has half of it.
@@ -61,7 +62,9 @@ struct XAttrMessage {
 pub fn decode(record: &Record) -> Edit {
     let mut body = Body { fields: Fields(&record.body), layout: record.layout, call: None };
     let change = match body.change(record.opcode) {
-        Ok(Change::At(..)) if !body.fields.0.is_empty() => Err(DecodeError::Unknown("field")),
+        Ok(Change::At(..) | Change::Token(_)) if !body.fields.0.is_empty() => {
+            Err(DecodeError::Unknown("field"))
+        }
         other => other,
     };
     let change = change.unwrap_or_else(|error| {
@@ -125,6 +128,10 @@ struct Body<'r> {
 
 impl<'r> Body<'r> {
     fn change(&mut self, opcode: u8) -> Result<Change, DecodeError> {
+        if matches!(opcode, tokens::ISSUE..=tokens::CANCEL) {
+            // Only a digest is kept, so the size does not matter.
+            return Ok(Change::Token(tokens::edit(opcode, &mut self.fields)?));
+        }
         if self.fields.0.len() > MAX_BODY {
             return Err(DecodeError::TooLarge);
         }
@@ -157,8 +164,9 @@ impl<'r> Body<'r> {
             1 | 2 | 4 | 7 | 8 | 13..=16 | 25..=30 | 33 | 45..=47 => {
                 (self.fields.string()?, self.action(opcode)?)
             }
-            // Delegation tokens, the ends of segments, caches, and the list of EC policies.
-            18..=21 | 23 | 24 | 34..=39 | 49..=52 => return Ok(Change::None),
+            tokens::NEW_KEY => return Ok(tokens::key(&mut self.fields).map(|_| Change::None)?),
+            // The ends of segments, caches, and the list of EC policies.
+            23 | 24 | 34..=39 | 49..=52 => return Ok(Change::None),
             10 => return Err(Obstacle::LegacyBlock.into()),
             17 => return Err(Obstacle::SymbolicLink.into()),
             41 | 42 => return Err(Obstacle::RollingUpgrade.into()),

@@ -1,12 +1,14 @@
 //! Reads the edits of a NameNode's directory in batches for [`metafs_namespace::Op::Follow`].
 
 mod decode;
+mod tokens;
 
 use std::path::{Path, PathBuf};
 
 use metafs_hdfs_storage::directory::NameDirectory;
 use metafs_hdfs_storage::edits::{EditsError, Next, Tail};
 use metafs_namespace::follow::Edits;
+use metafs_namespace::hdfs_tokens::HdfsKey;
 
 pub(crate) use self::decode::SNAPSHOT_TIMES;
 pub use self::decode::decode;
@@ -31,6 +33,7 @@ pub struct Source {
     /// The last transaction that the cluster is known to have.
     applied: u64,
     captures_open_files: bool,
+    keys: Vec<HdfsKey>,
 }
 
 impl Source {
@@ -44,6 +47,7 @@ impl Source {
             tail: Tail::open(directory)?,
             applied: 0,
             captures_open_files: false,
+            keys: Vec::new(),
         })
     }
 
@@ -60,6 +64,12 @@ impl Source {
             captures_open_files: self.captures_open_files,
             ..Edits::default()
         }
+    }
+
+    /// The new keys of delegation tokens in the last [`Self::read`]. The cluster must get them
+    /// before those edits.
+    pub fn keys(&self) -> &[HdfsKey] {
+        &self.keys
     }
 
     /// Whether the next edit of HDFS would appear here, as far as the directory shows.
@@ -90,12 +100,15 @@ impl Source {
     /// If the next edit cannot be read.
     pub fn read(&mut self, until: u64) -> Result<Found, EditsError> {
         let (mut batch, mut bytes) = (self.empty(), 0);
+        self.keys.clear();
         while self.tail.position() <= until && batch.edits.len() < MAX_EDITS && bytes < MAX_BYTES {
             match self.tail.read() {
                 Ok(Next::Record(record)) => {
                     batch.first_txid = record.txid - batch.edits.len() as u64;
                     batch.known_txid = record.txid;
                     batch.edits.push(decode(&record));
+                    self.keys
+                        .extend(tokens::key_of(&record).filter(|_| record.txid > self.applied));
                     bytes += record.body.len();
                 }
                 // The next call finds the same, after the edits before it are applied.

@@ -8,3 +8,4 @@ mod edits;
 mod fuzz;
 mod samples;
 mod snapshots;
+mod tokens;

@@ -47,6 +47,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 }
             }
             TokenOp::Expire { max_tokens } => return Ok(self.expire_tokens(*max_tokens)?),
+            TokenOp::LoadHdfs(page) => self.load_hdfs_tokens(page)?,
+            TokenOp::MissHdfs => self.overlay.set_raw(keys::HDFS_TOKENS_KEY, None)?,
         }
         Ok(Reply::Done)
     }
@@ -71,7 +73,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(Reply::Progress { done, more: false })
     }
 
-    fn put_token(&mut self, id: &TokenId, token: &StoredToken) -> Result<(), RowsError> {
+    pub(super) fn put_token(&mut self, id: &TokenId, token: &StoredToken) -> Result<(), RowsError> {
         self.remove_token(id)?;
         self.overlay.set_raw(&keys::token(id), Some(keys::encode(token)?))?;
         self.overlay.set_raw(&keys::token_expiry(token.expires_ms, id), Some(keys::PRESENT))?;
@@ -80,7 +82,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Returns whether the token existed.
-    fn remove_token(&mut self, id: &TokenId) -> Result<bool, RowsError> {
+    pub(super) fn remove_token(&mut self, id: &TokenId) -> Result<bool, RowsError> {
         let Some(token) = self.row::<StoredToken>(&keys::token(id))? else { return Ok(false) };
         self.overlay.set_raw(&keys::token(id), None)?;
         self.overlay.set_raw(&keys::token_expiry(token.expires_ms, id), None)?;

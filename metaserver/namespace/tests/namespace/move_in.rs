@@ -147,6 +147,7 @@ fn each_doubt_about_the_blocks_is_an_obstacle_unless_it_is_accepted() {
     for (facts, obstacle, can_be_accepted) in [
         (Facts { is_importing: true, ..sound }, Obstacle::Importing, false),
         (Facts { is_read_only: true, ..sound }, Obstacle::ReadOnly, false),
+        (Facts { lacks_tokens: true, ..sound }, Obstacle::MissingTokens, false),
         (Facts { missing_blocks: None, ..sound }, Obstacle::Counting, false),
         (Facts { missing_blocks: Some(2), ..sound }, missing(2), true),
         (Facts { missing_blocks: Some(3), ..sound }, missing(3), false),

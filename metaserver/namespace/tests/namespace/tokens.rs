@@ -120,7 +120,7 @@ fn apply_to_model(model: &mut Model, op: &Op, now: i64) -> Option<Reply> {
             let done = done.count();
             return Some(Reply::Progress { done: done as u32, more: done < due.len() });
         }
-        TokenOp::SetKeys { .. } => unreachable!(),
+        TokenOp::SetKeys { .. } | TokenOp::LoadHdfs(_) | TokenOp::MissHdfs => unreachable!(),
     }
     Some(Reply::Done)
 }

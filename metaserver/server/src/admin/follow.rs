@@ -6,11 +6,11 @@ use axum::{Extension, Json};
 use metafs_admin_api::{ErrorCode, Followed};
 use metafs_namespace::Op;
 use metafs_namespace::follow::Edits;
-use metafs_namespace::move_in::Phase;
+use metafs_namespace::move_in::{Obstacle, Phase};
 
 use super::audit::Routine;
 use super::undelete::read;
-use super::{AdminError, AdminState, parse};
+use super::{AdminError, AdminState, hdfs_tokens, parse};
 
 /// Limit of a request, bytes. As JSON, a single edit can have several megabytes.
 pub const MAX_EDITS: usize = 16 << 20;
@@ -23,6 +23,10 @@ pub async fn post(
     let edits: Edits = parse(&body)?;
     let mut followed = position(&admin, edits.namespace_id).await?;
     if followed.is_following && (!edits.edits.is_empty() || edits.known_txid > 0) {
+        if followed.lacks_tokens {
+            let message = Obstacle::MissingTokens.to_string();
+            return Err(AdminError::new(ErrorCode::Unavailable, message));
+        }
         let (namespace_id, before) = (edits.namespace_id, followed.stopped);
         let proposed = admin.propose(Op::Follow(edits)).await;
         followed = position(&admin, namespace_id).await?;
@@ -36,13 +40,18 @@ pub async fn post(
     Ok((Extension(Routine), Json(followed)))
 }
 
-async fn position(admin: &AdminState, namespace_id: u32) -> Result<Followed, AdminError> {
+pub(super) async fn position(
+    admin: &AdminState,
+    namespace_id: u32,
+) -> Result<Followed, AdminError> {
     let found = read(admin, |view| {
         let own = view.block_pool()?.map(|pool| pool.namespace_id);
-        Ok((view.move_in()?.zip(own), view.is_importing()))
+        let lacks_tokens = hdfs_tokens::are_missing(&admin.server, view.rows())?;
+        Ok(((view.move_in()?.zip(own), view.is_importing()), lacks_tokens))
     });
     let refuse = |code, message: &str| Err(AdminError::new(code, message));
-    match found.await? {
+    let (found, lacks_tokens) = found.await?;
+    match found {
         (_, true) => refuse(ErrorCode::Unavailable, "the import is not complete"),
         (None, _) => refuse(
             ErrorCode::Conflict,
@@ -60,6 +69,7 @@ async fn position(admin: &AdminState, namespace_id: u32) -> Result<Followed, Adm
             txid: record.txid,
             stopped: record.stopped,
             has_diverged: record.has_diverged,
+            lacks_tokens: lacks_tokens && record.phase == Phase::Following,
         }),
     }
 }

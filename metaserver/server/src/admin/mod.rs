@@ -12,6 +12,7 @@ mod export;
 mod follow;
 mod format;
 mod give_up;
+mod hdfs_tokens;
 mod key_in_clear;
 mod members;
 mod move_in;
@@ -198,6 +199,10 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route(
             "/v1/move-in/edits",
             post(follow::post).layer(DefaultBodyLimit::max(follow::MAX_EDITS)),
+        )
+        .route(
+            "/v1/move-in/tokens",
+            post(hdfs_tokens::post).layer(DefaultBodyLimit::max(follow::MAX_EDITS)),
         )
         .route("/v1/import", post(export::import).layer(DefaultBodyLimit::disable()))
         .fallback(|| async {

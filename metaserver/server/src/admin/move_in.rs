@@ -11,7 +11,7 @@ use metafs_admin_api::{
 use metafs_namespace::move_in::{Accepted, Facts, MoveIn, MoveOp, Obstacle, Phase, Seal};
 use metafs_namespace::{Op, RowsError};
 
-use super::{AdminError, AdminState, parse};
+use super::{AdminError, AdminState, hdfs_tokens, parse};
 use crate::replica::Replica;
 use crate::state::ServerState;
 
@@ -22,7 +22,9 @@ const COUNT_INTERVAL: Duration = Duration::from_millis(20);
 fn observe(server: &ServerState, node: &Replica) -> Result<Option<(MoveIn, Facts)>, RowsError> {
     node.view(|view| {
         let Some(record) = view.move_in()? else { return Ok(None) };
-        Ok(Some((record, server.datanodes().takeover_facts(view, Instant::now())?)))
+        let facts = server.datanodes().takeover_facts(view, Instant::now())?;
+        let lacks_tokens = hdfs_tokens::are_missing(server, view.rows())?;
+        Ok(Some((record, Facts { lacks_tokens, ..facts })))
     })?
 }
 

@@ -202,7 +202,8 @@ pub(super) const RULES: &[(&str, Rule)] = &[
     (
         "dfs.namenode.kerberos.* dfs.web.authentication.kerberos.principal hadoop.rpc.protection
          hadoop.security.auth_to_local dfs.data.transfer.protection dfs.encrypt.data.transfer
-         dfs.block.access.* dfs.namenode.delegation.*",
+         dfs.block.access.* dfs.namenode.delegation.* hadoop.security.secret-manager.*
+         hadoop.security.sasl.mechanism",
         NotNeeded("it has no effect with this way of authentication"),
     ),
     (

@@ -66,6 +66,7 @@ impl Plan<'_> {
             self.carry(&[key], Security("kerberos.authToLocal"), lines);
         }
         self.protection()?;
+        self.algorithms()?;
         self.numbers(&limits::OF_KERBEROS)?;
         self.kerberos_files();
         Ok(())
@@ -114,6 +115,28 @@ impl Plan<'_> {
                 format!("Set {data} in HDFS first"),
             ));
         }
+        Ok(())
+    }
+
+    /// DataNodes verify block tokens with their own algorithm, so no block could be read.
+    fn algorithms(&mut self) -> Result<(), Error> {
+        for (key, own) in [
+            ("hadoop.security.secret-manager.key-generator.algorithm", "HmacSHA1"),
+            ("hadoop.security.sasl.mechanism", "DIGEST-MD5"),
+        ] {
+            self.carried.insert(key.to_owned(), format!("metafs always has {own}"));
+            if self.configuration.get(key)?.is_some_and(|name| !name.eq_ignore_ascii_case(own)) {
+                let finding = Finding::new(
+                    "TokenAlgorithm",
+                    "metafs has only Hadoop's default algorithms for tokens: HmacSHA1 and \
+                     DIGEST-MD5",
+                    "Remove the keys, and restart all of HDFS and its clients at once",
+                );
+                self.findings.stop(finding.of([key]));
+            }
+        }
+        let key = "hadoop.security.secret-manager.key-length";
+        self.carried.insert(key.to_owned(), "metafs takes keys of any length".to_owned());
         Ok(())
     }
 

@@ -6,6 +6,7 @@
 mod attributes;
 mod blocks;
 mod entries;
+mod tokens;
 
 use std::cmp::Ordering;
 
@@ -110,6 +111,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     fn apply_edit(&mut self, edit: &Edit, captures_open_files: bool) -> Result<(), Failure> {
         let reply = match &edit.change {
             Change::None => return Ok(()),
+            Change::Token(edit) => return Ok(self.follow_token(edit)?),
             Change::Unsupported(reason) => return misfit(reason),
             Change::Counters(used) => {
                 check_number("block id or generation stamp", used.block.max(used.stamp))?;

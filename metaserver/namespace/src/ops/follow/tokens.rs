@@ -1,0 +1,44 @@
+//! Loads the delegation tokens of HDFS, and applies its edits about them; see
+//! [`crate::hdfs_tokens`].
+
+use super::misfit;
+use crate::batch::Batch;
+use crate::error::{Failure, RowsError};
+use crate::hdfs_tokens::{TokenEdit, TokenPage};
+use crate::keys;
+use crate::rows::Rows;
+
+impl<R: Rows + ?Sized> Batch<'_, R> {
+    pub(in crate::ops) fn load_hdfs_tokens(&mut self, page: &TokenPage) -> Result<(), Failure> {
+        let mut record = self.following()?;
+        if page.txid < record.txid {
+            return misfit(format!(
+                "These are the tokens after the edit {}, and HDFS may have cancelled some until \
+                 the edit {}, which the cluster has. Repeat the command",
+                page.txid, record.txid
+            ));
+        }
+        for token in &page.tokens {
+            self.put_token(&token.id, &token.stored())?;
+        }
+        if page.is_last {
+            self.overlay.set_raw(keys::HDFS_TOKENS_KEY, Some(keys::PRESENT))?;
+        }
+        // The edits before that one may issue a token again that HDFS has cancelled since.
+        record.known_txid = record.known_txid.max(page.txid);
+        Ok(self.set_move_in(&record)?)
+    }
+
+    /// A cluster without security never loads the tokens, and so stores none.
+    pub(super) fn follow_token(&mut self, edit: &TokenEdit) -> Result<(), RowsError> {
+        let (token, needed_row) = match edit {
+            TokenEdit::Issue(token) => (token, keys::HDFS_TOKENS_KEY.to_vec()),
+            TokenEdit::Renew(token) => (token, keys::token(&token.id)),
+            TokenEdit::Cancel(id) => return self.remove_token(id).map(drop),
+        };
+        if self.overlay.raw(&needed_row)?.is_some() {
+            self.put_token(&token.id, &token.stored())?;
+        }
+        Ok(())
+    }
+}
