@@ -133,7 +133,9 @@ async fn heartbeat(call: &mut Call<'_>, request: &[u8]) -> CallResult {
                 backend.query(Freshness::Confirmed, |_| Ok(())).await?;
             }
             // The keys come first, because a copy needs them.
-            let keys = leading.and_then(|term| key_update(backend, uuid, term));
+            // A passive leader has no term. So it sends them again once it is active: only then do
+            // newer DataNodes sign with them.
+            let keys = leading.and_then(|_| key_update(backend, uuid, term.unwrap_or(0)));
             (
                 keys.into_iter().chain(commands::to_protos(call, commands, &pool)).collect(),
                 report_lease,

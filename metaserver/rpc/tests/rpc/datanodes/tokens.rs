@@ -369,5 +369,8 @@ fn a_leader_that_follows_an_hdfs_is_a_standby_that_sends_block_keys() {
     assert_eq!(answer.ha_status.state(), State::Standby);
     assert!(matches!(&answer.cmds[..], [command] if command.key_update_cmd.is_some()));
     server.backend.set_following(false);
-    assert_eq!(datanode.heartbeat().ha_status.state(), State::Active);
+    let answer = datanode.heartbeat();
+    assert_eq!(answer.ha_status.state(), State::Active);
+    // Until then, the DataNode signs with a key of HDFS, which a restarted one does not know.
+    assert!(matches!(&answer.cmds[..], [command] if command.key_update_cmd.is_some()));
 }
