@@ -156,6 +156,33 @@ async fn metactl_shows_and_changes_a_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_interrupted_import_continues_only_with_its_own_export() {
+    with_cluster(one_server(), TEST_TIMEOUT, async |cluster| {
+        let dir = cluster.dir().context("there is no directory")?;
+        let [empty, whole, cut] =
+            ["empty", "whole", "cut"].map(|name| dir.join(name).display().to_string());
+        cluster.metactl_ok(["export", &empty]).await?;
+        let mut client = cluster.client();
+        for number in 0..100 {
+            client.create(&format!("/{number}"), &[number; 60_000], true).await?;
+        }
+        cluster.metactl_ok(["export", &whole]).await?;
+        std::fs::write(&cut, &std::fs::read(&whole)?[..3_000_000])?;
+
+        let other = Cluster::formed(one_server()).await?;
+        for (file, cause) in [(&cut, "truncated"), (&empty, "another export")] {
+            let result = other.metactl_ok(["import", file]).await;
+            ensure!(format!("{result:?}").contains(cause), "{result:?}");
+        }
+        other.metactl_ok(["import", &whole]).await?;
+        let (before, after) = (cluster.server(0).status().await?, other.server(0).status().await?);
+        ensure!(after.namespace.checksum == before.namespace.checksum);
+        Ok(())
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_can_be_imported_into_an_empty_cluster_only() {
     with_cluster(Options::default(), TEST_TIMEOUT, async |cluster| {
         let mut client = cluster.client();

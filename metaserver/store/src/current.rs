@@ -27,9 +27,17 @@ const ROWS_PER_STEP: usize = 512;
 /// Bytes of loaded rows at which they are written.
 const MAX_LOADED_BYTES: usize = 6 << 20;
 
-/// Whether a batch is a part of a base backup that suits [`ingest`]: many small rows in order.
+/// After so many writes, a load has larger files. Otherwise a large one would soon lack room; see
+/// [`ingest::has_room`].
+const SMALL_LOADS: usize = 32;
+/// Limits of these larger files. The smallest rows reach this number in [`MAX_LOADED_BYTES`] too.
+const MAX_LARGE_BYTES: usize = 32 << 20;
+const MAX_LARGE_ROWS: usize = 400_000;
+
+/// Whether a batch is a part of a base backup or of an import that suits [`ingest`]: many small
+/// rows in order.
 fn is_sorted_load(changes: &Changes) -> bool {
-    const MIN_ROWS: usize = 4096;
+    const MIN_ROWS: usize = 512;
     // Large values belong into blob files.
     let is_small = |value: &[u8]| (value.len() as u64) < options::MIN_BLOB_SIZE;
     changes.is_bulk_load
@@ -53,6 +61,8 @@ pub(crate) struct Current {
     changed_keys: PendingKeys,
     /// Whether the pending rows have a sorted load, and all since then can be ingested with it.
     is_loading: bool,
+    /// How often such rows were written.
+    loads: usize,
     written: Written,
 }
 
@@ -101,6 +111,7 @@ impl Current {
             names: NameFilter::new(empty_from),
             changed_keys: PendingKeys::after(index(&meta)),
             is_loading: false,
+            loads: 0,
             written: Written { meta: meta.clone(), change_log },
             meta,
         })
@@ -148,8 +159,11 @@ impl Current {
 
     /// Whether the pending changes must be written before more are added.
     pub fn is_full(&self) -> bool {
-        if self.is_loading {
+        if self.is_loading && self.loads < SMALL_LOADS {
             return self.pending.bytes() >= MAX_LOADED_BYTES;
+        } else if self.is_loading {
+            return self.pending.bytes() >= MAX_LARGE_BYTES
+                || self.pending.rows() >= MAX_LARGE_ROWS;
         }
         self.pending.is_full() || self.changed_keys.is_full() || self.events.is_full()
     }
@@ -207,6 +221,7 @@ impl Current {
     /// Drops the pending rows, which [`Current::write`] has written.
     pub fn set_written(&mut self, written: Written) {
         self.changed_keys = PendingKeys::after(index(&written.meta));
+        self.loads += usize::from(self.is_loading);
         (self.written, self.is_loading) = (written, false);
         self.pending.clear();
         self.events.set_written();

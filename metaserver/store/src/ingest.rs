@@ -1,4 +1,4 @@
-//! Writes the sorted rows of a restore straight into table files.
+//! Writes the sorted rows of a restore or an import straight into table files.
 //!
 //! That saves the memtable and the compactions, which are most of the time of a restore. Each table
 //! gets its own file, so that new rows overlap no older file and go to the last level.

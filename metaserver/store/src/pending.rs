@@ -86,6 +86,10 @@ impl PendingRows {
         self.rows.len() >= MAX_ROWS || self.bytes >= MAX_BYTES || !self.cleared.is_empty()
     }
 
+    pub fn rows(&self) -> usize {
+        self.rows.len()
+    }
+
     /// The bytes of all changes.
     pub fn bytes(&self) -> usize {
         self.bytes

@@ -160,6 +160,23 @@ fn imports_restore_the_exported_namespace() {
 }
 
 #[test]
+fn copied_chunks_give_the_same_rows_and_state_as_one_last_chunk() {
+    let chunks = chunks(&export(&filled(), 1000), 1000).unwrap();
+    let rows = chunks.iter().flat_map(|chunk| chunk.rows.clone()).collect();
+    let whole = ImportChunk { sequence: 0, rows, finish: chunks.last().unwrap().finish };
+    assert!(chunks.len() > 2);
+    let [copied, whole] = [chunks, vec![whole]].map(|chunks| {
+        let mut copy = formed();
+        apply(&mut copy, Op::RaiseFormat(Format::NEWEST)).unwrap();
+        for chunk in chunks {
+            apply(&mut copy, Op::Import(chunk)).unwrap();
+        }
+        copy
+    });
+    assert_eq!(copied.rows, whole.rows);
+}
+
+#[test]
 fn imports_bring_the_block_pool_and_skip_block_ids() {
     let original = filled();
     let pool = |rows: &MemoryRows| View::new(rows).unwrap().block_pool().unwrap();

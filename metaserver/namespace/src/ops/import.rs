@@ -11,9 +11,10 @@ use metafs_format::{Feature, Format};
 use super::fail;
 use crate::batch::Batch;
 use crate::block_ids::{Counters, MIN_GAP};
+use crate::checksum::{RowEncoder, append_raw};
 use crate::command::ImportChunk;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
-use crate::features::{EMPTY_TRASH, EVENTS, INODE_FLOOR, LARGE_ACL_IN_INODE};
+use crate::features::{EMPTY_TRASH, EVENTS, INODE_FLOOR, LARGE_ACL_IN_INODE, MOVE_IN};
 use crate::inode::{Inode, ROOT};
 use crate::keys::{self, Origin, Row, row_hash, table};
 use crate::reply::Reply;
@@ -65,6 +66,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 return fail(ErrorKind::Io, message);
             }
         }
+        // The end of the import reads rows of its own chunk.
+        let copies = chunk.finish.is_none() && !self.in_format_1 && self.state.format.has(MOVE_IN);
+        let mut copied = RowEncoder::new(rows.len(), false);
         self.overlay.start_bulk_load();
         for (row, (key, value)) in rows.into_iter().zip(&chunk.rows) {
             if **key == *keys::BLOCK_POOL_KEY {
@@ -72,8 +76,15 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             self.load_move_in(key, Some(value))?;
             self.load_move_out(key, Some(value))?;
-            self.import_row(row, key, value)?;
+            self.count_row(&row, key);
+            // The keys ascend in an unused namespace, so only the root replaces a covered row.
+            if copies && keys::is_covered(key) && !matches!(row, Row::Inode(ROOT, _)) {
+                copied.replace(key, (None, Some(value)), append_raw)?;
+            } else {
+                self.import_row(row, key, value)?;
+            }
         }
+        self.overlay.load(copied);
         self.state.import = match (chunk.finish, chunk.rows.last()) {
             (Some(_), _) => None,
             (None, last) => Some(ImportProgress {
@@ -133,25 +144,29 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.state.is_untouched(root, self.state.checksum.wrapping_add(change))
     }
 
-    fn import_row(&mut self, row: Row, key: &Bytes, value: &Bytes) -> Result<(), RowsError> {
-        match row {
-            Row::Inode(id, inode) => {
-                if !is_holder(id) {
-                    self.state.next_inode = self.state.next_inode.max(id + 1);
-                }
-                return self.overlay.set_inode(id, inode);
-            }
-            Row::Dentry(parent, entry) => {
-                return self.overlay.set_dentry(parent, keys::dentry_name(key), entry);
+    /// Derives the counters of the state from a row.
+    fn count_row(&mut self, row: &Row, key: &[u8]) {
+        match *row {
+            Row::Inode(id, _) if !is_holder(id) => {
+                self.state.next_inode = self.state.next_inode.max(id + 1);
             }
             Row::Reap(id) => {
                 self.state.reap_roots += 1;
                 self.state.reap_from = self.state.reap_from.min(id);
             }
             Row::Raw if key.first() == Some(&table::LEASE_FILE) => self.state.open_files += 1,
-            Row::Raw => {}
+            Row::Inode(..) | Row::Dentry(..) | Row::Raw => {}
         }
-        self.overlay.set_raw(key, Some(value.clone()))
+    }
+
+    fn import_row(&mut self, row: Row, key: &Bytes, value: &Bytes) -> Result<(), RowsError> {
+        match row {
+            Row::Inode(id, inode) => self.overlay.set_inode(id, inode),
+            Row::Dentry(parent, entry) => {
+                self.overlay.set_dentry(parent, keys::dentry_name(key), entry)
+            }
+            Row::Reap(_) | Row::Raw => self.overlay.set_raw(key, Some(value.clone())),
+        }
     }
 
     /// Computes the checksum of the namespace with `rows`.

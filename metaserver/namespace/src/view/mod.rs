@@ -190,6 +190,11 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         self.state.import.is_some()
     }
 
+    /// The number of chunks that the running import has applied.
+    pub fn imported_chunks(&self) -> u64 {
+        self.state.import.as_ref().map_or(0, |import| import.next_sequence)
+    }
+
     /// Whether the cluster follows an HDFS, or imports one. It is then a standby to clients and
     /// DataNodes.
     pub fn is_following(&self) -> bool {

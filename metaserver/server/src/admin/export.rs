@@ -1,11 +1,13 @@
 //! Exports and imports the namespace as one stream. [`metafs_namespace::export`] has the format.
 
+use std::task::Poll;
+
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use axum::response::Response;
-use bytes::Bytes;
-use futures::{Stream, StreamExt as _, stream};
+use futures::stream::FuturesOrdered;
+use futures::{Stream, StreamExt as _, TryStreamExt as _, poll, stream};
 use metafs_admin_api::{Done, ErrorCode};
 use metafs_namespace::command::ImportChunk;
 use metafs_namespace::export::{self, Importer};
@@ -16,9 +18,13 @@ use super::{AdminError, AdminState, done};
 use crate::replica::Replica;
 
 /// Size of a part of the stream, and of a replicated chunk of an import, in bytes.
+///
+/// An import resumes by the numbers of its chunks, so all versions must have the same size.
 const PART_SIZE: usize = 256 << 10;
 /// Maximum number of parts that are buffered for a slow reader.
 const MAX_BUFFERED_PARTS: usize = 4;
+/// Maximum number of chunks that are proposed and not applied yet.
+const MAX_IN_FLIGHT: usize = 8;
 
 /// `GET /v1/export`: a snapshot of the namespace that includes all acknowledged writes.
 pub async fn export(State(admin): State<AdminState>) -> Result<Response, AdminError> {
@@ -62,28 +68,50 @@ fn write_export(
     })
 }
 
-/// `POST /v1/import`.
+/// `POST /v1/import`. It skips the chunks that an interrupted import has applied.
 pub async fn import(State(admin): State<AdminState>, body: Body) -> Result<Json<Done>, AdminError> {
-    let invalid =
-        |error: &dyn std::fmt::Display| AdminError::new(ErrorCode::BadRequest, error.to_string());
     let node = admin.node()?;
-    node.read().await?;
-    let mut importer = Importer::new(node.format(), PART_SIZE);
-    let mut stream = body.into_data_stream();
-    while let Some(bytes) = next(&mut stream).await.map_err(|error| invalid(&error))? {
-        for chunk in importer.push(&bytes).map_err(|error| invalid(&error))? {
-            propose(&admin, chunk).await?;
+    let applied = super::undelete::read(&admin, |view| Ok(view.imported_chunks())).await?;
+    let mut chunks = chunks(body, Importer::new(node.format(), PART_SIZE)).boxed();
+    let (mut in_flight, mut index) = (FuturesOrdered::new(), 0);
+    while let Some(chunk) = chunks.try_next().await? {
+        if chunk.sequence < applied && chunk.finish.is_some() {
+            let message = "the interrupted import was of another export. Repeat it with that one, \
+                           or import into a new cluster";
+            return Err(AdminError::new(ErrorCode::Conflict, message));
+        } else if chunk.sequence < applied {
+            continue;
+        }
+        // After this, the first poll of a proposal puts it into the log, so they stay in order.
+        admin.server.stamp(node).await?;
+        in_flight.push_back(propose(&admin, chunk));
+        while let Poll::Ready(Some(oldest)) = poll!(in_flight.next()) {
+            index = oldest?;
+        }
+        if in_flight.len() == MAX_IN_FLIGHT {
+            index = in_flight.try_next().await?.unwrap_or(index);
         }
     }
-    let applied = propose(&admin, importer.finish().map_err(|error| invalid(&error))?).await?;
+    while let Some(oldest) = in_flight.try_next().await? {
+        index = oldest;
+    }
     tracing::info!("imported a namespace");
-    Ok(done(applied))
+    Ok(done(index))
 }
 
-async fn next(
-    stream: &mut (impl Stream<Item = Result<Bytes, axum::Error>> + Unpin),
-) -> Result<Option<Bytes>, axum::Error> {
-    stream.next().await.transpose()
+/// Decodes an export. It ends with the last chunk, or with an error.
+fn chunks(body: Body, importer: Importer) -> impl Stream<Item = Result<ImportChunk, AdminError>> {
+    fn invalid(error: impl ToString) -> AdminError {
+        AdminError::new(ErrorCode::BadRequest, error.to_string())
+    }
+    let parts = stream::try_unfold(Some((body.into_data_stream(), importer)), |open| async move {
+        let Some((mut body, mut importer)) = open else { return Ok::<_, AdminError>(None) };
+        Ok(Some(match body.try_next().await.map_err(invalid)? {
+            Some(bytes) => (importer.push(&bytes).map_err(invalid)?, Some((body, importer))),
+            None => (vec![importer.finish().map_err(invalid)?], None),
+        }))
+    });
+    parts.map_ok(|chunks| stream::iter(chunks).map(Ok)).try_flatten()
 }
 
 async fn propose(admin: &AdminState, chunk: ImportChunk) -> Result<u64, AdminError> {

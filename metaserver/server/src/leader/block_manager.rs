@@ -125,9 +125,9 @@ async fn advance(
     let facts = backup_facts(server, node);
     let changes = node.take_block_changes();
     update_registry(server, node)?;
-    // The snapshot of each step would make a restore write its rows in small pieces.
-    let (pool, is_readable) =
-        node.view(|view| (view.block_pool(), view.check_readable().is_ok()))?;
+    // The snapshot of each step would make a restore or an import write its rows in small pieces.
+    let (pool, is_readable) = node
+        .view(|view| (view.block_pool(), view.check_readable().is_ok() && !view.is_importing()))?;
     let running = manager.take();
     if pool?.is_none() || !is_readable || leader_term(node) != Some(term) {
         return Ok(false);

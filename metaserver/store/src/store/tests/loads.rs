@@ -1,4 +1,4 @@
-//! The rows of a restore, which bypass the memtable.
+//! The rows of a restore or an import, which bypass the memtable.
 
 use metafs_namespace::Format;
 use metafs_namespace::command::{RestoreAction, RestoreStep};
@@ -25,6 +25,11 @@ struct Load {
 }
 
 impl Load {
+    fn empty() -> Self {
+        let dir = TempDir::new().unwrap();
+        Self { store: open(dir.path()), model: MemoryRows::default(), index: 0, _dir: dir }
+    }
+
     fn begin() -> Self {
         Self::begin_with(Format::V4, None)
     }
@@ -32,9 +37,7 @@ impl Load {
     fn begin_with(format: Format, events: Option<EventSettings>) -> Self {
         let location = Location::Directory(DirectoryLocation { path: "/backup".into() });
         let backup = Some(BackupSettings::new(BackupMode::Recovery, location, "demo".into()));
-        let dir = TempDir::new().unwrap();
-        let mut load =
-            Self { store: open(dir.path()), model: MemoryRows::default(), index: 0, _dir: dir };
+        let mut load = Self::empty();
         load.write([
             Op::RaiseFormat(format),
             Op::SetSettings(Box::new(Settings { backup, events, ..Settings::default() })),
@@ -80,6 +83,20 @@ fn a_sorted_load_is_durable_at_once_and_with_all_earlier_entries() {
     let deletion = RestoreAction::Changed(vec![(keys::content(10).into(), None)]);
     load.write([step(4, contents(20..5000)), step(5, deletion)]);
     load.assert_durable(8, &load.model);
+}
+
+#[test]
+fn a_chunk_of_an_import_is_a_sorted_load() {
+    let mut load = Load::empty();
+    load.write([Op::RaiseFormat(Format::NEWEST), Op::SetSettings(Box::default())]);
+    let kind = metafs_namespace::inode::Kind::File;
+    let entry = |child: u64| {
+        let value = keys::encode(&metafs_namespace::inode::Dentry { child, kind }).unwrap();
+        (keys::dentry(20_000, format!("{child:0100}").as_bytes()).into(), value)
+    };
+    let rows = (30_000..32_000).map(entry).collect();
+    load.write([Op::Import(ImportChunk { sequence: 0, rows, finish: None })]);
+    load.assert_durable(3, &load.model);
 }
 
 #[test]
