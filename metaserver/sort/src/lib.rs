@@ -5,13 +5,15 @@
 //! value plus 1, the key and the value. The lengths are u32.
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::binary_heap::{BinaryHeap, PeekMut};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Cursor, Read, Seek, Write};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
+use std::panic::resume_unwind;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::thread::{self, JoinHandle};
 
 /// Size of the buffer of each pile.
 const BUFFER: usize = 16 << 10;
@@ -31,81 +33,36 @@ struct Entry {
     length: u32,
 }
 
-/// Collects changes, the oldest first.
-pub struct Sorter {
-    memory: usize,
-    directory: PathBuf,
-    changes: Vec<u8>,
-    entries: Vec<Entry>,
-    piles: Vec<FileRange>,
-    repeated: Option<Vec<u8>>,
+/// The first bytes of a key, as numbers that sort like them.
+fn head(key: &[u8]) -> (u64, u64) {
+    let head = key.first_chunk().copied().unwrap_or_else(|| {
+        let mut head = [0; 16];
+        head[..key.len()].copy_from_slice(key);
+        head
+    });
+    let head = u128::from_be_bytes(head);
+    ((head >> 64) as u64, head as u64)
 }
 
-impl Sorter {
-    /// Keeps up to `memory` bytes, and the rest in a file without a name in `directory`.
-    pub fn new(memory: usize, directory: PathBuf) -> Self {
-        let (changes, entries, piles) = Default::default();
-        Self { memory, directory, changes, entries, piles, repeated: None }
-    }
+/// The changes of a pile that is not written yet.
+#[derive(Default)]
+struct Unsorted {
+    changes: Vec<u8>,
+    entries: Vec<Entry>,
+}
 
-    /// Adds a change; `None` is a deletion.
-    pub fn push(&mut self, key: &[u8], value: Option<&[u8]>) -> io::Result<()> {
-        if self.changes.len() + size_of_val(&self.entries[..]) > self.memory {
-            self.spill().map_err(|error| {
-                let directory = self.directory.display();
-                io::Error::other(format!("cannot sort rows in {directory}: {error}"))
-            })?;
-        }
-        let (start, key_length) = (self.changes.len(), key.len() as u32);
-        self.changes.extend(key_length.to_le_bytes());
-        self.changes.extend(value.map_or(0, |value| value.len() as u32 + 1).to_le_bytes());
-        self.changes.extend(key);
-        self.changes.extend(value.unwrap_or_default());
-        let mut head = [0; 16];
-        head.iter_mut().zip(key).for_each(|(to, from)| *to = *from);
-        let (head, length) = (u128::from_be_bytes(head), (self.changes.len() - start) as u32);
-        let head = ((head >> 64) as u64, head as u64);
-        self.entries.push(Entry { head, start, key_length, length });
-        Ok(())
-    }
-
-    pub fn finish(mut self) -> io::Result<Sorted> {
-        let mut newest = Vec::with_capacity(self.changes.len());
-        self.write_pile(&mut newest)?;
-        let mut sorted = Sorted { repeated: self.repeated, ..Sorted::default() };
-        for pile in self.piles {
-            sorted.add(Box::new(BufReader::with_capacity(BUFFER, pile)))?;
-        }
-        sorted.add(Box::new(Cursor::new(newest)))?;
-        Ok(sorted)
-    }
-
-    fn spill(&mut self) -> io::Result<()> {
-        let (file, start) = match self.piles.last() {
-            Some(last) => (last.file.clone(), last.range.end),
-            None => (Arc::new(tempfile::tempfile_in(&self.directory)?), 0),
-        };
-        let disk = rustix::fs::fstatvfs(&file)?;
-        let free = disk.f_bavail.saturating_mul(disk.f_frsize);
-        if free < start.max(RESERVE) + 2 * self.changes.len() as u64 {
-            return Err(io::Error::other(format!("only {} MiB are free", free >> 20)));
-        }
-        let mut out = BufWriter::with_capacity(16 * BUFFER, file.clone());
-        self.write_pile(&mut out)?;
-        out.flush()?;
-        self.piles.push(FileRange { file, range: start..out.stream_position()? });
-        Ok(())
-    }
-
-    fn write_pile(&mut self, out: &mut dyn Write) -> io::Result<()> {
+impl Unsorted {
+    /// Sorts and removes the changes. Returns a key that has several.
+    fn write(&mut self, out: &mut impl Write) -> io::Result<Option<Vec<u8>>> {
         let key = |e: &Entry| &self.changes[e.start + LENGTHS..][..e.key_length as usize];
         self.entries.sort_unstable_by(|a, b| {
             a.head.cmp(&b.head).then_with(|| key(a).cmp(key(b)).then(b.start.cmp(&a.start)))
         });
+        let mut repeated = None;
         self.entries.dedup_by(|a, b| {
             let is_same = a.head == b.head && key(a) == key(b);
             if is_same {
-                self.repeated.get_or_insert_with(|| key(a).to_vec());
+                repeated.get_or_insert_with(|| key(a).to_vec());
             }
             is_same
         });
@@ -113,7 +70,111 @@ impl Sorter {
             out.write_all(&self.changes[entry.start..][..entry.length as usize])?;
         }
         self.changes.clear();
+        Ok(repeated)
+    }
+
+    /// Appends the pile to `file`, which ends at `start`.
+    fn spill(mut self, file: Arc<File>, start: u64) -> io::Result<Spilled> {
+        let disk = rustix::fs::fstatvfs(&file)?;
+        let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+        if free < start.max(RESERVE) + 2 * self.changes.len() as u64 {
+            return Err(io::Error::other(format!("only {} MiB are free", free >> 20)));
+        }
+        let mut out = BufWriter::with_capacity(16 * BUFFER, file.clone());
+        let repeated = self.write(&mut out)?;
+        out.flush()?;
+        let pile = FileRange { file, range: start..out.stream_position()? };
+        Ok(Spilled { pile, repeated, memory: self })
+    }
+}
+
+struct Spilled {
+    pile: FileRange,
+    repeated: Option<Vec<u8>>,
+    memory: Unsorted,
+}
+
+/// Collects changes, the oldest first.
+#[derive(Default)]
+pub struct Sorter {
+    /// Of one pile.
+    memory: usize,
+    directory: PathBuf,
+    has_thread: bool,
+    newest: Unsorted,
+    spilling: Option<JoinHandle<io::Result<Spilled>>>,
+    piles: Vec<FileRange>,
+    repeated: Option<Vec<u8>>,
+}
+
+impl Sorter {
+    /// Keeps up to `memory` bytes, and the rest in a file without a name in `directory`.
+    pub fn new(memory: usize, directory: PathBuf) -> Self {
+        Self { memory, directory, ..Self::default() }
+    }
+
+    /// Like [`Self::new`], but another thread sorts one half of the memory while the other fills.
+    pub fn with_thread(memory: usize, directory: PathBuf) -> Self {
+        Self { has_thread: true, ..Self::new(memory / 2, directory) }
+    }
+
+    /// Adds a change; `None` is a deletion.
+    pub fn push(&mut self, key: &[u8], value: Option<&[u8]>) -> io::Result<()> {
+        if self.newest.changes.len() + size_of_val(&self.newest.entries[..]) > self.memory {
+            self.spill().map_err(|error| self.failed(&error))?;
+        }
+        let Unsorted { changes, entries } = &mut self.newest;
+        let (start, key_length) = (changes.len(), key.len() as u32);
+        changes.extend(key_length.to_le_bytes());
+        changes.extend(value.map_or(0, |value| value.len() as u32 + 1).to_le_bytes());
+        changes.extend(key);
+        changes.extend(value.unwrap_or_default());
+        let length = (changes.len() - start) as u32;
+        entries.push(Entry { head: head(key), start, key_length, length });
         Ok(())
+    }
+
+    pub fn finish(mut self) -> io::Result<Sorted> {
+        self.join().map_err(|error| self.failed(&error))?;
+        let mut newest = Vec::with_capacity(self.newest.changes.len());
+        let repeated = self.newest.write(&mut newest)?;
+        let mut sorted = Sorted { repeated: self.repeated.or(repeated), ..Sorted::default() };
+        for pile in self.piles {
+            sorted.add(Box::new(pile))?;
+        }
+        sorted.add(Box::new(Cursor::new(newest)))?;
+        Ok(sorted)
+    }
+
+    fn failed(&self, error: &io::Error) -> io::Error {
+        io::Error::other(format!("cannot sort rows in {}: {error}", self.directory.display()))
+    }
+
+    fn spill(&mut self) -> io::Result<()> {
+        let spare = self.join()?;
+        let (file, start) = match self.piles.last() {
+            Some(last) => (last.file.clone(), last.range.end),
+            None => (Arc::new(tempfile::tempfile_in(&self.directory)?), 0),
+        };
+        let full = std::mem::replace(&mut self.newest, spare);
+        if self.has_thread {
+            self.spilling = Some(thread::Builder::new().spawn(move || full.spill(file, start))?);
+        } else {
+            self.newest = self.add(full.spill(file, start)?);
+        }
+        Ok(())
+    }
+
+    /// Waits for the thread, if one runs. Returns the memory of its pile.
+    fn join(&mut self) -> io::Result<Unsorted> {
+        let Some(thread) = self.spilling.take() else { return Ok(Unsorted::default()) };
+        Ok(self.add(thread.join().unwrap_or_else(|panic| resume_unwind(panic))?))
+    }
+
+    fn add(&mut self, Spilled { pile, repeated, memory }: Spilled) -> Unsorted {
+        self.piles.push(pile);
+        self.repeated = self.repeated.take().or(repeated);
+        memory
     }
 }
 
@@ -132,21 +193,38 @@ impl Read for FileRange {
 }
 
 /// The next change of a pile, without its value. The least key is first, then the newest pile.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Next {
+    head: Reverse<(u64, u64)>,
     key: Reverse<Vec<u8>>,
     pile: usize,
     value_length: Option<u32>,
 }
 
+type Pile = BufReader<Box<dyn Read + Send>>;
+
+impl Next {
+    /// Reads the next key of its pile. Returns whether there is one.
+    fn advance(&mut self, pile: &mut Pile) -> io::Result<bool> {
+        if pile.fill_buf()?.is_empty() {
+            return Ok(false);
+        }
+        let mut lengths = [[0; 4]; 2];
+        pile.read_exact(lengths.as_flattened_mut())?;
+        let [key_length, value] = lengths.map(u32::from_le_bytes);
+        read(pile, key_length, &mut self.key.0)?;
+        (self.head, self.value_length) = (Reverse(head(&self.key.0)), value.checked_sub(1));
+        Ok(true)
+    }
+}
+
 /// The last change of each key, in the order of the keys.
 #[derive(Default)]
 pub struct Sorted {
-    piles: Vec<Box<dyn BufRead + Send>>,
+    piles: Vec<Pile>,
     next: BinaryHeap<Next>,
     key: Vec<u8>,
     value: Vec<u8>,
-    outdated: Vec<u8>,
     repeated: Option<Vec<u8>>,
 }
 
@@ -163,35 +241,35 @@ impl Sorted {
 
     /// Takes the next change. Returns key and value, unless it is a deletion.
     pub fn pop(&mut self) -> io::Result<Option<(&[u8], &[u8])>> {
-        let Some(Next { key, pile, value_length }) = self.next.pop() else { return Ok(None) };
-        read(&mut self.piles[pile], value_length.unwrap_or(0), &mut self.value)?;
-        let spare = std::mem::replace(&mut self.key, key.0);
-        self.advance(pile, spare)?;
-        while self.peek() == Some(&self.key)
-            && let Some(old) = self.next.pop()
-        {
+        let has_value = self.take()?;
+        while self.peek() == Some(&self.key) {
             self.repeated.get_or_insert_with(|| self.key.clone());
-            read(&mut self.piles[old.pile], old.value_length.unwrap_or(0), &mut self.outdated)?;
-            self.advance(old.pile, old.key.0)?;
+            let newest = std::mem::take(&mut self.value);
+            self.take()?;
+            self.value = newest;
         }
-        Ok(value_length.map(|_| (&self.key[..], &self.value[..])))
+        Ok(has_value.then_some((&self.key[..], &self.value[..])))
     }
 
-    fn add(&mut self, pile: Box<dyn BufRead + Send>) -> io::Result<()> {
+    /// Moves the least change into `key` and `value`. Returns whether there is one with a value.
+    fn take(&mut self) -> io::Result<bool> {
+        let Some(mut next) = self.next.peek_mut() else { return Ok(false) };
+        let (pile, length) = (&mut self.piles[next.pile], next.value_length);
+        read(pile, length.unwrap_or(0), &mut self.value)?;
+        std::mem::swap(&mut self.key, &mut next.key.0);
+        if !next.advance(pile)? {
+            PeekMut::pop(next);
+        }
+        Ok(length.is_some())
+    }
+
+    fn add(&mut self, pile: Box<dyn Read + Send>) -> io::Result<()> {
+        let mut pile = BufReader::with_capacity(BUFFER, pile);
+        let mut next = Next { pile: self.piles.len(), ..Next::default() };
+        if next.advance(&mut pile)? {
+            self.next.push(next);
+        }
         self.piles.push(pile);
-        self.advance(self.piles.len() - 1, Vec::new())
-    }
-
-    /// Reads the next key of a pile into the buffer `key`.
-    fn advance(&mut self, pile: usize, mut key: Vec<u8>) -> io::Result<()> {
-        let reader = &mut self.piles[pile];
-        if !reader.fill_buf()?.is_empty() {
-            let mut lengths = [[0; 4]; 2];
-            reader.read_exact(lengths.as_flattened_mut())?;
-            let [key_length, value] = lengths.map(u32::from_le_bytes);
-            read(reader, key_length, &mut key)?;
-            self.next.push(Next { key: Reverse(key), pile, value_length: value.checked_sub(1) });
-        }
         Ok(())
     }
 }
@@ -214,11 +292,13 @@ mod tests {
         fn the_last_change_of_each_key_stays_in_any_memory(
             changes in prop::collection::vec(("(a{15})?[\\x00a]{0,3}", any::<Option<String>>()), 0..60),
             memory in 0..2_000_usize,
+            has_thread: bool,
         ) {
-            let mut sorter = Sorter::new(memory, std::env::temp_dir());
+            let new = if has_thread { Sorter::with_thread } else { Sorter::new };
+            let mut sorter = new(memory, std::env::temp_dir());
             for (key, value) in &changes {
                 sorter.push(key.as_bytes(), value.as_deref().map(str::as_bytes))?;
-                prop_assert!(sorter.changes.len() < memory + 200);
+                prop_assert!(sorter.newest.changes.len() < memory + 200);
             }
             let mut sorted = sorter.finish()?;
             for (key, value) in &BTreeMap::from_iter(changes.clone()) {

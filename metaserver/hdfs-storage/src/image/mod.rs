@@ -24,7 +24,7 @@ use prost::Message;
 pub use self::inode::{AclEntry, AclKind, Body, Directory, File, Inode, XAttr, XAttrNamespace};
 pub use self::messages::Block;
 use self::messages::{CachesHead, InodesHead, Place, Summary};
-pub use self::parents::Parents;
+pub use self::parents::{IdIndex, Parents};
 pub use self::secrets::{Secret, SecretKey, SecretToken};
 use self::section::{Codec, Section, USUAL_RECORD};
 pub use self::snapshots::{Change, Diff, Diffs, Entry, Snapshot, Snapshots};

@@ -1,17 +1,52 @@
 //! The directory of each inode, and paths.
 
 use std::collections::{HashMap, HashSet};
+use std::ops::Range;
 
 use super::messages::Entries;
 use super::section::{LIST_RECORD, unpack};
 use super::snapshots::referred;
 use super::{Image, ImageError, Problem, ROOT};
 
-/// The directory that lists each inode. It needs 16 bytes for each.
+/// Narrows the search in a sorted list of ids, which would miss the CPU's caches at each step.
+#[derive(Debug)]
+pub struct IdIndex {
+    first: u64,
+    shift: u32,
+    /// Where the ids with each value of `(id - first) >> shift` start, and where the last ones end.
+    starts: Vec<usize>,
+}
+
+impl IdIndex {
+    /// It needs about one byte for each entry.
+    pub fn new<T>(sorted: &[T], id: impl Fn(&T) -> u64) -> Self {
+        let [first, last] = [sorted.first(), sorted.last()].map(|end| end.map_or(0, &id));
+        let width = (last - first) / (sorted.len() as u64 / 8).max(2);
+        let (shift, mut starts) = (u64::BITS - width.leading_zeros(), Vec::new());
+        for (at, entry) in sorted.iter().enumerate() {
+            starts.resize(((id(entry) - first) >> shift) as usize + 1, at);
+        }
+        starts.push(sorted.len());
+        Self { first, shift, starts }
+    }
+
+    /// The position of `wanted`. `sorted` and `id` are those of [`Self::new`].
+    pub fn find<T>(&self, sorted: &[T], id: impl Fn(&T) -> u64, wanted: u64) -> Option<usize> {
+        let range = self.range(wanted)?;
+        Some(range.start + sorted[range].binary_search_by_key(&wanted, id).ok()?)
+    }
+
+    fn range(&self, id: u64) -> Option<Range<usize>> {
+        let part = usize::try_from(id.checked_sub(self.first)? >> self.shift).ok()?;
+        self.starts.get(part..)?.first_chunk().map(|&[start, end]| start..end)
+    }
+}
+
+/// The directory that lists each inode. It needs 17 bytes for each.
 ///
 /// A deleted directory that a snapshot keeps still lists its entries, but has no parent itself.
 #[derive(Debug)]
-pub struct Parents(Vec<(u64, u64)>);
+pub struct Parents(Vec<(u64, u64)>, IdIndex);
 
 impl Parents {
     pub fn of(&self, id: u64) -> Option<u64> {
@@ -20,7 +55,7 @@ impl Parents {
 
     /// The index of an inode in [`Self::pairs`].
     pub fn position(&self, id: u64) -> Option<usize> {
-        self.0.binary_search_by_key(&id, |(child, _)| *child).ok()
+        self.1.find(&self.0, |pair| pair.0, id)
     }
 
     /// Each inode that has a parent, with that parent, sorted by id.
@@ -69,7 +104,8 @@ impl Image {
         if let Some(pair) = pairs.windows(2).find(|pair| pair[0].0 == pair[1].0) {
             return Err(section.damaged(&format!("lists inode {} twice", pair[0].0)));
         }
-        let parents = Parents(pairs);
+        let index = IdIndex::new(&pairs, |pair| pair.0);
+        let parents = Parents(pairs, index);
         match parents.of(ROOT) {
             Some(_) => Err(section.damaged("lists the root")),
             None => Ok(parents),
@@ -105,5 +141,24 @@ impl Image {
         let by_id = |id| format!("/.reserved/.inodes/{id}");
         let paths = chains.into_iter().map(|(id, chain)| (id, chain.and_then(path)));
         Ok(paths.map(|(id, path)| (id, path.unwrap_or_else(|| by_id(id)))).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_index_finds_the_same_as_a_binary_search() {
+        let squares = Vec::from_iter((3..500).map(|number| number * number));
+        let far_apart = Vec::from_iter((0..100).chain([u64::MAX]));
+        for ids in [vec![], vec![7], vec![0, u64::MAX], squares, far_apart] {
+            let index = IdIndex::new(&ids, |id| *id);
+            assert!(index.starts.len() <= ids.len() / 8 + 3);
+            let near = ids.iter().flat_map(|id| [id.wrapping_sub(1), *id, id.wrapping_add(1)]);
+            for id in near.chain([0, 1 << 40, u64::MAX]) {
+                assert_eq!(index.find(&ids, |id| *id, id), ids.binary_search(&id).ok(), "{id}");
+            }
+        }
     }
 }

@@ -17,7 +17,7 @@ use metafs_admin_api::{Client, ClientError, ErrorCode, MoveInStatus};
 use metafs_hdfs_storage::directory::{ImageFile, NameDirectory};
 use metafs_move_in::convert::{self, ConvertError, Summary};
 
-use crate::cluster_client::ClusterClient;
+use crate::cluster_client::{ClusterClient, ServerReport};
 use crate::export::{PART, upload};
 use crate::output::Output;
 use crate::progress::Progress;
@@ -48,7 +48,12 @@ pub async fn run(
     output: Output,
 ) -> anyhow::Result<String> {
     let directory = NameDirectory::open(&options.directory)?;
-    let (status, leader) = cluster.wait_for_leader().await?;
+    let (status, leader) = match cluster.wait_for_leader().await {
+        Err(_) if cluster.all_servers().await.is_ok_and(|all| is_unformed(&all)) => {
+            bail!("the servers have not formed a cluster yet; run `metactl init` first")
+        }
+        found => found?,
+    };
     let image = match started_move(&leader).await? {
         Some(started) => match resumed_image(&started, &directory, options.image)? {
             Some(image) => image,
@@ -70,6 +75,10 @@ pub async fn run(
     let (export, summary) = progress.during(work).await??;
     progress.during(send(cluster, Arc::new(export), &progress)).await?;
     output.confirm(describe(summary))
+}
+
+fn is_unformed(servers: &[ServerReport]) -> bool {
+    servers.iter().flat_map(|server| &server.status).all(|status| status.cluster_id.is_none())
 }
 
 async fn started_move(leader: &Client) -> Result<Option<MoveInStatus>, ClientError> {
@@ -168,13 +177,21 @@ fn parts(file: Arc<File>) -> impl Stream<Item = io::Result<Vec<u8>>> {
 }
 
 fn describe(summary: Summary) -> String {
-    let Summary { txid, directories, files, snapshots, unreachable, shortened, .. } = summary;
+    let Summary { txid, stored_directories, stored_files, unreachable, shortened, .. } = summary;
+    let inodes = |directories: u64, files| {
+        let noun = if directories == 1 { "directory" } else { "directories" };
+        format!("{directories} {noun}, {}", counted(files, "file"))
+    };
     let mut text = format!(
-        "Imported {directories} directories, {} and {}, up to edit {txid}. Continue with `metactl \
-         move-in follow`.\n",
-        counted(files, "file"),
-        counted(snapshots, "snapshot")
+        "Imported the image with {} and {}, up to edit {txid}. Continue with `metactl move-in \
+         follow`.\n",
+        inodes(stored_directories, stored_files),
+        counted(summary.snapshots, "snapshot")
     );
+    let deleted = (stored_directories - summary.directories, stored_files - summary.files);
+    if deleted != (0, 0) {
+        text += &format!("Of these, deleted in the live tree: {}.\n", inodes(deleted.0, deleted.1));
+    }
     if unreachable > 0 {
         let inodes = counted(unreachable, "inode");
         text += &format!("Left out: {inodes} that no path and no snapshot of HDFS reaches.\n");
@@ -191,6 +208,18 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn the_import_counts_the_same_files_as_the_check() {
+        let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../e2e/samples/hdfs/3.5.0");
+        let directory = NameDirectory::open(&sample).unwrap();
+        let (image, progress) = (directory.newest_image().unwrap(), Progress::new(""));
+        let (_, summary) = convert(&directory, &image, &std::env::temp_dir(), &progress).unwrap();
+        let counts = metafs_move_in::check::Survey::at(&image.path, &mut drop).unwrap().counts;
+        let text = describe(summary);
+        let expected = format!("{} directories, {} files", counts.directories, counts.files);
+        assert!(text.contains(&expected) && text.contains("deleted in the live tree"), "{text}");
+    }
 
     #[test]
     fn an_import_continues_only_with_the_image_that_it_has_started() {

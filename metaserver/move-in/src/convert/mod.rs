@@ -3,7 +3,10 @@
 //! It reads the inodes twice. The first pass verifies them, and adds up the counts of directories.
 //! The second one computes their rows, which are sorted on disk. The same image always gives the
 //! same bytes, so an interrupted import can continue with a new conversion.
+//!
+//! Decoding, sorting and merging each run on a thread beside the one that computes and writes rows.
 
+mod ahead;
 mod item;
 mod snapshots;
 mod tree;
@@ -12,7 +15,7 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use metafs_hdfs_storage::directory::{DirectoryError, ImageFile, NameDirectory};
-use metafs_hdfs_storage::image::{Image, ImageError, Inode, Parents, ROOT};
+use metafs_hdfs_storage::image::{Body, Image, ImageError, Inode, Parents, ROOT};
 use metafs_namespace::RowsError;
 use metafs_namespace::blocks::BlockPool;
 use metafs_namespace::build::{Builder, Item, Sink};
@@ -22,18 +25,21 @@ use metafs_namespace::keys::{self, table};
 use metafs_namespace::move_in::MoveIn;
 use metafs_sort::Sorter;
 
+use self::ahead::ahead;
 use self::item::Extent;
 use self::snapshots::{Past, Records};
 use self::tree::{Place, Tree};
 use crate::check::obstacle::Obstacle;
 
 /// Bytes in which rows are sorted.
-const SORT_MEMORY: usize = 64 << 20;
+const SORT_MEMORY: usize = 96 << 20;
 /// The export is written in parts of this size, bytes.
 const PART: usize = 1 << 20;
+/// Inodes pass from one thread to the other in batches of about this size, bytes.
+const BATCH: usize = 256 << 10;
 /// The counters of HDFS stay far below this, and those of metafs continue above them.
 const MAX_COUNTER: u64 = 1 << 53;
-/// Progress is reported after so many inodes or rows.
+/// Progress is reported after so many inodes.
 const STEP: u64 = 1 << 16;
 
 #[derive(Debug, thiserror::Error)]
@@ -82,10 +88,13 @@ impl From<RowsError> for Flaw {
 pub struct Summary {
     /// The last transaction of HDFS.
     pub txid: u64,
-    /// With the root.
+    /// Those of the live tree, with the root.
     pub directories: u64,
     pub files: u64,
-    /// Bytes of all files.
+    /// All of the image, also the deleted ones that snapshots keep. The check counts these too.
+    pub stored_directories: u64,
+    pub stored_files: u64,
+    /// Bytes of all live files.
     pub length: u64,
     pub snapshots: u64,
     /// Inodes of the image that neither a path nor a snapshot reaches. They are left out.
@@ -112,7 +121,7 @@ pub fn export(
     check_origin(directory, file, &image)?;
     progress("reading the directories of the image".into());
     let parents = image.parents()?;
-    let mut rows = Rows(Sorter::new(SORT_MEMORY, scratch.to_owned()));
+    let mut rows = Rows(Sorter::with_thread(SORT_MEMORY, scratch.to_owned()));
     let converted = add_identity(directory, &image, &mut rows)
         .and_then(|()| Conversion { image: &image, parents: &parents, progress }.run(rows));
     let written = converted.and_then(|(rows, summary)| write(rows, summary, progress, out));
@@ -200,19 +209,23 @@ impl Conversion<'_> {
     fn run(mut self, rows: Rows) -> Result<(Rows, Summary), Flaw> {
         let (image, parents) = (self.image, self.parents);
         let (records, mut tree) = (Records::read(image)?, Tree::new(parents));
+        let mut stored_files = 0;
         self.pass("verified", |inode, item| {
+            stored_files += u64::from(matches!(inode.body, Body::File(_)));
             let name = item::name(inode.id, &inode.name)?;
-            tree.count(&inode, (name, &item), records.mention(&inode, parents))
+            tree.count(inode, (name, item), records.mention(inode, parents))
         })?;
         tree.complete()?;
         let (mut builder, mut past) = (Builder::new(rows), Past::default());
         self.pass("converted", |inode, item| {
             let name = item::name(inode.id, &inode.name)?;
-            match tree.place(inode.id, name, records.mention(&inode, parents))? {
+            match tree.place(inode.id, name, records.mention(inode, parents))? {
                 Place::Plain { parent, below, above } => {
-                    builder.add(&item, (parent, name), below, above)
+                    builder.add(item, (parent, name), below, above)
                 }
-                Place::Changed(rest) => past.add(inode, item, rest),
+                Place::Changed(rest) => {
+                    past.add(inode.clone(), item::item(inode, Extent::Live, &image.info)?, rest)
+                }
             }
         })?;
         drop(tree);
@@ -224,6 +237,8 @@ impl Conversion<'_> {
             txid: image.info.txid,
             directories: usage.directories,
             files: usage.files,
+            stored_directories: image.inode_count - stored_files,
+            stored_files,
             length: usage.length,
             snapshots: converted.snapshots,
             unreachable: converted.unreachable,
@@ -235,22 +250,54 @@ impl Conversion<'_> {
     fn pass(
         &mut self,
         verb: &str,
-        mut visit: impl FnMut(Inode, Item) -> Result<(), Flaw>,
+        mut visit: impl FnMut(&Inode, &Item) -> Result<(), Flaw>,
     ) -> Result<(), Flaw> {
         let Image { inode_count, last_inode, info, .. } = self.image;
-        for (done, inode) in (0..).zip(self.image.inodes()?) {
-            if done % STEP == 0 {
-                (self.progress)(format!("{verb} {done} of {inode_count} inodes"));
+        let (mut inodes, mut done) = (self.image.inodes()?, 0_u64);
+        let decode = |batch: &mut Vec<(Inode, Item)>| {
+            batch.clear();
+            let mut bytes = 0;
+            while bytes < BATCH {
+                let Some(inode) = inodes.next().transpose()? else { return Ok(false) };
+                if !(ROOT..=*last_inode).contains(&inode.id) {
+                    return Err(Flaw::Damaged(format!("the inode id {} was never used", inode.id)));
+                }
+                bytes += memory_of(&inode);
+                let item = item::item(&inode, Extent::Live, info)?;
+                batch.push((inode, item));
             }
-            let inode = inode?;
-            if !(ROOT..=*last_inode).contains(&inode.id) {
-                return Err(Flaw::Damaged(format!("the inode id {} was never used", inode.id)));
-            }
-            let item = item::item(&inode, Extent::Live, info)?;
-            visit(inode, item)?;
-        }
-        Ok(())
+            Ok(true)
+        };
+        ahead(decode, |batch| {
+            batch.iter().try_for_each(|(inode, item)| {
+                if done.is_multiple_of(STEP) {
+                    (self.progress)(format!("{verb} {done} of {inode_count} inodes"));
+                }
+                done += 1;
+                visit(inode, item)
+            })
+        })
     }
+}
+
+/// Estimates the bytes of an inode and its item.
+fn memory_of(inode: &Inode) -> usize {
+    const LIST_ENTRY: usize = 128;
+    let (blocks, holder) = match &inode.body {
+        Body::File(file) => (file.blocks.len(), file.holder.as_ref().map_or(0, String::len)),
+        Body::Directory(directory) => (directory.type_quotas.len(), 0),
+        Body::Symlink => (0, 0),
+    };
+    let xattrs: usize = inode.xattrs.iter().map(|it| it.name.len() + it.value.len()).sum();
+    let entries = blocks + inode.acl.len() + inode.xattrs.len();
+    size_of::<(Inode, Item)>() + inode.name.len() + 2 * (holder + xattrs) + LIST_ENTRY * entries
+}
+
+/// Sorted rows: their keys and values in turn, and the lengths of these.
+#[derive(Default)]
+struct Merged {
+    bytes: Vec<u8>,
+    lengths: Vec<(usize, usize)>,
 }
 
 fn write(
@@ -263,18 +310,30 @@ fn write(
     // Leases start again when the import ends, so the export needs no time.
     let header = Header { settings: None, time_ms: 0, directories, files, length, next_inode: 0 };
     let (mut writer, mut sorted) = (Writer::new(MOVE_IN.format, &header)?, sorter.finish()?);
-    let mut done = 0_u64;
-    while let Some((key, value)) = sorted.pop()? {
-        if done.is_multiple_of(STEP) {
-            progress(format!("sorted {done} rows"));
+    let mut done = 0;
+    let merge = |Merged { bytes, lengths }: &mut Merged| {
+        bytes.clear();
+        lengths.clear();
+        while bytes.len() < PART {
+            let Some((key, value)) = sorted.pop()? else { return Ok(false) };
+            bytes.extend_from_slice(key);
+            bytes.extend_from_slice(value);
+            lengths.push((key.len(), value.len()));
         }
-        done += 1;
-        writer.push(key, value)?;
-        if writer.bytes().len() >= PART {
-            out.write_all(writer.bytes())?;
-            writer.bytes().clear();
+        Ok(true)
+    };
+    ahead(merge, |Merged { bytes, lengths }| {
+        progress(format!("sorted {done} rows"));
+        done += lengths.len();
+        let mut rest = &bytes[..];
+        for &(key, value) in lengths {
+            writer.push(&rest[..key], &rest[key..key + value])?;
+            rest = &rest[key + value..];
         }
-    }
+        out.write_all(writer.bytes())?;
+        writer.bytes().clear();
+        Ok(())
+    })?;
     if let Some(key) = sorted.repeated() {
         return Err(Flaw::Damaged(describe_repeated(key)));
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use metafs_hdfs_storage::image::{Body, Inode, Parents, ROOT};
+use metafs_hdfs_storage::image::{Body, IdIndex, Inode, Parents, ROOT};
 use metafs_namespace::build::{self, Below, Item};
 use metafs_namespace::path::{MAX_PATH_DEPTH, MAX_PATH_LENGTH};
 use metafs_namespace::storage_policy::StoragePolicy;
@@ -63,6 +63,7 @@ pub struct Tree<'a> {
     is_read: Vec<bool>,
     /// Sorted; the same order as `directories`.
     ids: Vec<u64>,
+    index: IdIndex,
     directories: Vec<Directory>,
 }
 
@@ -70,16 +71,18 @@ impl<'a> Tree<'a> {
     pub fn new(parents: &'a Parents) -> Self {
         let mut ids = BTreeSet::from([ROOT]);
         ids.extend(parents.pairs().chunk_by(|a, b| a.1 == b.1).map(|siblings| siblings[0].1));
+        let ids = Vec::from_iter(ids);
         Self {
             parents,
             is_read: vec![false; parents.pairs().len()],
             directories: vec![Directory { is_plain: true, ..Directory::default() }; ids.len()],
-            ids: ids.into_iter().collect(),
+            index: IdIndex::new(&ids, |id| *id),
+            ids,
         }
     }
 
     fn position(&self, id: u64) -> Option<usize> {
-        self.ids.binary_search(&id).ok()
+        self.index.find(&self.ids, |id| *id, id)
     }
 
     fn position_of_parent(&self, id: u64) -> Option<usize> {

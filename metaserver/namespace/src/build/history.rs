@@ -304,19 +304,19 @@ impl History {
             let mut holder = holder(&block.block);
             let lease = || OpenFile { holder: RECOVERY_HOLDER.into(), append: true };
             holder.file_mut()?.lease = block.is_being_written().then(lease);
-            out.put(&keys::inode(holder.id), keys::encode(&holder))?;
+            out.put(&keys::inode(holder.id), &holder)?;
             out.write_block(BlockOwner { file: holder.id, index: 0 }, &block)?;
         }
         for (root, row) in self.snapshots {
-            out.put(&by_name(root, row.name.as_bytes()), keys::encode(&row.id))?;
-            out.put(&by_id(SnapshotRef { root, id: row.id }), keys::encode(&row))?;
+            out.put(&by_name(root, row.name.as_bytes()), &row.id)?;
+            out.put(&by_id(SnapshotRef { root, id: row.id }), &row)?;
         }
         for (snapshot, inode, amount) in self.lost {
-            out.put(&lost(snapshot, inode), keys::encode(&amount))?;
+            out.put(&lost(snapshot, inode), &amount)?;
         }
         for Pending { snapshot, inode, row, saved } in self.saved {
             let from = self.seen.get(&(inode, snapshot.root)).map_or(0, |seen| seen.cover.from);
-            out.put(&old(snapshot, &row), keys::encode(&Saved { from, ..saved }))?;
+            out.put(&old(snapshot, &row), &Saved { from, ..saved })?;
             out.sink.put(&changed(snapshot, &row), &keys::PRESENT)?;
         }
         Ok(self.versions[0].inode().usage())

@@ -8,7 +8,7 @@ mod history;
 mod item;
 mod losses;
 
-use bytes::Bytes;
+use metafs_format::Form;
 
 pub use self::history::{History, Live, Node, SnapshotTree};
 pub use self::item::{Attributes, Below, Item};
@@ -36,11 +36,13 @@ pub fn tier(policy: Option<StoragePolicy>, name: &str, above: StoragePolicy) -> 
 pub struct Builder<S> {
     sink: S,
     tiers: Option<TierTotals>,
+    /// Memory for [`Self::put`].
+    value: Vec<u8>,
 }
 
 impl<S: Sink> Builder<S> {
     pub fn new(sink: S) -> Self {
-        Self { sink, tiers: None }
+        Self { sink, tiers: None, value: Vec::new() }
     }
 
     /// Writes the rows of a live inode, and its entry in `parent`. That has the tier `above`.
@@ -65,7 +67,7 @@ impl<S: Sink> Builder<S> {
     /// If the sink fails.
     pub fn finish(mut self) -> Result<S, S::Error> {
         if let Some(totals) = self.tiers {
-            self.put(&Section::Totals.prefix(), keys::encode(&totals))?;
+            self.put(&Section::Totals.prefix(), &totals)?;
         }
         Ok(self.sink)
     }
@@ -78,7 +80,7 @@ impl<S: Sink> Builder<S> {
     ) -> Result<(), S::Error> {
         if inode.id != ROOT {
             let entry = Dentry { child: inode.id, kind: inode.kind() };
-            self.put(&keys::dentry(inode.parent, inode.name.as_bytes()), keys::encode(&entry))?;
+            self.put(&keys::dentry(inode.parent, inode.name.as_bytes()), &entry)?;
         }
         for (key, value) in item.attribute_rows(inode)? {
             self.sink.put(&key, &value)?;
@@ -96,11 +98,13 @@ impl<S: Sink> Builder<S> {
     }
 
     fn write_block(&mut self, owner: BlockOwner, block: &FileBlock) -> Result<(), S::Error> {
-        self.put(&keys::block(owner.file, owner.index), keys::encode(block))?;
-        self.put(&keys::block_owner(block.block.id), keys::encode(&owner))
+        self.put(&keys::block(owner.file, owner.index), block)?;
+        self.put(&keys::block_owner(block.block.id), &owner)
     }
 
-    fn put(&mut self, key: &[u8], value: Result<Bytes, RowsError>) -> Result<(), S::Error> {
-        self.sink.put(key, &value?)
+    fn put(&mut self, key: &[u8], value: &impl Form) -> Result<(), S::Error> {
+        self.value.clear();
+        keys::append(value, &mut self.value)?;
+        self.sink.put(key, &self.value)
     }
 }
