@@ -503,7 +503,10 @@ impl Client {
 
     /// Applies edits of the HDFS that the cluster follows.
     pub async fn follow(&self, edits: &Edits) -> Result<Followed, ClientError> {
-        self.call(Method::POST, "/v1/move-in/edits", Some(edits)).await
+        let deadline = Instant::now() + self.timeout;
+        let body = encode_edits(edits).map_err(|error| self.invalid(error))?;
+        let call = Call { method: &Method::POST, path: "/v1/move-in/edits" };
+        self.read(self.send(call, Some(body), deadline).await?, MAX_RESPONSE).await
     }
 
     /// Adds keys and delegation tokens of the HDFS that the cluster follows.
@@ -761,6 +764,12 @@ fn truncate(text: &mut String) {
         text.truncate(end);
         text.push_str("...");
     }
+}
+
+/// Not inlined, so that it is optimised even where `metactl` is not.
+#[inline(never)]
+fn encode_edits(edits: &Edits) -> serde_json::Result<Vec<u8>> {
+    serde_json::to_vec(edits)
 }
 
 #[cfg(test)]
