@@ -65,6 +65,10 @@ const TICK: Duration = Duration::from_secs(1);
 /// Least time after which blocks with a problem are checked again without an event.
 const RECHECK_AFTER: Duration = Duration::from_secs(30);
 
+/// A takeover waits for all unchecked blocks. The status of a move shows that if they are more than
+/// these, so that the NameNode is not stopped meanwhile.
+const MAX_UNCOUNTED: u64 = 4 * STEP as u64;
+
 /// Limit of orphans that are listed.
 const MAX_LISTED: usize = 10_000;
 
@@ -432,9 +436,12 @@ impl Manager {
             // What is missing here may be fine in HDFS, so it must not raise an alarm.
             leadership.status = (is_reliable && !round.is_following).then_some(status);
             let is_current = self.urgent.blocks.is_empty() && is_settled;
+            let queued = [&self.urgent, &self.backlog, &self.lost].map(|queue| queue.blocks.len());
+            leadership.unchecked = self.census.unchecked() + queued.iter().sum::<u64>();
+            let is_counted = is_reliable && leadership.unchecked <= MAX_UNCOUNTED;
             let before = leadership.move_counts;
             leadership.move_counts = MoveCounts {
-                missing: (is_reliable && round.is_following).then_some(status.missing),
+                missing: (is_counted && round.is_following).then_some(status.missing),
                 under_replicated: if round.is_following { status.under_replicated } else { 0 },
                 index: if is_current { self.backup.facts.index } else { before.index },
                 held_blocks,
@@ -445,8 +452,6 @@ impl Manager {
                 unreported: self.findings.unreported.len(),
                 last_replica: self.findings.last_replica.len(),
             };
-            let queued = [&self.urgent, &self.backlog, &self.lost].map(|queue| queue.blocks.len());
-            leadership.unchecked = self.census.unchecked() + queued.iter().sum::<u64>();
             leadership.checks = self.checks;
             leadership.counted_dead = self.lost.blocks.is_empty().then(|| self.topology.dead());
             leadership.restored = self.forecast.as_ref().and_then(Forecast::result);

@@ -83,6 +83,24 @@ fn unreported_and_newer_blocks_prevent_the_takeover() {
 }
 
 #[test]
+fn a_long_check_of_blocks_is_an_obstacle_until_its_end() {
+    let mut cluster = Cluster::new(1);
+    cluster.write(1, &[0], false);
+    let image = cluster.rows.clone();
+    follow(&mut cluster, image);
+    cluster.run(20);
+    assert_eq!(obstacles(&cluster), []);
+    for id in 1..25_000 {
+        let block = Block { id, generation_stamp: 1, length: 1 };
+        cluster.datanodes[0].store(replica(block, ReplicaState::Finalized));
+    }
+    cluster.run(1);
+    assert_eq!(obstacles(&cluster), [Obstacle::Counting]);
+    cluster.run(8);
+    assert_eq!(obstacles(&cluster), []);
+}
+
+#[test]
 fn deleted_blocks_of_hdfs_stay_until_the_move_is_finalized_even_after_a_restore() {
     for is_restored in [false, true] {
         let mut cluster = Cluster::new(2);
