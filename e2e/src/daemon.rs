@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, ensure};
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
 
 use crate::cleanup;
@@ -68,13 +69,31 @@ impl Daemon {
         what: &str,
         holds: impl Fn(&str) -> bool,
     ) -> anyhow::Result<()> {
-        let result = eventually(what, TIMEOUT, async || {
+        self.wait_within(what, TIMEOUT, holds).await
+    }
+
+    /// Like [`Self::wait_until`], with another timeout.
+    pub async fn wait_within(
+        &mut self,
+        what: &str,
+        timeout: Duration,
+        holds: impl Fn(&str) -> bool,
+    ) -> anyhow::Result<()> {
+        let result = eventually(what, timeout, async || {
             if let Some(status) = self.process.try_wait()? {
                 return Ok(Some(Err(anyhow!("it ended with {status}"))));
             }
             Ok(holds(&self.log()).then_some(Ok(())))
         });
         result.await.flatten().with_context(|| self.failure())
+    }
+
+    /// Sends SIGTERM and waits until the process has ended. Fails if it has ended by itself.
+    pub async fn terminate(&mut self) -> anyhow::Result<()> {
+        ensure!(self.process.try_wait()?.is_none(), self.failure());
+        kill_process(Pid::from_raw(self.pid.try_into()?).context("no process")?, Signal::TERM)?;
+        tokio::time::timeout(TIMEOUT, self.process.wait()).await.context("it does not end")??;
+        Ok(())
     }
 
     /// Sends SIGKILL and waits until the process has ended. Fails if it has ended by itself.

@@ -18,11 +18,20 @@ fn parse_ticks(stat: &str) -> Option<u64> {
 
 /// Returns the resident memory of a process in bytes.
 pub fn resident(pid: u32) -> anyhow::Result<u64> {
+    memory(pid, "VmRSS:")
+}
+
+/// Returns the most resident memory that a process has had, in bytes.
+pub fn peak_resident(pid: u32) -> anyhow::Result<u64> {
+    memory(pid, "VmHWM:")
+}
+
+fn memory(pid: u32, field: &str) -> anyhow::Result<u64> {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status"))
         .with_context(|| format!("process {pid}"))?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
+    let line = status.lines().find_map(|line| line.strip_prefix(field));
     let kib = line.and_then(|line| line.trim().strip_suffix(" kB")?.trim().parse::<u64>().ok());
-    Ok(kib.with_context(|| format!("/proc/{pid}/status has no VmRSS"))? << 10)
+    Ok(kib.with_context(|| format!("/proc/{pid}/status has no {field}"))? << 10)
 }
 
 /// Returns the load average of the last minute, or 0 if it is unknown.

@@ -1,13 +1,14 @@
 //! The benchmarks. `docs/internals/benchmarks.md` has their method and their figures.
 //!
 //! - [`rpc`] is the program `metafs-rpc-bench`, which compares metafs with Hadoop's NameNode.
-//!   [`scale`] is its command for millions of blocks.
+//!   [`scale`] is its command for millions of blocks, and [`move_in`] that for a move from HDFS.
 //! - [`webhdfs`] is `metafs-bench`, which measures WebHDFS, failovers, restarts and the backup.
 //! - [`page`] is `metafs-bench-page`, which turns their results into tables and a chart.
 //!
 //! The script `e2e/bench/run` runs all three.
 
 mod idle;
+pub mod move_in;
 pub mod page;
 mod printer;
 pub mod rpc;

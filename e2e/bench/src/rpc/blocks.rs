@@ -1,11 +1,13 @@
 //! Clients that write files of one block: create, addBlock and complete. No data flows.
 
+use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use metafs_e2e::cluster::{SUPERUSER, TIMEOUT};
 use metafs_e2e::rpc::{Connection, Session, create_request};
+use metafs_e2e::sasl::Login;
 use metafs_rpc::proto::hdfs::{
     AddBlockRequestProto, AddBlockResponseProto, CompleteRequestProto, CompleteResponseProto,
     CreateRequestProto, CreateResponseProto, ExtendedBlockProto,
@@ -29,16 +31,29 @@ pub async fn run(
     until: Until,
 ) -> anyhow::Result<Outcome> {
     let datanodes = DataNodes::register(target).await?;
-    let shared = Rc::new(Shared::default());
-    let (mut writers, pids) = (Vec::new(), target.pids());
+    let login = target.login(SUPERUSER);
+    write(target.active, login, &datanodes, root, clients, until, &target.pids()).await
+}
+
+/// Measures the clients of a server whose DataNodes are registered.
+pub async fn write(
+    server: SocketAddr,
+    login: Option<Login>,
+    datanodes: &DataNodes,
+    root: &str,
+    clients: usize,
+    until: Until,
+    pids: &[u32],
+) -> anyhow::Result<Outcome> {
+    let (shared, mut writers) = (Rc::new(Shared::default()), Vec::new());
     for number in 0..clients {
         // The login is not part of the measurement.
-        let session = Session::new(SUPERUSER).with_login(target.login(SUPERUSER));
-        let connection = Connection::open(&session, target.active).await?;
+        let session = Session::new(SUPERUSER).with_login(login.clone());
+        let connection = Connection::open(&session, server).await?;
         let (root, datanodes, shared) = (root.to_owned(), datanodes.clone(), Rc::clone(&shared));
         writers.push(write_files(session, root, number, connection, datanodes, shared));
     }
-    measure(writers, &shared, until, &pids).await
+    measure(writers, &shared, until, pids).await
 }
 
 /// Writes files until the load is stopped. Returns their number.
@@ -50,34 +65,46 @@ async fn write_files(
     datanodes: DataNodes,
     shared: Rc<Shared>,
 ) -> anyhow::Result<u64> {
-    let session = &mut session;
     let mut files = 0;
     while !shared.stop.get() {
         let (start, src) = (Instant::now(), format!("{root}/{client}/{files}"));
-        let create = CreateRequestProto { src, ..create_request(&format!("writer-{client}")) };
-        let CreateResponseProto { fs } = connection.call(session, "create", &create).await??;
-        let file_id = fs.context("create returned no status")?.file_id;
-
-        let CreateRequestProto { src, client_name, .. } = create;
-        let add = AddBlockRequestProto { src, client_name, file_id, ..Default::default() };
-        let AddBlockResponseProto { block } = connection.call(session, "addBlock", &add).await??;
-        ensure!(block.locs.len() == DATANODES as usize, "too few DataNodes in {block:?}");
-        let last = ExtendedBlockProto { num_bytes: Some(512), ..block.b };
-        datanodes.report(&last)?;
-
-        let AddBlockRequestProto { src, client_name, .. } = add;
-        let complete = CompleteRequestProto { src, client_name, last: Some(last), file_id };
-        loop {
-            tokio::time::sleep(REPORT_LEAD).await;
-            let response = connection.call(session, "complete", &complete).await??;
-            if let CompleteResponseProto { result: true } = response {
-                break;
-            }
-            ensure!(start.elapsed() < TIMEOUT, "{} is not closed", complete.src);
-            shared.retried.set(shared.retried.get() + 1);
-        }
+        let retried = write_file(&mut session, &mut connection, &datanodes, src, client).await?;
+        shared.retried.set(shared.retried.get() + retried);
         shared.count(start);
         files += 1;
     }
     Ok(files)
+}
+
+/// Writes one file. Returns how often it has repeated complete.
+pub async fn write_file(
+    session: &mut Session,
+    connection: &mut Connection,
+    datanodes: &DataNodes,
+    src: String,
+    client: usize,
+) -> anyhow::Result<u64> {
+    let (start, mut retried) = (Instant::now(), 0);
+    let create = CreateRequestProto { src, ..create_request(&format!("writer-{client}")) };
+    let CreateResponseProto { fs } = connection.call(session, "create", &create).await??;
+    let file_id = fs.context("create returned no status")?.file_id;
+
+    let CreateRequestProto { src, client_name, .. } = create;
+    let add = AddBlockRequestProto { src, client_name, file_id, ..Default::default() };
+    let AddBlockResponseProto { block } = connection.call(session, "addBlock", &add).await??;
+    ensure!(block.locs.len() == DATANODES as usize, "too few DataNodes in {block:?}");
+    let last = ExtendedBlockProto { num_bytes: Some(512), ..block.b };
+    datanodes.report(&last)?;
+
+    let AddBlockRequestProto { src, client_name, .. } = add;
+    let complete = CompleteRequestProto { src, client_name, last: Some(last), file_id };
+    loop {
+        tokio::time::sleep(REPORT_LEAD).await;
+        let response = connection.call(session, "complete", &complete).await??;
+        if let CompleteResponseProto { result: true } = response {
+            return Ok(retried);
+        }
+        ensure!(start.elapsed() < TIMEOUT, "{} is not closed", complete.src);
+        retried += 1;
+    }
 }

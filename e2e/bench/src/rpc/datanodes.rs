@@ -20,23 +20,34 @@ pub struct DataNodes(Vec<UnboundedSender<BlockProto>>);
 
 impl DataNodes {
     pub async fn register(target: &Target) -> anyhow::Result<Self> {
-        let mut queues = Vec::new();
+        let mut reporters = Vec::new();
         for server in target.rpc_addresses() {
             for number in 0..DATANODES {
-                let (queue, blocks) = unbounded_channel();
                 let mut session = Session::new(SUPERUSER).with_login(target.login("dn"));
                 // A cold NameNode is slow while a tree is created.
                 session.timeout = Duration::from_secs(120);
-                let reporter = Reporter::in_session(session, number, 1, server).await?;
-                tokio::spawn(async move {
-                    if let Err(error) = reporter.run(blocks).await {
-                        eprintln!("DataNode {number} at {server}: {error:#}");
-                    }
-                });
-                queues.push(queue);
+                reporters.push(Reporter::in_session(session, number, 1, server).await?);
             }
         }
-        Ok(Self(queues))
+        Ok(Self::run(reporters))
+    }
+
+    pub fn run(reporters: Vec<Reporter>) -> Self {
+        let run = |reporter: Reporter| {
+            let ((queue, blocks), name) = (unbounded_channel(), reporter.id().datanode_uuid);
+            tokio::spawn(async move {
+                if let Err(error) = reporter.run(blocks).await {
+                    eprintln!("{name}: {error:#}");
+                }
+            });
+            queue
+        };
+        Self(reporters.into_iter().map(run).collect())
+    }
+
+    /// Reports to the servers of both.
+    pub fn and(&self, other: &Self) -> Self {
+        Self([&self.0[..], &other.0].concat())
     }
 
     pub fn report(&self, block: &ExtendedBlockProto) -> anyhow::Result<()> {

@@ -62,6 +62,8 @@ pub enum Command {
     Removal(removal::Args),
     /// Compares directory snapshots: their creation, diffs, deletion, and writes below them.
     Snapshots(snapshots::Args),
+    /// Measures a move from a NameNode: the import, following, and the pause of the takeover.
+    MoveIn(crate::move_in::Args),
     /// Runs a server that does no work, until standard input ends.
     #[command(hide = true)]
     Floor,
@@ -116,6 +118,7 @@ pub async fn run(args: Args) -> anyhow::Result<()> {
         Command::Scale(args) => crate::scale::run(args).await,
         Command::Removal(args) => removal::run(args).await,
         Command::Snapshots(args) => snapshots::run(args).await,
+        Command::MoveIn(args) => crate::move_in::run(args).await,
         Command::Floor => floor::serve().await,
     }
 }

@@ -203,11 +203,7 @@ impl Target {
     pub async fn live_heap(&self) -> anyhow::Result<Option<f64>> {
         let Running::NameNode(..) = self.running else { return Ok(None) };
         let (_, pid) = self.processes.first().context("there is no process")?;
-        jcmd(*pid, "GC.run").await?;
-        let text = jcmd(*pid, "GC.heap_info").await?;
-        let used = text.split("used ").nth(1).and_then(|rest| rest.split('K').next());
-        let kib: f64 = used.with_context(|| text.clone())?.parse().context("GC.heap_info")?;
-        Ok(Some(kib / 1024.0))
+        live_heap(*pid).await.map(Some)
     }
 
     /// Stops the system and deletes its data.
@@ -223,6 +219,15 @@ impl Target {
         }
         Ok(())
     }
+}
+
+/// The used heap of a JVM after a garbage collection, in MiB.
+pub async fn live_heap(pid: u32) -> anyhow::Result<f64> {
+    jcmd(pid, "GC.run").await?;
+    let text = jcmd(pid, "GC.heap_info").await?;
+    let used = text.split("used ").nth(1).and_then(|rest| rest.split('K').next());
+    let kib: f64 = used.with_context(|| text.clone())?.parse().context("GC.heap_info")?;
+    Ok(kib / 1024.0)
 }
 
 async fn jcmd(pid: u32, command: &str) -> anyhow::Result<String> {

@@ -32,7 +32,7 @@ impl Tree {
     }
 
     /// Appends a name like those of Spark.
-    fn put_name(self, file: u64, out: &mut Vec<u8>) {
+    pub fn put_name(self, file: u64, out: &mut Vec<u8>) {
         let job = uuid::Uuid::from_u64_pair(scatter(1, file), scatter(2, file));
         let _ = write!(out, "part-{:05}-{job}-c000.snappy.parquet", file % self.width);
     }
