@@ -54,6 +54,7 @@ form!(Settings {
     14 => account_users since ACCOUNT_USERS,
     15 => snapshot_schedules since SNAPSHOT_SCHEDULES,
     16 => events since EVENTS,
+    17 => move_in since MOVE_IN,
 } from_format_1 heads::settings);
 form!(State {
     1 => format since Feature::FORMAT_VERSION,

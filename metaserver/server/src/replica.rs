@@ -136,9 +136,16 @@ impl Replica {
         self.store.state_id()
     }
 
-    /// Whether the cluster follows an HDFS, as far as this replica has applied the log.
+    /// Whether the cluster follows an HDFS or awaits its import, as far as this replica has applied
+    /// the log.
     pub fn is_following(&self) -> bool {
-        self.store.is_following()
+        // In this order, an import that begins in between is seen by one of the two.
+        self.awaits_import() || self.store.is_following()
+    }
+
+    /// Whether the cluster is made for a move from HDFS, and is still empty.
+    pub fn awaits_import(&self) -> bool {
+        self.store.awaits_import()
     }
 
     /// The phase of the way back to HDFS, as far as this replica has applied the log.

@@ -27,6 +27,9 @@ pub struct Vitals {
     pub leads_on_request: bool,
     /// Files exist that may have wrong bytes, because their blocks were cut back after a restore.
     pub has_suspect_files: bool,
+    /// The cluster is made for a move from HDFS, and serves no client because it is still empty.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_import: bool,
     /// Size of the server's volume.
     pub volume_bytes: u64,
     /// Time until the certificate or its CA expires; negative after that.

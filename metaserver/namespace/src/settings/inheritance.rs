@@ -46,7 +46,7 @@ settings! {
     // These name members, the store, a mode or a request of one cluster.
     own {
         generation, observers, roles_managed_by, forced_roles, tablestore, backup, inherit,
-        account_users,
+        account_users, move_in,
     }
 }
 

@@ -164,6 +164,9 @@ pub struct Settings {
     /// `None`: no events are kept for inotify.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
     pub events: Option<EventSettings>,
+    /// The cluster is made for a move from HDFS, so it serves no client while it is empty.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", with = "in_text_only")]
+    pub move_in: bool,
 }
 
 impl Default for Settings {
@@ -203,6 +206,7 @@ impl Default for Settings {
             account_users: None,
             snapshot_schedules: BTreeMap::new(),
             events: None,
+            move_in: false,
         }
     }
 }

@@ -24,6 +24,7 @@ pub(super) fn vitals(server: &ServerState) -> Vitals {
         certificate_seconds_left: server.certificates().and_then(Certificates::seconds_left),
         security_problems: server.security_problems().all(),
         storage: storage(server),
+        awaits_import: server.node().is_some_and(|node| node.awaits_import()),
         client_access: Some(client_access(server.config())),
         failing_schedules: server.failing_schedules().lock().clone(),
         move_in: server.node().and_then(|node| super::move_in::status(server, node).ok()?),

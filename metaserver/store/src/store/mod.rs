@@ -23,6 +23,7 @@ use metafs_consensus::types::{Entry, LogId, Outcome, SnapshotMeta, StoredMembers
 use metafs_consensus::{FatalReason, Observers, OnProgress, Pace, StateMachine, Verdict, Volume};
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::events::log::Recorder;
+use metafs_namespace::inode::ROOT;
 use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::settings::DeclaredRole;
 use metafs_namespace::state::State;
@@ -83,6 +84,7 @@ struct Summary {
     applied: Option<LogId>,
     settings: Option<Arc<Settings>>,
     observers: Option<Observers>,
+    awaits_import: bool,
     /// See [`metafs_namespace::state::State::state_id_base`].
     state_id_base: u64,
     is_following: bool,
@@ -107,6 +109,10 @@ impl Summary {
                 _ => all,
             });
         }
+        // Each import and each restore raises the next inode id.
+        self.awaits_import = current.counters.next_inode == ROOT + 1
+            && !current.counters.is_following
+            && self.settings.as_ref().is_some_and(|settings| settings.move_in);
     }
 }
 
@@ -203,6 +209,11 @@ impl Store {
     /// See [`metafs_namespace::View::move_out_phase`].
     pub fn move_out_phase(&self) -> MoveOutPhase {
         self.summary.read().move_out
+    }
+
+    /// Whether the namespace is still empty, in a cluster with [`Settings::move_in`].
+    pub fn awaits_import(&self) -> bool {
+        self.summary.read().awaits_import
     }
 
     /// The state id of log index 0.

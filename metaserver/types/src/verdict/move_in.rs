@@ -13,6 +13,9 @@ pub(super) fn is_following(facts: &Facts<'_>) -> bool {
 }
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
+    if facts.best().and_then(|own| own.vitals.as_ref()).is_some_and(|own| own.awaits_import) {
+        found.add(Reason::Following, "The cluster waits for `metactl move-in import`.");
+    }
     let Some(status) = status(facts) else { return };
     match status.phase {
         MovePhase::Following if status.importing => {

@@ -276,6 +276,7 @@ fn a_cluster_that_moves_in_is_neither_healthy_nor_blamed_for_the_blocks_of_hdfs(
         let storage = json!({"hasBlockPool": true, "blocks": null});
         with_leader(json!({"vitals": {"moveIn": status, "storage": storage}}))
     };
+    assert_eq!(with_leader(json!({"vitals": {"awaitsImport": true}})), [Following]);
     assert_eq!(with_move(json!({})), [Following]);
     assert_eq!(with_move(json!({"importing": true, "followedSecondsAgo": null})), [Following]);
     for changes in [json!({"followedSecondsAgo": 60}), json!({"stopped": "a gap"})] {

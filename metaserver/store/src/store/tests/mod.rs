@@ -272,6 +272,24 @@ fn import_keeps_the_changes_of_the_entry_before_it() {
 }
 
 #[test]
+fn a_cluster_for_a_move_awaits_an_import_only_while_it_is_empty() {
+    let dir = TempDir::new().unwrap();
+    let store = open(dir.path());
+    let set = |move_in| Op::SetSettings(Box::new(Settings { move_in, ..Settings::default() }));
+    let file = Op::Client(Settings::default().caller("hdfs"), create("/f".into(), "a".into()));
+    let steps = [
+        (Op::RaiseFormat(metafs_namespace::Format::V5), false),
+        (set(false), false),
+        (set(true), true),
+        (file, false),
+    ];
+    for (index, (op, expected)) in (0..).zip(steps) {
+        store.apply_all(&[entry(index, op)]).unwrap();
+        assert_eq!(store.awaits_import(), expected, "{index}");
+    }
+}
+
+#[test]
 fn state_id_covers_everything_a_reader_has_seen() {
     let dir = TempDir::new().unwrap();
     let store = open(dir.path());
