@@ -13,6 +13,7 @@ use metafs_cluster_key::KeyFile;
 use metafs_config::{Config, Overrides};
 use metafs_tls::Tls;
 
+use crate::access_dir::{self, Routes};
 use crate::tls_options::TlsOptions;
 
 /// Interval at which a new leader is looked for.
@@ -34,6 +35,10 @@ pub struct ConnectionOptions {
     /// File with the cluster key.
     #[arg(long, global = true, env = "METACTL_KEY_FILE")]
     key_file: Option<PathBuf>,
+    /// Directory with admin-servers, key, tls.crt, tls.key and ca.crt of a cluster on Kubernetes
+    /// that has spec.external.adminApi. It replaces the options for the key and for TLS.
+    #[arg(long, global = true, env = "METACTL_ACCESS_DIR", value_name = "DIR")]
+    access_dir: Option<PathBuf>,
     /// Configuration file of a server. It gives the address of the server and the key file.
     #[arg(
         long,
@@ -59,6 +64,8 @@ pub struct ClusterClient {
     key: ClusterKey,
     timeout: Duration,
     tls: Option<Tls>,
+    /// Empty unless the client is outside the network of the cluster.
+    routes: Routes,
 }
 
 /// Does not show the key.
@@ -90,7 +97,14 @@ impl ConnectionOptions {
     /// # Errors
     /// The options and the configuration file have no server or no key.
     pub fn connect(self) -> anyhow::Result<ClusterClient> {
-        let ConnectionOptions { servers, key_file, config, name, timeout, tls } = self;
+        let ConnectionOptions { servers, key_file, access_dir, config, name, timeout, tls } = self;
+        let timeout = Duration::from_secs(timeout);
+        if let Some(directory) = access_dir {
+            let (routes, key, tls) = access_dir::read(&directory)?;
+            let servers =
+                if servers.is_empty() { routes.keys().cloned().collect() } else { servers };
+            return Ok(ClusterClient { servers, key, timeout, tls: Some(tls), routes });
+        }
         let needs_config = servers.is_empty() || key_file.is_none();
         let config = match Config::load(&config, Overrides { name, data_dir: None }) {
             Ok(config) => Some(config),
@@ -112,14 +126,14 @@ impl ConnectionOptions {
         } else {
             servers
         };
-        Ok(ClusterClient { servers, key, timeout: Duration::from_secs(timeout), tls })
+        Ok(ClusterClient { servers, key, timeout, tls, routes: Routes::new() })
     }
 }
 
 impl ClusterClient {
     /// `servers` has the address of the admin API of at least one server.
     pub fn new(servers: Vec<String>, key: ClusterKey, timeout: Duration) -> Self {
-        Self { servers, key, timeout, tls: None }
+        Self { servers, key, timeout, tls: None, routes: Routes::new() }
     }
 
     /// The addresses that the client was created with.
@@ -148,7 +162,24 @@ impl ClusterClient {
 
     /// Creates a client for one server.
     pub fn server(&self, address: &str) -> anyhow::Result<Client> {
+        let address = self.route(address)?;
         Ok(Client::with_tls(address, self.key.clone(), self.timeout, self.tls.as_ref())?)
+    }
+
+    /// Whether the addresses that the members advertise lead nowhere from here.
+    pub(crate) fn is_outside(&self) -> bool {
+        !self.routes.is_empty()
+    }
+
+    /// Returns where to call a server. From outside, the lookup of a member's name may take long.
+    fn route<'a>(&'a self, address: &'a str) -> anyhow::Result<&'a str> {
+        match self.routes.get(address) {
+            Some(external) => Ok(external),
+            None if !self.is_outside() || self.routes.values().any(|own| own == address) => {
+                Ok(address)
+            }
+            None => bail!("{address} is not in the file {}; copy it again", access_dir::SERVERS),
+        }
     }
 
     /// Gets the status of all servers: the given ones, and the members that they know.
@@ -206,6 +237,11 @@ impl ClusterClient {
             .max_by_key(|(_, status)| status.term);
         match leader {
             Some((address, status)) => Ok((status, self.server(&address)?)),
+            None if self.is_outside() => bail!(
+                "no leader answers; `metactl status` shows the state of each server. If the \
+                 servers or their addresses have changed, copy the file {} again",
+                access_dir::SERVERS
+            ),
             None => {
                 bail!("there is no leader now; `metactl status` shows the state of each server")
             }
@@ -257,6 +293,18 @@ pub fn find_member(status: &Status, wanted: &str) -> anyhow::Result<(NodeId, Mem
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn from_outside_members_are_called_only_at_their_external_addresses() {
+        let inside = ClusterClient::new(Vec::new(), "secret".into(), Duration::from_secs(1));
+        assert_eq!(inside.route("a:8031").unwrap(), "a:8031");
+        let routes = [("a:8031".into(), "node:30078".into())].into();
+        let outside = ClusterClient { routes, ..inside };
+        for address in ["a:8031", "node:30078"] {
+            assert_eq!(outside.route(address).unwrap(), "node:30078");
+        }
+        assert!(outside.route("b:8031").is_err_and(|error| error.to_string().contains("again")));
+    }
 
     #[test]
     fn debug_output_does_not_show_the_key() {

@@ -1,5 +1,6 @@
 //! The command line tool `metactl`. It uses the admin API; `metactl backup` calls the store.
 
+mod access_dir;
 mod backup;
 mod backup_status;
 mod block_backup_status;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, ensure};
 use clap::Args;
-use metafs_admin_api::{MoveInStatus, MovePhase, SealRequest, Status, UnsealRequest};
+use metafs_admin_api::{Client, MoveInStatus, MovePhase, SealRequest, Status, UnsealRequest};
 use metafs_hdfs_storage::configuration::{Configuration, Environment, NameNode, Nameservice};
 use metafs_hdfs_storage::directory::NameDirectory;
 use metafs_hdfs_storage::edits;
@@ -98,12 +98,20 @@ impl Chosen {
     }
 
     /// The configuration of clients lists the servers too. The takeover would ask for their seals.
-    async fn check_has_no_member(&self, status: &Status) -> anyhow::Result<()> {
+    async fn check_has_no_member(
+        &self,
+        cluster: &ClusterClient,
+        leader: &Client,
+        status: &Status,
+    ) -> anyhow::Result<()> {
         let Some(access) = status.vitals.as_ref().and_then(|own| own.client_access.as_ref()) else {
             return Ok(());
         };
         let mut members = Vec::new();
-        for progress in status.members.values() {
+        for own in leader.external().await?.unwrap_or_default().servers.into_values() {
+            members.extend(resolve(&format!("{}:{}", own.url_host(), own.rpc)).await);
+        }
+        for progress in status.members.values().filter(|_| !cluster.is_outside()) {
             let addresses = resolve(&progress.member.admin).await.into_iter();
             members.extend(addresses.map(|own| SocketAddr::new(own.ip(), access.rpc_port)));
         }
@@ -168,7 +176,7 @@ pub async fn seal(
 ) -> anyhow::Result<String> {
     let chosen = Chosen::read(options)?;
     let (name, (status, leader)) = (chosen.namenode.name(), cluster.wait_for_leader().await?);
-    chosen.check_has_no_member(&status).await?;
+    chosen.check_has_no_member(cluster, &leader, &status).await?;
     let before = leader.move_in().await?;
     ensure!(!before.importing, "the import is not complete, so the NameNode was not sealed");
     let mut directories = Vec::new();
