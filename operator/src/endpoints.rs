@@ -12,6 +12,10 @@ pub struct Endpoint {
     pub node: Option<String>,
     /// `None` until Kubernetes has assigned it.
     pub address: Option<ExternalAddress>,
+    /// Whether the Service has the port of the admin API.
+    pub exposes_admin: bool,
+    /// That port at the host of `address`, once Kubernetes has assigned it.
+    pub admin_port: Option<u16>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

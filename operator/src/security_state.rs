@@ -28,6 +28,11 @@ impl SecurityState {
         self.stage > TlsStage::Off
     }
 
+    /// Whether the admin API of new pods accepts only callers with a certificate of the cluster.
+    pub fn requires_certificate(&self) -> bool {
+        self.stage == TlsStage::Require && self.spec.allow_signed_admin_calls == Some(false)
+    }
+
     /// Whether the configuration of the servers has the section `security`.
     pub fn is_on(&self) -> bool {
         self.has_tls() || self.spec.ldap.is_some()

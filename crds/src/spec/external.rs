@@ -31,6 +31,12 @@ pub struct External {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allow_unauthenticated: Option<bool>,
 
+    /// Also exposes the admin API of each server, for metactl. Callers need a certificate of the
+    /// cluster and the cluster key, so spec.security.allowSignedAdminCalls must be false. Default:
+    /// false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub admin_api: Option<bool>,
+
     /// DNS name or IP address that clients use. {pod} stands for the name of the pod, or for
     /// NAME-active, and is required with LoadBalancer. Default: the address of the load balancer,
     /// or of the pod's node.
@@ -39,8 +45,8 @@ pub struct External {
     pub host: Option<String>,
 
     /// Gives the servers fixed node ports, which outlast their Services: three for NAME-active,
-    /// three for each of nine servers, and then three for each read replica. Default: Kubernetes
-    /// chooses the ports, as it always does for DataNodes.
+    /// three for each of nine servers, three for each of 16 read replicas, and then one for each
+    /// admin API. Default: Kubernetes chooses the ports, as it always does for DataNodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65000))]
     pub first_node_port: Option<u16>,

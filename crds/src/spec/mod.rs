@@ -129,6 +129,12 @@ pub use templates::Templates;
         json_path = ".status.health.summary",
         description = "Healthy, or the worst problem; status.health lists all problems"
     ),
+    printcolumn(
+        name = "Move",
+        type_ = "string",
+        json_path = ".status.hdfsMove.summary",
+        description = "State of a move from or to HDFS"
+    ),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     printcolumn(
         name = "Backup",
@@ -290,6 +296,16 @@ pub use templates::Templates;
          serviceAccounts in spec.security, or set spec.external.allowUnauthenticated to true"
     )
     .field_path(".spec.external"),
+    validation = Rule::new(
+        "!has(self.spec.external) || !has(self.spec.external.adminApi) || \
+         !self.spec.external.adminApi || (has(self.spec.security) && \
+         has(self.spec.security.allowSignedAdminCalls) && \
+         !self.spec.security.allowSignedAdminCalls)"
+    )
+    .message(
+        "spec.external.adminApi needs mutual TLS: set spec.security.allowSignedAdminCalls to false"
+    )
+    .field_path(".spec.external.adminApi"),
     validation = backup_rules::recovery_starts_at_creation("tablestore"),
     validation = backup_rules::recovery_starts_at_creation("backup"),
     validation = backup_rules::target_time_changes_before_the_restore(),
@@ -368,8 +384,17 @@ pub struct MetadataClusterSpec {
     /// Logical name of the cluster in clients' URIs, as in hdfs://NAME/ and webhdfs://NAME/.
     /// Default: the name of the resource. Cannot be changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 63), regex(pattern = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))]
+    #[schemars(
+        length(min = 1, max = 253),
+        regex(pattern = r"^[A-Za-z0-9]([-._A-Za-z0-9]*[A-Za-z0-9])?$")
+    )]
     pub nameservice: Option<String>,
+
+    /// Whether the cluster replaces the NameNodes of an HDFS. Until metactl move-in import, it then
+    /// serves no client and no DataNode, and creates no directories of teams. Clients get hdfs://
+    /// as fs.defaultFS. Default: false. A change restarts nothing. Needs format version 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub move_in: Option<bool>,
 
     /// Image of the servers. Default: the image that the operator was installed with, so that an
     /// upgrade of the operator upgrades the servers. After a change, the operator checks that the
@@ -425,8 +450,8 @@ pub struct MetadataClusterSpec {
 
     /// Who can reach the servers over the network. The operator creates a NetworkPolicy, which
     /// works if the network plugin of the Kubernetes cluster enforces it. Only the servers reach
-    /// Raft (port 8030), and only the servers and the operator reach the admin API (port 8031). A
-    /// change restarts nothing.
+    /// Raft (port 8030), and only the servers and the operator reach the admin API (port 8031),
+    /// unless spec.external exposes it. A change restarts nothing.
     #[serde(default)]
     pub access: Access,
 
@@ -648,6 +673,7 @@ impl Default for MetadataClusterSpec {
             data_nodes: None,
             observer_reads: ObserverReads::default(),
             nameservice: None,
+            move_in: None,
             image: None,
             image_pull_policy: ImagePullPolicy::default(),
             image_pull_secrets: Vec::new(),

@@ -7,6 +7,7 @@ mod backup;
 mod block_backup;
 mod datanodes;
 mod format;
+mod hdfs_move;
 mod health;
 mod survivors;
 mod undelete;
@@ -26,6 +27,7 @@ pub use datanodes::{
     PoolStatus,
 };
 pub use format::FormatVersionStatus;
+pub use hdfs_move::{HdfsMoveStatus, MAX_LISTED_OBSTACLES};
 pub use health::{HealthStatus, MAX_LISTED_PROBLEMS, ProblemStatus};
 pub use survivors::{SurvivorStatus, SurvivorsStatus};
 pub use undelete::UndeleteStatus;
@@ -226,6 +228,10 @@ pub struct MetadataClusterStatus {
     /// State of the restore from the backup, if the cluster was restored or is to be.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<RecoveryStatus>,
+
+    /// State of a move from or to HDFS. Absent if none is under way.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hdfs_move: Option<HdfsMoveStatus>,
 
     /// What the remaining servers and the backup have. Present only while no quorum answers.
     #[serde(default, skip_serializing_if = "Option::is_none")]

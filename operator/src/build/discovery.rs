@@ -77,25 +77,24 @@ pub(super) fn config(cluster: &ValidatedCluster, pods: PodCounts) -> ClientConfi
         active: Some(format!("{active}.{namespace}.svc.{cluster_domain}:{}", names::RPC_PORT)),
         has_observers: cluster.observers > 0 || cluster.read_replicas > 0,
         auto_msync_period_ms: cluster.auto_msync_period_ms,
-        datanodes: cluster.datanodes.as_ref().map(|datanodes| {
-            let with = |wanted| {
-                datanodes
-                    .pools
-                    .iter()
-                    .filter(|pool| pool.types().contains(&wanted))
-                    .map(|pool| pool.wanted)
-                    .sum()
-            };
-            usable_datanodes(
-                datanodes.replicas,
-                [StorageType::Disk, StorageType::Archive].map(with),
-            )
-        }),
+        datanodes: datanodes(cluster),
         authentication: hadoop::authentication(cluster),
         authorities: security.has_tls().then(|| security.authorities.clone()),
         is_https_only: security.spec.is_https_only(),
         is_outside: false,
     }
+}
+
+fn datanodes(cluster: &ValidatedCluster) -> Option<u32> {
+    let Some(datanodes) = &cluster.datanodes else {
+        // The operator does not know how many DataNodes HDFS has.
+        return cluster.settings.move_in.then_some(u32::MAX);
+    };
+    let with = |wanted| {
+        let pools = datanodes.pools.iter().filter(|pool| pool.types().contains(&wanted));
+        pools.map(|pool| pool.wanted).sum()
+    };
+    Some(usable_datanodes(datanodes.replicas, [StorageType::Disk, StorageType::Archive].map(with)))
 }
 
 #[cfg(test)]

@@ -42,6 +42,9 @@ pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
     for_operator.extend(security.is_on().then_some(names::HEALTH_PORT));
     let mut for_datanodes = vec![names::RPC_PORT];
     for_datanodes.extend(security.spec.is_without_kdc().then_some(names::DATANODES_PORT));
+    let mut for_outside = numbers(&names::external::PORTS);
+    let exposes_admin = cluster.endpoints.iter().any(|endpoint| endpoint.exposes_admin);
+    for_outside.extend(exposes_admin.then_some(names::ADMIN_PORT));
     let rules = [
         allow(Some(&[members]), &numbers(&security.ports())),
         allow(Some(&[operator]), &for_operator),
@@ -50,10 +53,7 @@ pub fn build(cluster: &ValidatedCluster) -> Option<NetworkPolicy> {
         allow(Some(datanodes.as_slice()), &for_datanodes),
         allow_balancer(cluster, &for_datanodes),
         allow_workers(cluster, names::ADMIN_PORT),
-        cluster
-            .external
-            .as_ref()
-            .and_then(|_| allow(clients.as_deref(), &numbers(&names::external::PORTS))),
+        cluster.external.as_ref().and_then(|_| allow(clients.as_deref(), &for_outside)),
     ];
     let metadata = metadata(cluster, cluster.name.clone());
     Some(ingress_policy(metadata, names::cluster_selector(&cluster.name), rules))

@@ -22,6 +22,7 @@ use crate::names::datanodes::HostNames;
 use crate::observe::AdminClients;
 use crate::ownership::delete;
 use crate::validate::ValidatedCluster;
+use crate::view::passive::Passive;
 use crate::{fetch, finalize, status};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -87,6 +88,9 @@ async fn drain(admin: &AdminClients, servers: &[Status], hosts: &[String]) -> Re
     let Some(leader) = servers.iter().find(leads) else { return Ok(Next::Wait) };
     if !leader.format_version.has(BLOCK_BACKUP) {
         return Ok(Next::KeepVolumes("the format version is too low for a drain".into()));
+    }
+    if Passive::of(leader).is_some() {
+        return Ok(Next::KeepVolumes("a cluster that moves from or to HDFS cannot drain".into()));
     }
     let name = &leader.own.name;
     let Some(client) = admin.client(name, REQUEST_TIMEOUT)? else { return Ok(Next::Wait) };

@@ -370,7 +370,11 @@ fn requeue_delay(
         Decision { housekeeping, .. } if housekeeping.contains(&Housekeeping::PutSettings) => {
             AFTER_STEP
         }
-        _ if view.external.as_ref().is_some_and(|own| !own.behind.is_empty()) => {
+        _ if view
+            .external
+            .as_ref()
+            .is_some_and(|own| own.lacks_admin || !own.behind.is_empty()) =>
+        {
             WHILE_UNREADY.min(poll)
         }
         _ if status::teams::is_pending(cluster, view) => WHILE_UNREADY.min(poll),

@@ -78,7 +78,8 @@ impl StatusWriter<'_> {
         let status = match self.patch(names::STATUS_MANAGER, json!(status)).await {
             // The fields of 0.2.0.
             Err(error) if error.is_unknown_field() => {
-                let mut known = MetadataClusterStatus { health: None, ..status.clone() };
+                let mut known =
+                    MetadataClusterStatus { health: None, hdfs_move: None, ..status.clone() };
                 if let Some(restored) = known.backup.as_mut().and_then(|b| b.restored.as_mut()) {
                     (restored.suspect_files, restored.open_files) = (None, None);
                 }

@@ -17,6 +17,12 @@ pub const VERSION: &str = "metafs.dev/external-addresses";
 /// The file with the addresses, in the ConfigMap of the servers.
 pub const FILE: &str = "external.json";
 
+/// The file with the addresses of the admin APIs, in the ConfigMap [`discovery`].
+pub const ADMIN_SERVERS: &str = "admin-servers";
+
+/// The name of the port of the admin API in a Service.
+pub const ADMIN: &str = "admin";
+
 /// The ports at which a server gives out external addresses.
 pub const PORTS: [(&str, u16); 2] =
     [("external-rpc", ExternalConfig::RPC_PORT), ("external-web", ExternalConfig::WEB_PORT)];

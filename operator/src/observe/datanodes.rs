@@ -113,7 +113,9 @@ pub async fn observe(
             .any(|pod| view.scheduling.refused_replacements.contains_key(&pod.name_any())),
         authoritative: leader.is_some_and(|leader| {
             let backup = leader.status.backup.as_ref();
-            leader.is_followed() && backup.is_none_or(|backup| !backup.closed && !backup.read_only)
+            leader.is_followed()
+                && view.passive().is_none()
+                && backup.is_none_or(|backup| !backup.closed && !backup.read_only)
         }),
     };
     drains::observe(client, fetched, &mut datanodes).await?;

@@ -9,6 +9,7 @@ use metafs_tls::Usage;
 
 use super::admin::{AdminClients, STATUS_TIMEOUT};
 use crate::convert::time_since;
+use crate::endpoints::Kind;
 use crate::fetch::FetchedObjects;
 use crate::validate::ValidatedCluster;
 use crate::view::View;
@@ -38,6 +39,11 @@ pub async fn observe(
     let mut external = ExternalView {
         error,
         is_closed: build::external::is_closed(cluster, fetched),
+        lacks_admin: build::external::wants_admin(cluster)
+            && cluster
+                .endpoints
+                .iter()
+                .any(|own| own.kind == Kind::Server && own.admin_port.is_none()),
         is_overdue: oldest.is_some() && time_since(oldest, Timestamp::now()) >= ADDRESS_TIMEOUT,
         pending,
         uncertified: uncertified(cluster, fetched),

@@ -14,6 +14,7 @@ pub fn condition(cluster: &str, view: &ExternalView) -> ConditionValue {
         is_left_open,
         error,
         is_closed,
+        lacks_admin,
         pending,
         is_overdue,
         uncertified,
@@ -36,6 +37,9 @@ pub fn condition(cluster: &str, view: &ExternalView) -> ConditionValue {
             Reason::Rolling.as_str(),
             "The Services admit no client until all pods authenticate".into(),
         )
+    } else if *lacks_admin {
+        let message = "The admin API is not exposed until all servers demand a certificate";
+        (Reason::Rolling.as_str(), message.into())
     } else if !behind.is_empty() {
         (Reason::Rolling.as_str(), list("These servers do not give out the addresses yet", behind))
     } else if !uncertified.is_empty() {

@@ -7,9 +7,9 @@ mod datanodes;
 mod dropped_settings;
 pub mod events;
 mod external;
+mod hdfs_move;
 mod health;
 mod integrity;
-pub mod move_in;
 mod observers;
 mod security;
 mod storage;
@@ -88,7 +88,7 @@ pub fn status(
     );
     values
         .extend(teams::condition(cluster, view).map(|value| (condition_type::TEAMS_READY, value)));
-    values.extend(move_in::condition(view).map(|value| (condition_type::TAKEN_OVER, value)));
+    values.extend(hdfs_move::condition(view).map(|value| (condition_type::TAKEN_OVER, value)));
     let security = security::condition(&cluster.security, view);
     values.extend(security.map(|value| (condition_type::SECURITY_READY, value)));
     values.extend(warnings::conditions(cluster, view));
@@ -100,7 +100,7 @@ pub fn status(
     values.extend(external.map(|value| (condition_type::EXTERNAL_READY, value)));
     let workers = view.workers.as_ref().map(workers::condition);
     values.extend(workers.map(|value| (condition_type::WORKERS_READY, value)));
-    values.extend(view.datanodes.iter().flat_map(datanodes::conditions));
+    values.extend(view.datanodes.iter().flat_map(|own| datanodes::conditions(own, view.passive())));
     values.extend(view.datanodes.as_ref().and_then(datanodes::evictable));
 
     let recovery = backup.as_ref().and_then(|(backup, conditions)| {
@@ -134,7 +134,7 @@ pub fn status(
         ready_replicas: count(ready_count),
         ready: Some(format!("{ready_count}/{}", cluster.replicas)),
         observers_ready: Some(format!("{}/{}", observers.serving, observers.declared)),
-        roles: Some(role_list(&members)),
+        roles: Some(role_list(&members, view.passive().is_some())),
         selector: Some(names::format_selector(&names::group_selector(
             &cluster.name,
             Group::Voters,
@@ -164,6 +164,10 @@ pub fn status(
             None => previous.and_then(|last| last.undelete.clone()),
         },
         recovery,
+        hdfs_move: match leader {
+            Some(leader) => hdfs_move::status(leader.status),
+            None => previous.and_then(|last| last.hdfs_move.clone()),
+        },
         survivors: continuation::survivors(view),
         members,
     }
@@ -198,18 +202,14 @@ fn available(
         Some(RestoreLimit::ReadOnly) | None if !leader.status.health.ready => {
             ConditionValue::new(false, "LeaderNotReady", why_unready(leader.member))
         }
-        _ if move_in::is_following(view) => {
-            let message = "The cluster follows an HDFS, and serves no client until it takes over.";
-            ConditionValue::new(false, "Following", message)
-        }
-        Some(RestoreLimit::ReadOnly) => {
-            let message =
-                format!("The leader {name} serves clients. {}", RestoreLimit::ReadOnly.message());
-            ConditionValue::new(true, "LeaderServes", message)
-        }
-        None => {
-            ConditionValue::new(true, "LeaderServes", format!("The leader {name} serves clients."))
-        }
+        Some(RestoreLimit::ReadOnly) | None => match view.passive() {
+            Some(passive) => ConditionValue::new(false, passive.reason(), passive.message()),
+            None => {
+                let limit = limit.map(|own| format!(" {}", own.message())).unwrap_or_default();
+                let message = format!("The leader {name} serves clients.{limit}");
+                ConditionValue::new(true, "LeaderServes", message)
+            }
+        },
     }
 }
 
@@ -376,12 +376,13 @@ fn forced_role(
 }
 
 /// All roles in one line, in HDFS's terms.
-fn role_list(members: &[MemberStatus]) -> String {
+fn role_list(members: &[MemberStatus], is_passive: bool) -> String {
     let role = |member: &MemberStatus| {
         let role = match member.role {
             MemberRole::Learner => "learner",
             MemberRole::Outside => "outside",
             MemberRole::Unknown => "unknown",
+            _ if is_passive => names::role::STANDBY,
             MemberRole::Leader | MemberRole::Follower | MemberRole::Observer => {
                 convert::hdfs_role(member.role).unwrap_or_default()
             }
@@ -413,7 +414,7 @@ fn without_volatile_numbers(status: &MetadataClusterStatus) -> MetadataClusterSt
     status.data_nodes.iter_mut().for_each(datanodes::remove_volatile_numbers);
     status.health.iter_mut().for_each(health::remove_volatile_numbers);
     trash::remove_volatile_numbers(&mut status);
-    move_in::remove_volatile_numbers(&mut status);
+    hdfs_move::remove_volatile_numbers(&mut status);
     backup_status::remove_volatile_numbers(&mut status);
     status
 }

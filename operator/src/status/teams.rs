@@ -22,7 +22,7 @@ pub fn is_pending(cluster: &ValidatedCluster, view: &View) -> bool {
     !cluster.settings.teams.is_empty()
         && view.format().has(TEAMS)
         && report(view).is_none()
-        && !super::move_in::is_following(view)
+        && view.passive().is_none()
 }
 
 /// Returns the condition. `None`: the cluster has no teams.
@@ -35,6 +35,9 @@ pub fn condition(cluster: &ValidatedCluster, view: &View) -> Option<ConditionVal
     if view.leader().is_some() && !view.format().has(TEAMS) {
         let message = format!("Teams need format version {}.", TEAMS.format);
         return Some(ConditionValue::new(false, "FormatTooLow", message));
+    }
+    if let Some(passive) = view.passive() {
+        return Some(ConditionValue::unknown(passive.reason(), passive.message()));
     }
     let Some(report) = report(view) else {
         return Some(ConditionValue::unknown(

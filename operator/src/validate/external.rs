@@ -19,6 +19,12 @@ pub fn check(spec: &External, security: &Security, access: &Access) -> Result<()
             "must be true to expose a cluster without authentication",
         );
     }
+    if spec.admin_api == Some(true) && security.allow_signed_admin_calls != Some(false) {
+        return invalid(
+            "spec.external.adminApi",
+            "needs mutual TLS: set spec.security.allowSignedAdminCalls to false",
+        );
+    }
     if let Some(host) = &spec.host {
         if !is_host(&host.replace(POD, "pod")) {
             return invalid(

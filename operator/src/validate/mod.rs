@@ -46,7 +46,7 @@ use crate::upgrade_record::UpgradeRecord;
 
 /// Endings of the names of Services and StatefulSets.
 const NAME_SUFFIXES: [&str; 5] = ["-members", "-active", "-observers", "-read", "-datanode"];
-const MAX_READ_REPLICAS: u32 = 16;
+pub const MAX_READ_REPLICAS: u32 = 16;
 
 /// A resource that obeys all rules, with all defaults filled in.
 #[derive(Clone, Debug)]
@@ -184,6 +184,7 @@ pub fn validate(
         data_nodes,
         observer_reads,
         nameservice,
+        move_in,
         image,
         image_pull_policy,
         image_pull_secrets,
@@ -264,6 +265,7 @@ pub fn validate(
     let mut settings = settings::SettingsSpec {
         generation: settings::generation(created.0.as_second(), generation),
         nameservice: &nameservice,
+        move_in: move_in.unwrap_or(false),
         observers: settings::observer_names(&name, replicas, observers, read_replicas),
         observer_wait_ms: max_wait_milliseconds,
         managed_by: format!("MetadataCluster {namespace}/{name}"),

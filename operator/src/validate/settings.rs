@@ -18,6 +18,7 @@ use crate::names::{self, Group};
 pub struct SettingsSpec<'a> {
     pub generation: u64,
     pub nameservice: &'a str,
+    pub move_in: bool,
     pub observers: BTreeSet<String>,
     pub observer_wait_ms: u32,
     /// The resource that declares the roles, for the messages of `haadmin`.
@@ -88,6 +89,7 @@ impl SettingsSpec<'_> {
             inherit: inherited.map(|(name, _)| (*name).to_owned()).collect(),
             generation: self.generation,
             nameservice: self.nameservice.to_owned(),
+            move_in: self.move_in,
             superuser,
             supergroup,
             groups: groups(users)?,

@@ -218,6 +218,7 @@ fn the_resources_of_a_move_from_hdfs_are_valid_and_have_no_unknown_field() {
         assert!(contains(&json!(spec), &written["spec"]), "{}", json!(spec));
         let settings = valid(spec).settings;
         assert_eq!((settings.nameservice.as_str(), settings.inline_limit), ("prod", 0));
+        assert!(settings.move_in);
     }
 }
 

@@ -11,6 +11,7 @@ use metafs_admin_api::{
 use metafs_namespace::settings::TablestoreMode;
 
 use crate::view::View;
+use crate::view::passive::Passive;
 
 /// Problems that usually pass are reported only after this time. The servers retry by themselves.
 const TRANSIENT: Duration = Duration::from_secs(5);
@@ -138,6 +139,7 @@ pub fn coarse_percent(percent: u8) -> u8 {
 pub struct TriggerState {
     leads: bool,
     heals: bool,
+    passive: Option<Passive>,
     worst_critical: Option<Reason>,
     term: u64,
     settings_generation: Option<u64>,
@@ -196,6 +198,7 @@ impl TriggerState {
         Self {
             leads: status.role == Role::Active,
             heals: status.integrity.healing.is_some(),
+            passive: Passive::of(status),
             worst_critical: assess(&Facts::new([status]))
                 .problems
                 .first()

@@ -8,6 +8,8 @@ pub struct ExternalView {
     pub error: Option<String>,
     /// The Services admit no client until all pods authenticate.
     pub is_closed: bool,
+    /// The admin API is declared, but the Service of a server does not have its port.
+    pub lacks_admin: bool,
     /// The Services without an address.
     pub pending: Vec<String>,
     /// One of them has existed for longer than a load balancer needs.

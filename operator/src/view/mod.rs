@@ -6,6 +6,7 @@ pub mod backup;
 pub mod balancer;
 pub mod datanodes;
 pub mod external;
+pub mod passive;
 mod pod;
 pub mod scheduling;
 pub mod security;

@@ -138,13 +138,15 @@ fn keys_that_metafs_cannot_honour_stop_the_move() {
 fn what_only_a_resource_rejects_stops_only_a_move_to_kubernetes() {
     let without_krb5_conf = Target::Kubernetes { krb5_conf: None };
     for (pairs, expected) in [
-        (&[("dfs.nameservices", "HDFS_1"), ("fs.defaultFS", "hdfs://nn")][..], "NameserviceName"),
+        (&[("dfs.nameservices", "HDFS+1"), ("fs.defaultFS", "hdfs://nn")][..], "NameserviceName"),
         (&[("dfs.permissions.superusergroup", "domain admins")], "SettingInvalid"),
         (&KERBEROS, "Krb5Conf"),
     ] {
         assert_eq!(codes(&report(pairs, &without_krb5_conf).findings.obstacles), [expected]);
         assert!(report(pairs, &Target::Standalone).possible);
     }
+    let unusual = [("dfs.nameservices", "HDFS_1.a"), ("fs.defaultFS", "hdfs://nn")];
+    assert!(report(&unusual, &without_krb5_conf).possible);
 }
 
 #[test]

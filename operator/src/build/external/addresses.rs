@@ -28,6 +28,7 @@ pub fn endpoints(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> Vec<En
             .map(|pod| (pod.clone(), Kind::DataNode { host_name: hosts.host(&pod) })),
     );
 
+    let exposes_admin = super::exposes_admin(cluster, fetched);
     let endpoint = |(name, kind): (String, Kind)| {
         let live = fetched.external.services.get(&external::service(&name));
         let node = node(fetched, &name, &kind, live);
@@ -36,7 +37,10 @@ pub fn endpoints(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> Vec<En
             None => node.and_then(|node| fetched.external.nodes.get(node)).cloned(),
         };
         let address = live.and_then(|live| address(spec, live, host));
-        Endpoint { node: node.cloned(), name, kind, address }
+        let exposes_admin = exposes_admin && kind == Kind::Server;
+        let admin_port =
+            live.filter(|_| exposes_admin).and_then(|live| port(spec, live, external::ADMIN));
+        Endpoint { node: node.cloned(), name, kind, address, exposes_admin, admin_port }
     };
     all.into_iter().map(endpoint).collect()
 }
@@ -68,17 +72,18 @@ fn node<'a>(
 }
 
 fn address(spec: &External, live: &Service, mut host: Option<String>) -> Option<ExternalAddress> {
-    let is_balanced = spec.type_ == ExternalType::LoadBalancer;
-    if is_balanced {
+    if spec.type_ == ExternalType::LoadBalancer {
         let ingress = live.status.as_ref()?.load_balancer.as_ref()?.ingress.as_ref()?.first()?;
         host = host.or_else(|| ingress.hostname.clone()).or_else(|| ingress.ip.clone());
     }
-    let ports = live.spec.as_ref()?.ports.as_ref()?;
-    let port = |name| {
-        let port = ports.iter().find(|port| port.name.as_deref() == Some(name))?;
-        u16::try_from(if is_balanced { port.port } else { port.node_port? }).ok()
-    };
     let [rpc, web, https, data] =
-        ["rpc", "web", "https", "data"].map(|name| port(name).unwrap_or(0));
+        ["rpc", "web", "https", "data"].map(|name| port(spec, live, name).unwrap_or(0));
     Some(ExternalAddress { host: host.filter(|host| is_host(host))?, rpc, web, https, data })
+}
+
+fn port(spec: &External, live: &Service, name: &str) -> Option<u16> {
+    let ports = live.spec.as_ref()?.ports.as_ref()?;
+    let port = ports.iter().find(|port| port.name.as_deref() == Some(name))?;
+    let is_balanced = spec.type_ == ExternalType::LoadBalancer;
+    u16::try_from(if is_balanced { port.port } else { port.node_port? }).ok()
 }

@@ -2,8 +2,9 @@
 
 use k8s_openapi::api::core::v1::ConfigMap;
 
+use crate::build::config_map::host;
 use crate::build::{PodCounts, discovery};
-use crate::endpoints::Kind;
+use crate::endpoints::{Endpoint, Kind};
 use crate::names;
 use crate::validate::ValidatedCluster;
 
@@ -19,5 +20,19 @@ pub fn config_map(cluster: &ValidatedCluster, pods: PodCounts) -> Option<ConfigM
     }
     let active = servers.iter().find(|(own, _)| own.kind == Kind::Active).map(|(_, at)| *at);
     let config = discovery::config(cluster, pods).outside(find, active);
-    Some(discovery::config_map(cluster, names::external::discovery(&cluster.name), &config))
+    let mut object =
+        discovery::config_map(cluster, names::external::discovery(&cluster.name), &config);
+    let admin = Some(admin_servers(cluster)).filter(|lines| !lines.is_empty());
+    let admin = admin.map(|lines| (names::external::ADMIN_SERVERS.to_owned(), lines));
+    object.data.get_or_insert_default().extend(admin);
+    Some(object)
+}
+
+/// For `metactl --access-dir`: the address that each member advertises, and its external one.
+fn admin_servers(cluster: &ValidatedCluster) -> String {
+    let line = |Endpoint { name, address, admin_port, .. }: &Endpoint| {
+        let external = format!("{}:{}", address.as_ref()?.url_host(), (*admin_port)?);
+        Some(format!("{}:{} {external}\n", host(cluster, name), names::ADMIN_PORT))
+    };
+    cluster.endpoints.iter().filter_map(line).collect()
 }

@@ -16,11 +16,12 @@ use serde_json::json;
 
 use super::hash::hash;
 use super::metadata::metadata;
+use super::security::pods::server_hash;
 use crate::endpoints::{self, Endpoint, Kind};
 use crate::fetch::FetchedObjects;
 use crate::names::{self, Group, external};
-use crate::validate::ValidatedCluster;
 use crate::validate::external::POD;
+use crate::validate::{MAX_READ_REPLICAS, ValidatedCluster};
 
 const POD_NAME_LABEL: &str = "statefulset.kubernetes.io/pod-name";
 
@@ -42,6 +43,29 @@ pub fn is_closed(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> bool {
     !is_secure && cluster.external.iter().all(|spec| spec.allow_unauthenticated != Some(true))
 }
 
+pub fn wants_admin(cluster: &ValidatedCluster) -> bool {
+    cluster.external.as_ref().is_some_and(|spec| spec.admin_api == Some(true))
+}
+
+/// The admin API opens when all pods demand a certificate. It stays open during later rollouts,
+/// because no pod gets a weaker configuration before it is closed.
+fn exposes_admin(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> bool {
+    if !wants_admin(cluster) || !cluster.security.requires_certificate() {
+        return false;
+    }
+    let hash = server_hash(cluster);
+    fetched
+        .external
+        .services
+        .values()
+        .flat_map(open_ports)
+        .any(|port| port == i32::from(names::ADMIN_PORT))
+        || fetched
+            .pods
+            .iter()
+            .all(|pod| pod.annotations().get(names::SECURITY_HASH) == hash.as_ref())
+}
+
 pub fn services(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> Vec<Service> {
     let Some(spec) = &cluster.external else { return Vec::new() };
     let is_closed = is_closed(cluster, fetched);
@@ -50,16 +74,15 @@ pub fn services(cluster: &ValidatedCluster, fetched: &FetchedObjects) -> Vec<Ser
 
 /// Whether `live` admits connections to pods or ports that `wanted` does not.
 pub fn exposes_more(live: &Service, wanted: &Service) -> bool {
-    let open_ports = |service: &Service| -> Vec<i32> {
-        let is_open = |spec: &&ServiceSpec| {
-            spec.selector.iter().all(|all| !all.contains_key(external::CLOSED))
-        };
-        let ports =
-            service.spec.iter().filter(is_open).flat_map(|spec| spec.ports.iter().flatten());
-        ports.map(|port| port.port).collect()
-    };
     let allowed = open_ports(wanted);
     open_ports(live).iter().any(|port| !allowed.contains(port))
+}
+
+fn open_ports(service: &Service) -> Vec<i32> {
+    let is_open =
+        |spec: &&ServiceSpec| spec.selector.iter().all(|all| !all.contains_key(external::CLOSED));
+    let ports = service.spec.iter().filter(is_open).flat_map(|spec| spec.ports.iter().flatten());
+    ports.map(|port| port.port).collect()
 }
 
 fn service(
@@ -104,12 +127,13 @@ fn service(
 
 fn ports(cluster: &ValidatedCluster, endpoint: &Endpoint) -> Vec<ServicePort> {
     let security = &cluster.security;
-    let ports = match endpoint.is_datanode() {
+    let mut ports = match endpoint.is_datanode() {
         // Without Kerberos, a DataNode checks tokens only on this port.
         true if security.needs_policies => vec![("data", names::datanodes::DATA_PORT)],
         true => security.datanode_ports(),
         false => security.client_ports(),
     };
+    ports.extend(endpoint.exposes_admin.then_some((external::ADMIN, names::ADMIN_PORT)));
     let port = |(name, port): (&str, u16)| {
         let target = match port {
             names::RPC_PORT => ExternalConfig::RPC_PORT,
@@ -131,10 +155,6 @@ fn ports(cluster: &ValidatedCluster, endpoint: &Endpoint) -> Vec<ServicePort> {
 fn fixed_node_port(cluster: &ValidatedCluster, endpoint: &Endpoint, port: u16) -> Option<i32> {
     const MAX_VOTERS: u32 = 9;
     let first = cluster.external.as_ref()?.first_node_port?;
-    let (_, offset) = [names::RPC_PORT, names::WEB_PORT, names::HTTPS_PORT]
-        .into_iter()
-        .zip(0..)
-        .find(|(own, _)| *own == port)?;
     let ordinal =
         |group| names::ordinal(&names::stateful_set(&cluster.name, group), &endpoint.name);
     let slot = match endpoint.kind {
@@ -144,5 +164,13 @@ fn fixed_node_port(cluster: &ValidatedCluster, endpoint: &Endpoint, port: u16) -
                 .or_else(|| Some(MAX_VOTERS + ordinal(Group::ReadReplicas)?))?
         }
     };
-    i32::try_from(u32::from(first) + 3 * slot + offset).ok()
+    let offset = match port {
+        names::RPC_PORT => 3 * slot,
+        names::WEB_PORT => 3 * slot + 1,
+        names::HTTPS_PORT => 3 * slot + 2,
+        // These follow all ports for clients. NAME-active has none.
+        names::ADMIN_PORT => 3 * (1 + MAX_VOTERS + MAX_READ_REPLICAS) + slot.checked_sub(1)?,
+        _ => return None,
+    };
+    i32::try_from(u32::from(first) + offset).ok()
 }

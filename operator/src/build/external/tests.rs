@@ -2,6 +2,7 @@ use serde_json::{Value, from_value};
 
 use super::*;
 use crate::build::PodCounts;
+use crate::security_state::TlsStage;
 use crate::upgrade_record::UpgradeRecord;
 use crate::validate::tests::{config, resource, valid};
 use crate::validate::validate;
@@ -108,6 +109,7 @@ fn services_open_when_all_pods_authenticate_and_only_with_ports_that_check_token
 fn a_wrong_field_is_named() {
     for (field, value) in [
         ("allowUnauthenticated", json!(false)),
+        ("adminApi", json!(true)),
         ("host", json!("hdfs.example.com")),
         ("host", json!("{pod}.example.com:8020")),
         ("loadBalancerSourceRanges", json!(["10.0.0.0"])),
@@ -132,4 +134,32 @@ fn a_first_node_port_fixes_the_ports_of_the_servers() {
         Vec::from_iter(ports.filter_map(|port| port.node_port)),
         [30000, 30001, 30003, 30004]
     );
+}
+
+#[test]
+fn the_admin_api_is_open_only_while_all_servers_demand_a_certificate() {
+    let spec = json!({
+        "type": "NodePort", "allowUnauthenticated": true, "adminApi": true, "firstNodePort": 30000,
+    });
+    let mut world = World::new(spec, json!({ "allowSignedAdminCalls": false }));
+    let mut step = |stage, is_rolled_out: bool| {
+        world.0.security.stage = stage;
+        let hash = server_hash(&world.0).filter(|_| is_rolled_out).unwrap_or_default();
+        world.place("a", "b", json!({ names::SECURITY_HASH: hash }));
+        let ports = services(&world.0, &world.1).into_iter().flat_map(|own| own.spec?.ports);
+        let ports = Vec::from_iter(ports.flatten().filter_map(|port| port.node_port));
+        let rules = crate::build::network_policy::build(&world.0).unwrap().spec.unwrap().ingress;
+        let is_admitted = json!(rules.unwrap().last()).to_string().contains("8031");
+        let mut files = config_map(&world.0, PodCounts::new(&world.0, &world.1)).unwrap().data;
+        (ports, is_admitted, files.as_mut().unwrap().remove(external::ADMIN_SERVERS))
+    };
+    let for_clients = Vec::from_iter(30000..=30005);
+    let line = "demo-0.demo-members.data.svc.cluster.local:8031 192.0.2.1:30031\n";
+    let open = ([&for_clients[..], &[30078]].concat(), true, Some(line.to_owned()));
+    let closed = (for_clients, false, None);
+    assert_eq!(step(TlsStage::Prefer, true), closed);
+    assert_eq!(step(TlsStage::Require, false), closed);
+    assert_eq!(step(TlsStage::Require, true), open);
+    assert_eq!(step(TlsStage::Require, false), open);
+    assert_eq!(step(TlsStage::Prefer, false), closed);
 }

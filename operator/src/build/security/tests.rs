@@ -427,7 +427,14 @@ fn the_certificate_gets_each_new_external_host_without_a_restart() {
     for host in ["192.0.2.1", "2001:db8::1", "demo-0.example.com"] {
         let address = serde_json::from_value(json!({ "host": host })).unwrap();
         let name = "demo-0".into();
-        world.cluster.endpoints.push(Endpoint { name, kind: Kind::Server, node: None, address });
+        world.cluster.endpoints.push(Endpoint {
+            name,
+            kind: Kind::Server,
+            node: None,
+            address,
+            exposes_admin: false,
+            admin_port: None,
+        });
         assert_eq!((world.reconcile(), world.reconcile()), (1, 0));
         world.pem().check(host, Usage::Member, world.now.into()).unwrap();
     }

@@ -15,6 +15,7 @@ use crate::decide::datanodes as decide;
 use crate::decide::datanodes::evictions::Evictions;
 use crate::status::condition::ConditionValue;
 use crate::view::datanodes::{DataNodesView, PoolView};
+use crate::view::passive::Passive;
 
 /// Reason of BlocksHealthy while files cannot be read.
 pub const MISSING: &str = "MissingBlocks";
@@ -111,12 +112,20 @@ pub fn remove_volatile_numbers(status: &mut DataNodesStatus) {
 
 /// Returns the conditions. Their messages have no counts of blocks, because a new message
 /// is written at once.
-pub fn conditions(view: &DataNodesView) -> [(&'static str, ConditionValue); 6] {
+pub fn conditions(
+    view: &DataNodesView,
+    passive: Option<Passive>,
+) -> [(&'static str, ConditionValue); 6] {
     let no_leader = || ConditionValue::unknown("NoLeader", "No leader answers.");
     let of_blocks = |condition: fn(BlocksStatus) -> ConditionValue| match view.blocks() {
         Some(blocks) => condition(blocks),
         None if view.leader.is_none() => no_leader(),
-        None => ConditionValue::unknown("Checking", "The leader has not checked all blocks yet."),
+        None => match passive {
+            Some(passive) => ConditionValue::unknown(passive.reason(), passive.message()),
+            None => {
+                ConditionValue::unknown("Checking", "The leader has not checked all blocks yet.")
+            }
+        },
     };
     [
         (condition::DATANODES_READY, ready(view).unwrap_or_else(no_leader)),

@@ -66,6 +66,9 @@ impl Plan<'_> {
         }
         set(&mut self.spec, "resources.requests.cpu", "1");
         set(&mut self.spec, "external.type", "NodePort");
+        // The import and the followers run on the hosts of the NameNodes.
+        set(&mut self.spec, "external.adminApi", true);
+        set(&mut self.spec, "security.allowSignedAdminCalls", false);
         let mut remedy = "Choose stable addresses in spec.external".to_owned();
         if !self.has_kerberos() {
             set(&mut self.spec, "external.allowUnauthenticated", true);
@@ -74,11 +77,6 @@ impl Plan<'_> {
         let problem =
             "The DataNodes are outside Kubernetes, so the resource opens ports of the nodes";
         self.findings.warn(Finding::new("ExternalAddresses", problem, remedy));
-        self.findings.warn(Finding::new(
-            "AdminPort",
-            "The import and the followers call the admin API, which the operator does not expose",
-            "Give the hosts of the NameNodes a route to port 8031 of each server",
-        ));
         let resource = json!({
             "apiVersion": "metafs.dev/v1alpha1",
             "kind": "MetadataCluster",

@@ -81,6 +81,7 @@ impl<'a> Plan<'a> {
         superuser: &str,
     ) -> Result<(), Error> {
         self.name_cluster(nameservice);
+        self.carry(&[], Field::Setting("moveIn", "moveIn"), true);
         self.limits()?;
         self.users(superuser)?;
         self.groups()?;
@@ -132,9 +133,12 @@ impl<'a> Plan<'a> {
                 .iter()
                 .any(|ending| name.ends_with(ending));
         self.name = if is_name { name } else { "hdfs" }.to_owned();
-        if self.is_for_kubernetes() && !is_label {
-            let problem = "A MetadataCluster's nameservice can have only lower-case letters, \
-                           digits and '-', so the URIs of clients would change";
+        let is_nameservice = name.len() <= 253
+            && name.trim_matches(['-', '.', '_']) == name
+            && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte));
+        if self.is_for_kubernetes() && !is_nameservice {
+            let problem = "A MetadataCluster's nameservice can have only letters and digits, with \
+                           '-', '.' and '_' between them, so the URIs of clients would change";
             let remedy = "Use standalone servers, or first give HDFS such a nameservice";
             self.findings.stop(Finding::new("NameserviceName", problem, remedy).of([name]));
         }

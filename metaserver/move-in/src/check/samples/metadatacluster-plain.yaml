@@ -6,11 +6,13 @@ metadata:
 spec:
   accessTimePrecisionMilliseconds: 3600000
   external:
+    adminApi: true
     allowUnauthenticated: true
     type: NodePort
   limits:
     inlineLimitBytes: 0
     minBlockSizeBytes: 1048576
+  moveIn: true
   nameservice: prod
   permissions:
     enabled: true
@@ -22,6 +24,7 @@ spec:
       cpu: '1'
       memory: 4Gi
   security:
+    allowSignedAdminCalls: false
     tls:
       httpsOnly: false
   storage:

@@ -10,11 +10,13 @@ spec:
     replication: 2
   emptyTrash: true
   external:
+    adminApi: true
     type: NodePort
   limits:
     inlineLimitBytes: 0
     maxDirectoryItems: 3000000
     minBlockSizeBytes: 1048576
+  moveIn: true
   nameservice: prod
   permissions:
     enabled: true
@@ -39,6 +41,7 @@ spec:
       cpu: '1'
       memory: 4Gi
   security:
+    allowSignedAdminCalls: false
     blockTokens:
       lifetimeSeconds: 18000
     dataTransferProtection:

@@ -10,6 +10,7 @@ groups:
 inlineLimit: 0
 maxDirectoryItems: 3000000
 minBlockSize: 1048576
+moveIn: true
 nameservice: prod
 permissionsEnabled: true
 proxyUsers:

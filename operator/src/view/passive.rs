@@ -1,0 +1,50 @@
+//! Whether a cluster leaves its clients and DataNodes to HDFS.
+
+use metafs_admin_api::{MovePhase, Status};
+
+use super::View;
+
+/// Why all servers are standbys. The leader then changes no file, and gives no command to a
+/// DataNode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Passive {
+    AwaitingImport,
+    Following,
+}
+
+impl Passive {
+    /// `None`: the cluster of this server serves clients.
+    pub fn of(server: &Status) -> Option<Self> {
+        let vitals = server.vitals.as_ref()?;
+        if vitals.awaits_import {
+            return Some(Self::AwaitingImport);
+        }
+        (vitals.move_in.as_ref()?.phase == MovePhase::Following).then_some(Self::Following)
+    }
+
+    /// The reason of the conditions that this state explains.
+    pub fn reason(self) -> &'static str {
+        match self {
+            Self::AwaitingImport => "AwaitingImport",
+            Self::Following => "Following",
+        }
+    }
+
+    pub fn message(self) -> &'static str {
+        match self {
+            Self::AwaitingImport => {
+                "The cluster waits for `metactl move-in import`, and serves no client."
+            }
+            Self::Following => {
+                "The cluster follows an HDFS, and serves no client until it takes over."
+            }
+        }
+    }
+}
+
+impl View {
+    /// `None`: the leader serves clients, or there is none.
+    pub fn passive(&self) -> Option<Passive> {
+        Passive::of(self.leader()?.status)
+    }
+}
