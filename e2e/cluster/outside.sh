@@ -2,6 +2,7 @@
 # balancers, and neither pods nor Services nor any DNS server. Sourced after metafs.sh.
 # shellcheck shell=bash
 
+# Scripts that run at the same time set other values.
 OUTSIDE=metafs-outside
 OUTSIDE_ADDRESS=172.31.254.2
 # kube-proxy serves each address that the status of a Service names.
@@ -39,6 +40,23 @@ stop_outside() {
 } 2>/dev/null
 
 outside() { ip netns exec "$OUTSIDE" "$@"; }
+
+# use_hadoop_commands DIR: puts `hadoop` and `hdfs` into the directory, and that into the PATH.
+use_hadoop_commands() {
+  mkdir -p "$1"
+  ln -s "$REPO/e2e/clients/hadoop" "$1/hadoop"
+  ln -s hadoop "$1/hdfs"
+  PATH=$1:$PATH
+}
+
+# manual TEXT: prints the block of PAGE that has the text, for this cluster.
+manual() {
+  awk -v RS='```' -v text="$1" 'sub(/^sh\n/, "") && index($0, text) { print; found = 1; exit }
+    END { if (!found) print "false" }' "$REPO/docs/${PAGE:-operate/outside-kubernetes.md}" |
+    sed "s/demo/$NAME/g; s/ADDRESS/$OUTSIDE_ADDRESS/; s/^kubectl/& -n $NAMESPACE/"
+}
+paste_here() { eval "$(manual "$1")"; }
+paste_outside() { outside timeout 180 bash -eo pipefail -c "$(manual "$1")"; }
 
 # assign_balancers: gives each external Service an address, as the controller of a cloud does.
 assign_balancers() {

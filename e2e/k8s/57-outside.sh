@@ -24,18 +24,8 @@ cleanup() {
   rm -rf "$WORK"
 }
 cd "$WORK"
-mkdir bin
-ln -s "$REPO/e2e/clients/hadoop" bin/hadoop
-ln -s hadoop bin/hdfs
-PATH=$WORK/bin:$PATH
+use_hadoop_commands "$WORK/bin"
 
-# manual TEXT: prints the block of the page that has the text, for this cluster.
-manual() {
-  awk -v RS='```' -v text="$1" 'sub(/^sh\n/, "") && index($0, text) { print; found = 1; exit }
-    END { if (!found) print "false" }' "$REPO/docs/operate/outside-kubernetes.md" |
-    sed "s/demo/$NAME/g; s/ADDRESS/$OUTSIDE_ADDRESS/; s/^kubectl/& -n $NAMESPACE/"
-}
-paste_here() { eval "$(manual "$1")"; }
 outside_fs() {
   outside env HADOOP_CONF_DIR="$WORK/conf" HADOOP_USER_NAME=hdfs timeout 180 hadoop fs "$@"
 }
@@ -92,8 +82,7 @@ check "it has no route to a pod" not outside ip route get "$(pod_field "$NAME-0"
 check "it has no cluster DNS" not outside getent hosts "$NAME.$NAMESPACE.svc.cluster.local"
 must "the manual exposes the cluster" paste_here NodePort
 must "the manual copies the configuration" paste_here 'get configmap'
-must "the manual writes and reads from outside" \
-  mentions 4000000 outside timeout 180 bash -eo pipefail -c "$(manual 'hadoop fs -put')"
+must "the manual writes and reads from outside" mentions 4000000 paste_outside 'hadoop fs -put'
 daemon outside-datanode ip netns exec "$OUTSIDE" bash -ec "$(manual 'hdfs datanode')"
 must "the manual starts an outside DataNode" \
   wait_for 120 "its address" mentions "$OUTSIDE_ADDRESS:9866" mdc_field .status.dataNodes.nodes
