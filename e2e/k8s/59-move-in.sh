@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Moves a NameNode with a DataNode outside Kubernetes to a MetadataCluster, with the commands of
-# docs/start/move-in.md and docs/operate/outside-kubernetes.md.
+# Moves a NameNode with a DataNode outside Kubernetes to a MetadataCluster and back, with the
+# commands of docs/start/move-in.md and docs/operate/outside-kubernetes.md.
 set -euo pipefail
 # The check gives this name to the resource for a nameservice that is no DNS label.
 export METAFS_NAME=hdfs
@@ -80,6 +80,7 @@ call_without_certificate() {
     --server "$(awk '{ print $2; exit }' access/admin-servers)"
 }
 has_datanode() { read_jmx && grep -q "$OUTSIDE_ADDRESS:9866" jmx.json; }
+is_serving() { has_datanode && jq -e '.beans[0].Safemode == ""' jmx.json; }
 
 # put NAME: writes a file of three blocks.
 put() { head -c 2500000 /dev/urandom >"$1.data" && fs -put "$1.data" /; }
@@ -120,3 +121,14 @@ must "the client writes to the servers" put third
 check "all contents are equal" all_are_equal
 check "the table shows the held space" table_shows "NotFinalized (holds 0 MiB)"
 check "the team gets its directory" wait_condition TeamsReady 30
+
+must "the way back is prepared" ctl move-out prepare
+must "the image is written" ctl move-out write "$WORK/back" --hadoop "${HADOOP_VERSION%.*}" --yes
+check "the status shows the stop" condition_is Available StoppedForMoveOut
+must "the cluster hands over" ctl move-out hand-over "$WORK/back"
+start namenode hdfs namenode "-Ddfs.namenode.name.dir=$WORK/back"
+check "the table shows that" table_shows HandedOver
+check "the cluster stays ready" wait_ready 30
+must "the DataNode reports to the new NameNode" wait_for 120 "the blocks" is_serving
+must "the client writes to HDFS after the way back" put fourth
+check "all contents are equal in HDFS" all_are_equal

@@ -55,6 +55,11 @@ impl MoveInStatus {
         self.followed_seconds_ago.is_some_and(|seconds| seconds < SILENT_SECONDS)
     }
 
+    /// The lag, unless the last report of a follower is too old to tell it.
+    pub fn current_lag(&self) -> Option<u64> {
+        self.followed_seconds_ago.filter(|seconds| *seconds <= CURRENT_SECONDS).map(|_| self.lag)
+    }
+
     /// Says how far the namespace is behind HDFS, as a clause.
     pub fn describe_lag(&self) -> String {
         match self.followed_seconds_ago {

@@ -1,6 +1,6 @@
 //! The condition TakenOver, and `status.hdfsMove`.
 
-use metafs_admin_api::{MoveInStatus, MovePhase, Status};
+use metafs_admin_api::{MoveInStatus, MoveOutPhase, MovePhase, Status};
 use metafs_crds::status::MAX_LISTED_OBSTACLES;
 use metafs_crds::{HdfsMoveStatus, MetadataClusterStatus, condition};
 
@@ -15,11 +15,11 @@ fn report(leader: &Status) -> Option<&MoveInStatus> {
 
 /// Returns the condition. `None`: no leader reports a move from HDFS.
 pub fn condition(view: &View) -> Option<ConditionValue> {
+    let report = report(view.leader()?.status);
     match view.passive() {
-        Some(passive @ Passive::AwaitingImport) => {
-            Some(ConditionValue::new(false, passive.reason(), passive.message()))
-        }
-        _ => report(view.leader()?.status).map(of_report),
+        None | Some(Passive::Following) => report.map(of_report),
+        Some(passive) => (report.is_some() || passive == Passive::AwaitingImport)
+            .then(|| ConditionValue::new(false, passive.reason(), passive.message())),
     }
 }
 
@@ -41,13 +41,12 @@ fn obstacles(report: &MoveInStatus) -> impl Iterator<Item = String> {
 }
 
 fn of_report(report: &MoveInStatus) -> ConditionValue {
-    let MoveInStatus { txid, lag, held_blocks, held_bytes, .. } = report;
+    let MoveInStatus { txid, held_blocks, held_bytes, .. } = report;
     let message = match report.phase {
         MovePhase::Following => {
+            let lag = report.describe_lag();
             let obstacles: String = obstacles(report).map(|own| format!(" {own}.")).collect();
-            format!(
-                "The namespace has the edits of HDFS up to {txid}; the lag is {lag}.{obstacles}"
-            )
+            format!("The namespace has the edits of HDFS up to {txid}; {lag}.{obstacles}")
         }
         MovePhase::TakenOver => format!(
             "Blocks of HDFS stay until `metactl move-in finalize`. Deleted blocks: {held_blocks}, \
@@ -65,11 +64,15 @@ pub fn status(leader: &Status) -> Option<HdfsMoveStatus> {
         status.summary = passive.reason().to_owned();
         return Some(status);
     }
+    if leader.vitals.as_ref()?.move_out == Some(MoveOutPhase::Preparing) {
+        status.summary = "PreparingMoveOut".to_owned();
+        return Some(status);
+    }
     let report = report(leader)?;
     let numbers = match report.phase {
         MovePhase::Following if report.importing => String::new(),
         MovePhase::Following => {
-            status.lag_edits = report.has_follower().then_some(int(report.lag));
+            status.lag_edits = report.current_lag().map(int);
             status.obstacles = obstacles(report).collect();
             let lag = status.lag_edits.map_or("unknown".to_owned(), |lag| lag.to_string());
             format!(" (lag {lag}, obstacles {})", report.obstacles.len())
@@ -135,6 +138,9 @@ mod tests {
         for (vitals, reason) in [
             (json!({ "awaitsImport": true }), "AwaitingImport"),
             (move_in("Following", 3, 1), "Following"),
+            (json!({ "moveOut": MoveOutPhase::Stopped }), "StoppedForMoveOut"),
+            (json!({ "moveOut": MoveOutPhase::StoppedCopy }), "StoppedForMoveOut"),
+            (json!({ "moveOut": MoveOutPhase::HandedOver }), "HandedOver"),
         ] {
             let status = with_vitals(vitals);
             assert_eq!(condition_of(&status, "Ready").status, "True");

@@ -1,6 +1,6 @@
 //! Whether a cluster leaves its clients and DataNodes to HDFS.
 
-use metafs_admin_api::{MovePhase, Status};
+use metafs_admin_api::{MoveOutPhase, MovePhase, Status};
 
 use super::View;
 
@@ -10,16 +10,22 @@ use super::View;
 pub enum Passive {
     AwaitingImport,
     Following,
+    StoppedForMoveOut,
+    HandedOver,
 }
 
 impl Passive {
     /// `None`: the cluster of this server serves clients.
     pub fn of(server: &Status) -> Option<Self> {
         let vitals = server.vitals.as_ref()?;
-        if vitals.awaits_import {
-            return Some(Self::AwaitingImport);
+        match vitals.move_out {
+            Some(MoveOutPhase::HandedOver) => Some(Self::HandedOver),
+            Some(phase) if phase.is_stopped() => Some(Self::StoppedForMoveOut),
+            _ if vitals.awaits_import => Some(Self::AwaitingImport),
+            _ => {
+                (vitals.move_in.as_ref()?.phase == MovePhase::Following).then_some(Self::Following)
+            }
         }
-        (vitals.move_in.as_ref()?.phase == MovePhase::Following).then_some(Self::Following)
     }
 
     /// The reason of the conditions that this state explains.
@@ -27,6 +33,8 @@ impl Passive {
         match self {
             Self::AwaitingImport => "AwaitingImport",
             Self::Following => "Following",
+            Self::StoppedForMoveOut => "StoppedForMoveOut",
+            Self::HandedOver => "HandedOver",
         }
     }
 
@@ -38,6 +46,10 @@ impl Passive {
             Self::Following => {
                 "The cluster follows an HDFS, and serves no client until it takes over."
             }
+            Self::StoppedForMoveOut => {
+                "The cluster has stopped for the way back to HDFS, and serves no client."
+            }
+            Self::HandedOver => "The cluster has handed over to HDFS, and serves no client.",
         }
     }
 }
