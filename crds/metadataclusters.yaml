@@ -55,6 +55,10 @@ spec:
       jsonPath: .status.health.summary
       name: Health
       type: string
+    - description: State of a move from or to HDFS
+      jsonPath: .status.hdfsMove.summary
+      name: Move
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -134,7 +138,7 @@ spec:
               access:
                 default:
                   networkPolicy: true
-                description: Who can reach the servers over the network. The operator creates a NetworkPolicy, which works if the network plugin of the Kubernetes cluster enforces it. Only the servers reach Raft (port 8030), and only the servers and the operator reach the admin API (port 8031). A change restarts nothing.
+                description: Who can reach the servers over the network. The operator creates a NetworkPolicy, which works if the network plugin of the Kubernetes cluster enforces it. Only the servers reach Raft (port 8030), and only the servers and the operator reach the admin API (port 8031), unless spec.external exposes it. A change restarts nothing.
                 properties:
                   clients:
                     description: 'Peers that can connect to the ports for clients, 8020 (hdfs://), 9870 (webhdfs://) and 9871 (swebhdfs://), as in a rule of a NetworkPolicy. Default: everyone, inside and outside of Kubernetes. An empty list: only the servers. Without authentication in spec.security, a client can act as any user, so list only peers that you trust. They also reach the DataNodes. List DataNodes that run elsewhere too.'
@@ -3290,6 +3294,9 @@ spec:
               external:
                 description: 'Services for clients and DataNodes outside Kubernetes. Their configuration is in the ConfigMap NAME-discovery-external. Default: none. Adding or removing the field restarts the servers one by one.'
                 properties:
+                  adminApi:
+                    description: 'Also exposes the admin API of each server, for metactl. Callers need a certificate of the cluster and the cluster key, so spec.security.allowSignedAdminCalls must be false. Default: false.'
+                    type: boolean
                   allowUnauthenticated:
                     description: 'Must be true to expose a cluster without authentication in spec.security. Everyone who reaches the Services can then act as any user and as a DataNode. Default: false.'
                     type: boolean
@@ -3301,7 +3308,7 @@ spec:
                     maxProperties: 64
                     type: object
                   firstNodePort:
-                    description: 'Gives the servers fixed node ports, which outlast their Services: three for NAME-active, three for each of nine servers, and then three for each read replica. Default: Kubernetes chooses the ports, as it always does for DataNodes.'
+                    description: 'Gives the servers fixed node ports, which outlast their Services: three for NAME-active, three for each of nine servers, three for each of 16 read replicas, and then one for each admin API. Default: Kubernetes chooses the ports, as it always does for DataNodes.'
                     format: int32
                     maximum: 65000
                     minimum: 1
@@ -3467,11 +3474,14 @@ spec:
                 minLength: 1
                 pattern: ^[A-Za-z0-9_:=,-]+$
                 type: string
+              moveIn:
+                description: 'Whether the cluster replaces the NameNodes of an HDFS. Until metactl move-in import, it then serves no client and no DataNode, and creates no directories of teams. Clients get hdfs:// as fs.defaultFS. Default: false. A change restarts nothing. Needs format version 5.'
+                type: boolean
               nameservice:
                 description: 'Logical name of the cluster in clients'' URIs, as in hdfs://NAME/ and webhdfs://NAME/. Default: the name of the resource. Cannot be changed.'
-                maxLength: 63
+                maxLength: 253
                 minLength: 1
-                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                pattern: ^[A-Za-z0-9]([-._A-Za-z0-9]*[A-Za-z0-9])?$
                 type: string
               nodeLossGraceSeconds:
                 default: 300
@@ -8744,6 +8754,31 @@ spec:
                 - current
                 - supported
                 type: object
+              hdfsMove:
+                description: State of a move from or to HDFS. Absent if none is under way.
+                properties:
+                  heldBytes:
+                    description: Bytes that deleted blocks of HDFS take until the move is finalized.
+                    format: int64
+                    type: integer
+                  lagEdits:
+                    description: Number of edits of HDFS that the namespace lacks. Absent while no follower reports.
+                    format: int64
+                    type: integer
+                  obstacles:
+                    description: What is still missing for the takeover. At most 8 are listed.
+                    items:
+                      maxLength: 4096
+                      type: string
+                    maxItems: 8
+                    type: array
+                  summary:
+                    description: The state with its numbers, for people.
+                    maxLength: 4096
+                    type: string
+                required:
+                - summary
+                type: object
               health:
                 description: What is wrong with the cluster, the worst first. A cluster whose condition Ready is True can still have problems, such as missing blocks or a damaged backup.
                 properties:
@@ -9265,6 +9300,9 @@ spec:
         - fieldPath: .spec.external
           message: 'spec.external would let everyone who reaches it act as any user: set kerberos or serviceAccounts in spec.security, or set spec.external.allowUnauthenticated to true'
           rule: '!has(self.spec.external) || (has(self.spec.external.allowUnauthenticated) && self.spec.external.allowUnauthenticated) || (has(self.spec.security) && (has(self.spec.security.kerberos) || has(self.spec.security.serviceAccounts)))'
+        - fieldPath: .spec.external.adminApi
+          message: 'spec.external.adminApi needs mutual TLS: set spec.security.allowSignedAdminCalls to false'
+          rule: '!has(self.spec.external) || !has(self.spec.external.adminApi) || !self.spec.external.adminApi || (has(self.spec.security) && has(self.spec.security.allowSignedAdminCalls) && !self.spec.security.allowSignedAdminCalls)'
         - fieldPath: .spec.tablestore.mode
           message: 'spec.tablestore.mode can be Recovery only from the creation of a MetadataCluster on, because only an empty namespace can be restored into: create another MetadataCluster with this mode'
           rule: '(has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.mode) ? self.spec.tablestore.mode : '''') != ''Recovery'' || ((has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.mode) ? oldSelf.spec.tablestore.mode : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : '''')) == ''Recovery'' || (has(self.status) && has(self.status.conditions) && self.status.conditions.exists(c, c.reason == ''TargetTimeRefused'')))'
