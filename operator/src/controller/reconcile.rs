@@ -222,6 +222,8 @@ async fn reconcile_cluster(
         writer.write(&status).await?;
         return Ok(Action::requeue(context.settings.poll));
     }
+    // The certificates have needed the hosts, and the ports depend on the accepted security.
+    cluster.endpoints = build::external::endpoints(&cluster, &fetched);
     let mut has_failed = false;
     let applied = if cluster.paused {
         // A pin must outlast a rollback during the pause too.
