@@ -73,7 +73,7 @@ stop_namenode() { on "$1" manual '--daemon stop namenode'; }
 seal() { on "$1" manual "move-in seal .* $1"; }
 activate() { on "$1" hdfs haadmin -transitionToActive --forceactive "$1"; }
 
-start_follower() { daemon "follower-$1" metactl move-in follow "$WORK/$1/name" 7>&-; }
+start_follower() { on "$1" daemon "follower-$1" metactl move-in follow "$WORK/$1/name" 7>&-; }
 
 # start_datanode NUMBER [OPTION...]
 start_datanode() {
