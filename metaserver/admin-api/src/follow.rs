@@ -24,7 +24,7 @@ pub struct Followed {
 /// See [`Secret::seal`].
 const LABEL: &str = "keys of HDFS";
 
-/// The body of `POST /v1/move-in/tokens`. A cluster without security ignores it.
+/// The body of `POST /v1/move-in/tokens`. A cluster without Kerberos ignores it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct TokensRequest {

@@ -68,6 +68,7 @@ impl Tokens {
             txid: self.txid,
             tokens: rest.by_ref().take(PAGE).copied().collect(),
             is_last: number == count,
+            gives_up: false,
         })
     }
 

@@ -34,7 +34,7 @@ pub struct Edits {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Edit {
-    /// The CRC-32 of its record.
+    /// The CRC-32 of its record; 0 if that has a secret.
     pub checksum: u32,
     /// The call that made it. A client may repeat that after the takeover.
     pub call: Option<CallId>,

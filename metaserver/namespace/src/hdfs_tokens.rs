@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::RowsError;
 use crate::keys;
-use crate::rows::Rows;
+use crate::rows::{Rows, read_row};
 use crate::tokens::{StoredToken, TokenId};
 
 /// A key of HDFS. It is stored only in the sealed [`crate::token_keys::Keys`], and its debug output
@@ -56,6 +56,8 @@ pub struct TokenPage {
     pub tokens: Vec<HdfsToken>,
     /// Whether the cluster has all tokens with this page.
     pub is_last: bool,
+    /// The cluster goes on without tokens, so later edits add none either.
+    pub gives_up: bool,
 }
 
 /// No name of a user has a control character.
@@ -81,6 +83,14 @@ impl StoredToken {
 /// If the row cannot be read.
 pub fn are_loaded<R: Rows + ?Sized>(rows: &R) -> Result<bool, RowsError> {
     Ok(rows.get(keys::HDFS_TOKENS_KEY)?.is_some())
+}
+
+/// Whether the cluster has loaded the tokens, and has not given them up.
+///
+/// # Errors
+/// If the row cannot be read.
+pub fn are_followed<R: Rows + ?Sized>(rows: &R) -> Result<bool, RowsError> {
+    Ok(read_row(rows, keys::HDFS_TOKENS_KEY)? == Some(true))
 }
 
 /// Whether a key has tokens, or later edits may still bring some.

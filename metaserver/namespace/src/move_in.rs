@@ -111,7 +111,7 @@ pub enum Obstacle {
 pub struct Facts {
     pub is_importing: bool,
     pub is_read_only: bool,
-    /// The cluster authenticates, and has not loaded the delegation tokens of HDFS.
+    /// The cluster has Kerberos, and has not loaded the delegation tokens of HDFS.
     pub lacks_tokens: bool,
     /// Those of the block pool.
     pub counters: Counters,

@@ -13,7 +13,7 @@ use metafs_move_in::edits::{Found, Source};
 use metafs_move_in::tokens::Tokens;
 use metafs_namespace::ErrorKind::{AccessControl, InvalidToken, Io};
 use metafs_namespace::export::Importer;
-use metafs_namespace::hdfs_tokens::{HdfsKey, are_loaded};
+use metafs_namespace::hdfs_tokens::{HdfsKey, TokenPage, are_loaded};
 use metafs_namespace::move_in::{MoveIn, MoveOp, Seal};
 use metafs_namespace::tokens::{TokenOp, find};
 use metafs_namespace::{Format, Op};
@@ -165,6 +165,18 @@ async fn tokens_from_before_the_last_edit_are_refused() {
 }
 
 #[tokio::test]
+async fn a_cluster_that_has_given_the_tokens_up_takes_no_later_one() {
+    let backend = imported(FIRST);
+    let page = TokenPage { txid: FIRST, tokens: Vec::new(), is_last: true, gives_up: true };
+    backend.change_tokens(TokenOp::LoadHdfs(page)).await.unwrap();
+    follow(&backend, LAST).await;
+    take_over(&backend);
+    for name in VALID {
+        assert_fails(verify(&backend, &token(name)).await, InvalidToken, "can't be found");
+    }
+}
+
+#[tokio::test]
 async fn principals_become_users_and_only_they_renew_and_cancel() {
     let backend = serving().await;
     for (name, client, acts_for) in
@@ -278,7 +290,9 @@ async fn too_many_keys_are_refused() {
 async fn no_edit_row_export_or_debug_output_has_a_key_or_a_password() {
     let (backend, tokens) = (following().await, tokens_at(LAST));
     let edits = Source::open(&sample()).unwrap().read(LAST).unwrap();
-    assert!(matches!(&edits, Found::Edits(batch) if batch.edits.len() as u64 == LAST));
+    let Found::Edits(edits) = edits else { panic!("{edits:?}") };
+    // The CRC of a key would reveal half of it.
+    assert_eq!(edits.edits.iter().filter(|edit| edit.checksum == 0).count(), 6);
     let shown = format!("{:?} {edits:?} {tokens:?} {:?}", stored_bytes(&backend), keys(&backend));
     let has = |bytes: &[u8]| shown.contains(format!("{bytes:?}").trim_matches(['[', ']']));
     assert!(has(&id_of(&token("early").identifier)) && !has(&token("early").password));

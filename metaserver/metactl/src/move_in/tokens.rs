@@ -6,6 +6,7 @@ use clap::Args;
 use metafs_hdfs_storage::directory::NameDirectory;
 use metafs_move_in::tokens::Tokens;
 use metafs_namespace::follow::Edits;
+use metafs_namespace::hdfs_tokens::TokenPage;
 
 use super::follow::{LEADER_TIMEOUT, Sender};
 use crate::cluster_client::ClusterClient;
@@ -16,7 +17,7 @@ use crate::render::counted;
 pub struct Options {
     /// A directory of dfs.namenode.name.dir. It may be sealed.
     directory: PathBuf,
-    /// Goes on without the tokens, and reads only VERSION. Jobs that run at the takeover may fail.
+    /// Goes on without the tokens, and reads only VERSION. Jobs that run at the takeover fail.
     #[arg(long)]
     give_up: bool,
 }
@@ -24,7 +25,7 @@ pub struct Options {
 pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<String> {
     Ok(match send(cluster, &options.directory, options.give_up).await? {
         None => {
-            "The cluster needs no tokens: it has them, has no security, or has taken over.\n".into()
+            "The cluster needs no tokens: it has them, has no Kerberos, or has taken over.\n".into()
         }
         Some(_) if options.give_up => "The cluster goes on without the tokens of HDFS.\n".into(),
         Some(count) => format!("Loaded {} of HDFS.\n", counted(count, "delegation token")),
@@ -57,8 +58,8 @@ pub(super) async fn send(
         for page in found.pages() {
             progress.set(format!("sent {done} of {count} delegation tokens"));
             let keys = if page.is_last { &found.keys[..] } else { &[] };
-            sender.send_tokens(namespace_id, keys, Some(&page)).await?;
             done += page.tokens.len();
+            sender.send_tokens(namespace_id, keys, Some(&TokenPage { gives_up, ..page })).await?;
         }
         anyhow::Ok(Some(count as u64))
     };

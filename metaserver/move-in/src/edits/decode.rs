@@ -76,7 +76,9 @@ pub fn decode(record: &Record) -> Edit {
             other => format!("{other} (opcode {}, layout {})", record.opcode, record.layout),
         })
     });
-    Edit { checksum: record.checksum, call: body.call, change }
+    // The CRC of a key would reveal 32 of its bits.
+    let checksum = if record.opcode == tokens::NEW_KEY { 0 } else { record.checksum };
+    Edit { checksum, call: body.call, change }
 }
 
 fn pick<T: Copy>(what: &'static str, all: &[T], index: i32) -> Result<T, DecodeError> {

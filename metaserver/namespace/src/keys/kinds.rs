@@ -153,8 +153,8 @@ kinds! {
         TOKEN_EXPIRY_PREFIX = b"\x00tokenexpiry", Cluster;
         /// Prefix of the keys of `keys::token_count`.
         TOKEN_COUNT_PREFIX = b"\x00tokencount", Cluster;
-        /// Key of a row that exists once the tokens of HDFS are loaded; see
-        /// [`crate::hdfs_tokens`].
+        /// Key of a row that is true once the tokens of HDFS are loaded, and false if they are
+        /// given up; see [`crate::hdfs_tokens`].
         HDFS_TOKENS_KEY = b"\x00hdfstokens", Cluster;
         /// Prefix of the keys of the retry cache.
         RETRY_PREFIX = b"\x00retry", Cluster;

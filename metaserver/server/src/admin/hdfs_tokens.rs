@@ -8,7 +8,7 @@ use axum::body::Bytes;
 use axum::extract::State;
 use metafs_admin_api::{ErrorCode, Followed, TokensRequest};
 use metafs_frontend::security::housekeeping::add_hdfs_keys;
-use metafs_namespace::hdfs_tokens::are_loaded;
+use metafs_namespace::hdfs_tokens::{are_followed, are_loaded};
 use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{ErrorKind, Op, Rows, RowsError};
 
@@ -22,7 +22,7 @@ pub(super) fn are_missing<R: Rows + ?Sized>(
     server: &ServerState,
     rows: &R,
 ) -> Result<bool, RowsError> {
-    Ok(server.config().security.authenticates() && !are_loaded(rows)?)
+    Ok(server.config().security.kerberos.is_some() && !are_loaded(rows)?)
 }
 
 /// `POST /v1/move-in/tokens`.
@@ -32,9 +32,9 @@ pub async fn post(
 ) -> Result<Json<Followed>, AdminError> {
     let request: TokensRequest = parse(&body)?;
     let followed = position(&admin, request.namespace_id).await?;
-    // Loaded tokens stay complete while security is turned off.
-    let is_loaded = read(&admin, |view| Ok(are_loaded(view.rows())?)).await?;
-    if !followed.is_following || !(followed.lacks_tokens || is_loaded) {
+    // Loaded tokens stay complete while Kerberos is turned off.
+    let needs_keys = read(&admin, |view| Ok(are_followed(view.rows())?)).await?;
+    if !followed.is_following || !(followed.lacks_tokens || needs_keys) {
         return Ok(Json(followed));
     }
     add_keys(&admin.server, &request).await?;

@@ -6,6 +6,7 @@ use crate::batch::Batch;
 use crate::error::{Failure, RowsError};
 use crate::hdfs_tokens::{TokenEdit, TokenPage};
 use crate::keys;
+use crate::resolve::Tree;
 use crate::rows::Rows;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
@@ -22,21 +23,25 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.put_token(&token.id, &token.stored())?;
         }
         if page.is_last {
-            self.overlay.set_raw(keys::HDFS_TOKENS_KEY, Some(keys::PRESENT))?;
+            self.overlay.set_raw(keys::HDFS_TOKENS_KEY, Some(keys::encode(&!page.gives_up)?))?;
         }
         // The edits before that one may issue a token again that HDFS has cancelled since.
         record.known_txid = record.known_txid.max(page.txid);
         Ok(self.set_move_in(&record)?)
     }
 
-    /// A cluster without security never loads the tokens, and so stores none.
+    /// A cluster without Kerberos never loads the tokens, and so stores none.
     pub(super) fn follow_token(&mut self, edit: &TokenEdit) -> Result<(), RowsError> {
-        let (token, needed_row) = match edit {
-            TokenEdit::Issue(token) => (token, keys::HDFS_TOKENS_KEY.to_vec()),
-            TokenEdit::Renew(token) => (token, keys::token(&token.id)),
+        let (token, applies) = match edit {
+            TokenEdit::Issue(token) => {
+                (token, self.row::<bool>(keys::HDFS_TOKENS_KEY)? == Some(true))
+            }
+            TokenEdit::Renew(token) => {
+                (token, self.overlay.raw(&keys::token(&token.id))?.is_some())
+            }
             TokenEdit::Cancel(id) => return self.remove_token(id).map(drop),
         };
-        if self.overlay.raw(&needed_row)?.is_some() {
+        if applies {
             self.put_token(&token.id, &token.stored())?;
         }
         Ok(())
