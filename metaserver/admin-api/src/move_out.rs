@@ -46,7 +46,7 @@ pub struct MoveOutStatus {
     pub txid: Option<Txid>,
     /// Files whose content must go to DataNodes.
     pub inline_files: Counted,
-    /// Why the leader's last attempt to move one of them has failed.
+    /// Why the leader has last failed to move one of them, or to load a block.
     pub problem: Option<String>,
     /// Files whose last block DataNodes have not cut yet.
     pub truncations: Counted,

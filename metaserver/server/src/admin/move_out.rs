@@ -43,6 +43,22 @@ fn with_paths(
     Ok(Counted { count, examples: named.examples })
 }
 
+/// Says why inline files or stored blocks do not reach the DataNodes.
+fn problem(server: &ServerState, status: &MoveOutStatus, is_frozen: bool) -> Option<String> {
+    let has_inline = status.inline_files.count > 0;
+    let has_stored = status.blocks.as_ref().is_some_and(|all| all.only_in_store.count > 0);
+    if status.phase != MoveOutPhase::Preparing || !(has_inline || has_stored) {
+        return None;
+    }
+    if is_frozen {
+        return Some("The cluster is read-only. Leave safe mode, or make it writable".to_owned());
+    }
+    let of_move = server.move_problem().lock().clone().filter(|_| has_inline);
+    let loads = server.datanodes().backup_report().filter(|_| has_stored);
+    let of_load = loads.and_then(|all| all.status.problem.or(all.status.transfer_problem));
+    of_move.or(of_load.map(|report| report.message))
+}
+
 /// Reads all inline files, so it blocks.
 fn describe(
     server: &ServerState,
@@ -68,7 +84,7 @@ fn describe(
         let mut status = MoveOutStatus {
             phase: record.phase,
             txid: record.phase.is_stopped().then_some(Txid(record.txid)),
-            problem: server.move_problem().lock().clone().filter(|_| left.inline_files.count > 0),
+            problem: None,
             inline_files: left.inline_files.into(),
             truncations: left.truncations.into(),
             blocks: None,
@@ -89,6 +105,7 @@ fn describe(
                 missing: with_paths(&view, all.missing, &all.first_missing)?,
             });
         }
+        status.problem = problem(server, &status, view.is_frozen()?);
         let accepted = if record.phase.is_stopped() { record.confirmed.missing_blocks } else { 0 };
         let obstacles = status.obstacles_besides_losses(accepted);
         status.obstacles = obstacles.iter().map(MoveOutObstacle::to_string).collect();
