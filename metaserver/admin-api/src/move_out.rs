@@ -32,7 +32,7 @@ pub struct MoveOutBlocks {
     pub only_in_store: Counted,
     /// Evictions that were ordered already, and blocks that are being cut back after a restore.
     pub unsettled: u64,
-    /// No live DataNode has these.
+    /// No live DataNode has these. They include blocks that are being written.
     pub missing: Counted,
 }
 
@@ -50,7 +50,7 @@ pub struct MoveOutStatus {
     pub problem: Option<String>,
     /// Files whose last block DataNodes have not cut yet.
     pub truncations: Counted,
-    /// `None`: they are not counted yet, or HDFS has them.
+    /// `None`: they are not counted yet.
     pub blocks: Option<MoveOutBlocks>,
     /// DataNodes have blocks that are newer than the namespace.
     pub newer_blocks: bool,
@@ -58,6 +58,8 @@ pub struct MoveOutStatus {
     pub rolling_upgrade: bool,
     /// What cannot go back.
     pub losses: BTreeMap<Loss, Counted>,
+    /// Those of `losses` that no stop has confirmed.
+    pub unconfirmed: BTreeSet<Loss>,
     /// What prevents the stop or the hand-over, as sentences with their remedies.
     pub obstacles: Vec<String>,
 }
@@ -117,6 +119,8 @@ pub enum MoveOutObstacle {
     OnlyInStore(u64),
     /// See [`MoveOutBlocks::unsettled`].
     Unsettled(u64),
+    /// Likewise after the stop, when the leader cannot settle them.
+    UnsettledAfterStop(u64),
     /// The number of blocks without a replica, and how many are accepted.
     MissingBlocks(u64, u64),
     /// See [`MoveOutStatus::newer_blocks`].
@@ -144,7 +148,7 @@ impl MoveOutStatus {
     pub fn find_obstacles(&self, confirmed: &Confirmed) -> Vec<MoveOutObstacle> {
         use MoveOutObstacle::*;
         let mut found = Vec::from_iter(self.newer_blocks.then_some(NewerBlocks));
-        if matches!(self.phase, MoveOutPhase::HandedOver | MoveOutPhase::StoppedCopy) {
+        if self.phase == MoveOutPhase::StoppedCopy {
             return found;
         }
         let mut add = |count, obstacle: fn(u64) -> MoveOutObstacle| {
@@ -158,6 +162,7 @@ impl MoveOutStatus {
         if self.phase.is_stopped() {
             // A stopped cluster loads nothing.
             missing += only_in_store.count;
+            add(unsettled, UnsettledAfterStop);
         } else {
             add(only_in_store.count, OnlyInStore);
             add(unsettled, Unsettled);
@@ -190,7 +195,14 @@ impl fmt::Display for MoveOutObstacle {
             Self::Truncations(count) => {
                 write!(f, "Truncations that DataNodes have not finished: {count}. {WAIT}")
             }
-            Self::Counting => write!(f, "The leader is still counting the replicas of blocks"),
+            Self::Counting => {
+                write!(f, "The leader is still counting blocks, or no DataNode reports to it")
+            }
+            Self::UnsettledAfterStop(count) => write!(
+                f,
+                "Blocks whose replicas must be cut back: {count}. HDFS would take them for corrupt. \
+                 Run `metactl move-out cancel`, and prepare again"
+            ),
             Self::OnlyInStore(count) => {
                 write!(f, "Blocks that are only in the object store: {count}. {WAIT}")
             }
@@ -215,7 +227,7 @@ impl fmt::Display for MoveOutObstacle {
             Self::Unconfirmed(loss) => write!(
                 f,
                 "The cluster has {} now, and their loss is not confirmed. Run `metactl move-out \
-                 write` again",
+                 write` again, with --yes",
                 loss.name()
             ),
         }
@@ -266,12 +278,16 @@ mod tests {
 
     #[test]
     fn after_the_stop_stored_blocks_count_as_missing_and_newer_ones_outdate_every_image() {
-        let stopped = with_blocks(MoveOutPhase::Stopped, [1, 7, 1]);
+        let stopped = with_blocks(MoveOutPhase::Stopped, [1, 0, 1]);
         assert_eq!(stopped.obstacles_besides_losses(1), [MissingBlocks(2, 1)]);
         assert_eq!(stopped.obstacles_besides_losses(2), []);
         let over = MoveOutStatus { phase: MoveOutPhase::HandedOver, ..MoveOutStatus::default() };
-        assert_eq!(over.obstacles_besides_losses(0), []);
-        let outdated = MoveOutStatus { newer_blocks: true, ..over };
+        assert_eq!(over.obstacles_besides_losses(0), [Counting]);
+        let uncut = with_blocks(MoveOutPhase::Stopped, [0, 7, 0]);
+        assert_eq!(uncut.obstacles_besides_losses(9), [UnsettledAfterStop(7)]);
+        let reported = with_blocks(MoveOutPhase::HandedOver, [0; 3]);
+        assert_eq!(reported.obstacles_besides_losses(0), []);
+        let outdated = MoveOutStatus { newer_blocks: true, ..reported };
         assert_eq!(outdated.obstacles_besides_losses(9), [NewerBlocks]);
     }
 }

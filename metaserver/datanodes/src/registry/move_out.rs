@@ -25,7 +25,11 @@ impl Datanodes {
         let (is_checking, awaits_reports) = (self.is_checking(now), self.awaits_reports(now));
         let state = self.state.read();
         let leadership = state.leadership.as_ref()?;
-        let (status, report) = (leadership.status?, leadership.board.report.as_ref()?);
+        let report = leadership.board.report.as_ref()?;
+        // After the hand-over there is no status, and only reports show whether a NameNode has run.
+        let has_reports = state.datanodes.values().any(|own| own.is_live(now) && own.is_reported);
+        let after_hand_over = leadership.move_counts.missing.filter(|_| has_reports);
+        let missing = leadership.status.map(|status| status.missing).or(after_hand_over)?;
         let only_in_store = report.status.only_in_store;
         if report.checked?.0 < index || is_checking || (awaits_reports && only_in_store > 0) {
             return None;
@@ -39,7 +43,7 @@ impl Datanodes {
             only_in_store,
             first_only_in_store: leadership.only_in_store.clone(),
             unsettled: evicted.count() as u64 + leadership.being_cut_back,
-            missing: status.missing,
+            missing,
             first_missing: leadership.missing.clone(),
         })
     }

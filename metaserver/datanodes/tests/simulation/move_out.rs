@@ -63,4 +63,9 @@ fn a_block_that_is_lost_after_the_stop_shows_until_hdfs_has_the_datanodes() {
     cluster.run(2 * DEAD_AFTER);
     assert_eq!((cluster.commands, cluster.known().blocks_status()), (commands, None));
     assert!(!cluster.known().is_namespace_behind());
+    // Only while DataNodes report can the leader tell that another image would be outdated.
+    assert_eq!(absent(&cluster).map(|blocks| blocks.missing), Some(1));
+    cluster.datanodes[1].kill();
+    cluster.run(2 * DEAD_AFTER);
+    assert_eq!(absent(&cluster), None);
 }

@@ -25,8 +25,8 @@ pub async fn run(cluster: &ClusterClient) -> anyhow::Result<MoveOutStatus> {
             let status = ask(cluster, &progress, async |leader| leader.move_out().await).await?;
             ensure!(status.phase != MoveOutPhase::Serving, "the way back was cancelled meanwhile");
             let obstacles = status.obstacles_besides_losses(0);
-            // With newer blocks, the leader may give no command.
-            if status.newer_blocks || !obstacles.iter().any(|obstacle| obstacle.is_work()) {
+            let may_not_command = status.newer_blocks || status.phase.is_stopped();
+            if may_not_command || !obstacles.iter().any(|obstacle| obstacle.is_work()) {
                 return Ok(status);
             }
             progress.set(remaining(&status));

@@ -37,9 +37,15 @@ pub fn losses(status: &MoveOutStatus) -> String {
     if let Some(blocks) = status.blocks.as_ref().filter(|blocks| blocks.missing.count > 0) {
         list(&mut text, "missing blocks", &blocks.missing, ". No live DataNode has them");
     }
-    match text.is_empty() {
-        true => "Everything can go back.\n".to_owned(),
-        false => format!("Cannot go back:\n{text}"),
+    if !text.is_empty() {
+        text.insert_str(0, "Cannot go back:\n");
+    }
+    match status.blocks {
+        None => {
+            text + "The blocks are not counted yet, so missing ones and orphans may not show.\n"
+        }
+        Some(_) if text.is_empty() => "Everything can go back.\n".to_owned(),
+        Some(_) => text,
     }
 }
 

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::Write as _;
 use std::path::PathBuf;
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use futures::TryStreamExt as _;
 use indicatif::HumanBytes;
@@ -27,6 +27,10 @@ pub struct Options {
     /// Confirms the listed losses, and that clients wait until a NameNode serves them.
     #[arg(long)]
     yes: bool,
+    /// Writes another image after the hand-over. Only if no NameNode has ever run on the first one:
+    /// a NameNode on this image would delete all that the other has written.
+    #[arg(long, requires = "yes")]
+    replace_lost_image: bool,
     /// Number of blocks that may have no replica on a live DataNode.
     #[arg(long, value_name = "BLOCKS", default_value_t = 0)]
     missing_blocks: u64,
@@ -41,7 +45,7 @@ pub async fn run(
     options: Options,
     output: Output,
 ) -> anyhow::Result<String> {
-    let Options { directory, hadoop, yes, missing_blocks, temp_dir } = options;
+    let Options { directory, hadoop, yes, replace_lost_image, missing_blocks, temp_dir } = options;
     // Whatever is wrong with the arguments must show before the cluster stops.
     let layout_version = back::layout_of(&hadoop)?;
     back::check_directory(&directory)?;
@@ -49,7 +53,7 @@ pub async fn run(
     let no_room =
         format!("cannot write to {}; name another directory with --temp-dir", scratch.display());
     let mut file = tempfile::tempfile_in(&scratch).context(no_room.clone())?;
-    let (Stopped { txid }, phase) = stop(cluster, yes, missing_blocks).await?;
+    let (Stopped { txid }, phase) = stop(cluster, yes, replace_lost_image, missing_blocks).await?;
 
     let progress = Progress::new("starting the export");
     let work = async {
@@ -88,9 +92,15 @@ pub async fn run(
 async fn stop(
     cluster: &ClusterClient,
     is_confirmed: bool,
+    replaces_image: bool,
     missing_blocks: u64,
 ) -> anyhow::Result<(Stopped, MoveOutPhase)> {
     let status = status::get(cluster).await?;
+    ensure!(
+        status.phase != MoveOutPhase::HandedOver || replaces_image,
+        "the cluster has handed over already, and a second image lacks all that HDFS has written \
+         since. If no NameNode has ever run on the first one, pass --replace-lost-image"
+    );
     let mut obstacles = status.obstacles_besides_losses(missing_blocks);
     obstacles.retain(|obstacle| !obstacle.is_brief() && status.phase != MoveOutPhase::Stopped);
     if !obstacles.is_empty() {
@@ -103,11 +113,10 @@ async fn stop(
             "nothing has stopped yet.\n{losses}Pass --yes to stop the cluster. Clients then wait \
              until a NameNode serves them, or until `metactl move-out cancel`"
         ),
-        MoveOutPhase::HandedOver if !is_confirmed => bail!(
-            "the cluster has handed over already, and a second image lacks all that HDFS has \
-             written since. Pass --yes only if no NameNode has ever run on the first one"
-        ),
-        MoveOutPhase::Preparing => eprint!("{losses}"),
+        MoveOutPhase::Stopped if !is_confirmed && !status.unconfirmed.is_empty() => {
+            bail!("more would be lost than the stop has confirmed.\n{losses}Pass --yes to agree")
+        }
+        MoveOutPhase::Preparing | MoveOutPhase::Stopped => eprint!("{losses}"),
         _ => {}
     }
     let request = match is_confirmed {

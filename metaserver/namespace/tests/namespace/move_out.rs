@@ -192,8 +192,10 @@ fn after_the_hand_over_neither_the_cluster_nor_a_copy_serves_again() {
     write(&mut fs, "/f", &[7]);
     let txid = stop(&mut fs);
     step(&mut fs, MoveOutOp::HandOver { txid }).unwrap();
-    let [imported, restored] = copies(&fs);
+    let ([imported, restored], pool) = (copies(&fs), fs.view().block_pool().unwrap());
     for mut fs in [fs, imported, restored] {
+        // Otherwise the blocks that HDFS writes would not count as newer.
+        assert_eq!(fs.view().block_pool().unwrap(), pool);
         for never_handed_over in [false, true] {
             assert_refused(step(&mut fs, MoveOutOp::Cancel { never_handed_over }), "never serve");
         }

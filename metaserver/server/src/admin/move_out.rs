@@ -1,5 +1,6 @@
 //! Shows the way back to HDFS, and takes its steps; see [`metafs_namespace::move_out`].
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -10,7 +11,7 @@ use metafs_admin_api::{
     CancelRequest, Counted, Done, ErrorCode, HandOverRequest, MoveOutBlocks, MoveOutObstacle,
     MoveOutStatus, StopRequest, Stopped, Txid,
 };
-use metafs_datanodes::{AbsentBlocks, Clearance};
+use metafs_datanodes::{AbsentBlocks, Clearance, Datanodes};
 use metafs_namespace::move_out::{Confirmed, Loss, MoveOut, MoveOutOp, MoveOutPhase, Tally};
 use metafs_namespace::{Op, Reply, Rows, RowsError, View};
 
@@ -41,6 +42,28 @@ fn with_paths(
         }
     }
     Ok(Counted { count, examples: named.examples })
+}
+
+/// Returns the blocks that are being written to no live DataNode. The block manager leaves them to
+/// their writers, and does not count them as missing. A lease recovery of HDFS would drop them.
+fn stranded_blocks(
+    view: &View<'_, impl Rows + ?Sized>,
+    datanodes: &Datanodes,
+) -> Result<Vec<u64>, RowsError> {
+    let (mut found, now) = (Vec::new(), Instant::now());
+    for file in view.open_files(0)? {
+        let Some(last) = view.file_end(file)?.and_then(|end| end.last) else { continue };
+        let is_counted =
+            last.recovery.is_some() || (last.has_unknown_pipeline && last.block.length > 0);
+        if last.has_targets()
+            && !is_counted
+            && !metafs_frontend::locate(datanodes, &last, now).iter().any(|at| at.datanode.is_live)
+            && view.path_of(file)?.is_some()
+        {
+            found.push(last.block.id);
+        }
+    }
+    Ok(found)
 }
 
 /// Says why inline files or stored blocks do not reach the DataNodes.
@@ -91,6 +114,7 @@ fn describe(
             newer_blocks: clearance == Clearance::Denied,
             rolling_upgrade: view.rolling_upgrade()?.is_some(),
             losses: losses.map(|(loss, all)| (loss, all.into())).collect(),
+            unconfirmed: BTreeSet::new(),
             obstacles: Vec::new(),
         };
         // Each deletion can add some, so they count as a loss even while there are none.
@@ -98,7 +122,15 @@ fn describe(
             let count = datanodes.move_counts().held_blocks;
             status.losses.insert(Loss::HeldBlocks, Counted { count, examples: Vec::new() });
         }
-        if let Some(all) = absent {
+        let unconfirmed = status.losses.keys().copied();
+        status.unconfirmed = unconfirmed
+            .filter(|loss| !(record.phase.is_stopped() && record.confirmed.losses.contains(loss)))
+            .collect();
+        let stranded = stranded_blocks(&view, datanodes)?;
+        let is_known = stranded.is_empty() || !datanodes.awaits_reports(Instant::now());
+        if let Some(mut all) = absent.filter(|_| is_known) {
+            all.missing += stranded.len() as u64;
+            all.first_missing.extend(stranded.into_iter().take(Tally::EXAMPLES));
             status.blocks = Some(MoveOutBlocks {
                 only_in_store: with_paths(&view, all.only_in_store, &all.first_only_in_store)?,
                 unsettled: all.unsettled,
@@ -130,7 +162,7 @@ async fn observe(admin: &AdminState) -> Result<(MoveOut, MoveOutStatus), AdminEr
         let now = Instant::now();
         match server.datanodes().absent_blocks(index, now) {
             None if !has_pool => break Some(AbsentBlocks::default()),
-            None if now < deadline && before.phase != MoveOutPhase::HandedOver => {}
+            None if now < deadline => {}
             absent => break absent,
         }
         tokio::time::sleep(COUNT_INTERVAL).await;

@@ -66,6 +66,10 @@ public class MoveOutTest extends ClusterTest {
       assertTrue(answer, answer.contains("\"backedUp\": true"));
     }
     assertRefused("move-out cancel", "never serve again");
+    String second = "move-out write second --hadoop 3.5 --yes";
+    assertRefused(second, "handed over already");
+    servers.metactl(second + " --replace-lost-image");
+    servers.metactl("move-out hand-over second");
     servers.destroy();
     backup.restore();
     backup.enable();
