@@ -46,8 +46,8 @@ properties() {
 
 read_jmx() {
   outside curl -fs --noproxy '*' -o jmx.json \
-    "http://$OUTSIDE_ADDRESS:9870/jmx?qry=Hadoop:service=NameNode,name=NameNodeInfo"
-  grep -q LiveNodes jmx.json
+    "http://$OUTSIDE_ADDRESS:9870/jmx?qry=Hadoop:service=NameNode,name=NameNodeInfo" &&
+    grep -q LiveNodes jmx.json
 }
 start_hdfs() {
   mkdir hdfs
