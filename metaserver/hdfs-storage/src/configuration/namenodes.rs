@@ -145,6 +145,8 @@ impl Configuration {
             let also = if id.is_none() { ", and fs.defaultFS is no hdfs:// URI" } else { "" };
             Error::key(&key.collect::<Vec<_>>().join("."), format!("is missing{also}"))
         })?;
+        let has_port = rpc_address.rsplit_once(':').is_some_and(|(_, port)| !port.ends_with(']'));
+        let rpc_address = if has_port { rpc_address } else { format!("{rpc_address}:8020") };
         Ok(NameNode {
             id: id.map(str::to_owned),
             rpc_address,

@@ -269,3 +269,11 @@ fn a_nameservice_that_is_unclear_or_incomplete_is_an_error() {
     assert_eq!(find(&two, Some("c")), "dfs.nameservices is \"a,b\", and lacks c");
     assert_eq!(find(&two, Some("a")), "dfs.namenode.rpc-address.a.x is missing");
 }
+
+#[test]
+fn the_address_of_a_namenode_has_hadoops_default_port() {
+    for (uri, address) in [("hdfs://nn", "nn:8020"), ("hdfs://nn:9000/", "nn:9000")] {
+        let configuration = Configuration::from_pairs([("fs.defaultFS", uri)]);
+        assert_eq!(configuration.nameservice(None).unwrap().namenodes[0].rpc_address, address);
+    }
+}

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use metafs_hdfs_storage::edits::EditsError;
+use metafs_hdfs_storage::edits::{EditsError, last_txid};
 use metafs_namespace::follow::Change;
 
 use super::finding::{Finding, Findings, MAX_EXAMPLES};
@@ -21,12 +21,14 @@ pub(super) fn check(
         "Save a new image and check it, which also shows the paths",
     );
     let mut source = Source::open(directory)?;
+    let mut is_complete = last_txid(directory)?.is_some() || txid == 0;
     source.continue_after(txid);
     loop {
         let batch = match source.read(u64::MAX)? {
             Found::Edits(batch) => batch,
             // With HA, the other NameNode has them.
             Found::Gap(first) => {
+                is_complete = false;
                 source.continue_after(first);
                 continue;
             }
@@ -41,6 +43,13 @@ pub(super) fn check(
                 finding.examples.push(format!("edit {id}: {problem}"));
             }
         }
+    }
+    if !is_complete {
+        findings.warn(Finding::new(
+            "EditsNotChecked",
+            "This directory lacks edits that are newer than its image, so they were not checked",
+            "Check again after the next checkpoint, or on the host of the active NameNode",
+        ));
     }
     if finding.count > 0 {
         findings.stop(finding);

@@ -73,7 +73,8 @@ impl Obstacle {
             ),
             Self::InvalidName => (
                 "InvalidName",
-                "The name of a file or directory must be UTF-8 of at most 255 bytes, without NUL",
+                "The name of a file or directory must be UTF-8 of at most 255 bytes, without NUL. \
+                 That of a snapshot must have no colon either",
                 "Rename each of them",
             ),
             Self::InvalidOwner => (

@@ -8,7 +8,7 @@ use metafs_hdfs_storage::edits::EditsError;
 use metafs_hdfs_storage::image::{
     Body, Change, Image, ImageError, Inode, Parents, ROOT, Snapshots,
 };
-use metafs_namespace::path::MAX_PATH_DEPTH;
+use metafs_namespace::path::{MAX_PATH_DEPTH, check_snapshot_name};
 use serde::Serialize;
 
 use super::finding::{Finding, Findings, MAX_EXAMPLES};
@@ -193,6 +193,10 @@ fn check_snapshots(image: &Image, parents: &Parents, found: &mut Found) -> Resul
     }
     for root in snapshots.iter().map(|snapshot| &snapshot.root) {
         inodes::remarks(root, &image.info, &mut |remark| found.add(remark, root.id));
+        // HDFS checks the name of a new snapshot, but not that of a renamed one.
+        if obstacle::name(&root.name).is_ok_and(|name| check_snapshot_name("", name).is_err()) {
+            found.add(Remark::Stops(Obstacle::InvalidName), root.id);
+        }
     }
     for diffs in image.diffs()? {
         let diffs = diffs?;

@@ -51,7 +51,9 @@ fn obstacles_that_are_newer_than_the_image_are_found_in_the_edits() {
     // A NameNode has no edits from its time as a standby.
     let with_gap =
         copy_of("3.5.0", |name| is_old(name) && !name.contains("edits_0000000000000000188"));
-    assert_eq!(survey(with_gap.path()).unwrap().findings.obstacles, []);
+    let findings = survey(with_gap.path()).unwrap().findings;
+    assert_eq!(findings.obstacles, []);
+    assert!(findings.warnings.iter().any(|warning| warning.code == "EditsNotChecked"));
 }
 
 #[test]

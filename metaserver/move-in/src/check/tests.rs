@@ -236,3 +236,19 @@ fn racks_and_states_become_quoted_commands() {
     ];
     assert_eq!(commands, expected);
 }
+
+#[test]
+fn rights_that_could_grow_are_left_out_or_reported() {
+    let pairs = [
+        ("hadoop.proxyuser.hue.hosts", "*"),
+        ("hadoop.proxyuser.hue.users", "*,"),
+        ("dfs.namenode.rpc-bind-host", "10.0.0.1"),
+        ("dfs.namenode.http-bind-host", "0.0.0.0"),
+    ];
+    let report = report(&pairs, &Target::Standalone);
+    assert!(file(&report, "settings.yaml")["proxyUsers"]["hue"].is_null());
+    let warnings = &report.findings.warnings;
+    assert_eq!(examples(warnings, "NotCarriedOver"), ["dfs.namenode.rpc-bind-host"]);
+    let warnings = secure_sample(&Target::Standalone).findings.warnings;
+    assert_eq!(examples(&warnings, "GroupOverrides"), ["etl"]);
+}

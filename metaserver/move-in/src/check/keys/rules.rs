@@ -187,8 +187,15 @@ pub(super) const RULES: &[(&str, Rule)] = &[
         NotNeeded("Raft and RocksDB replace images, edits, JournalNodes and ZooKeeper"),
     ),
     (
+        "dfs.namenode.*-bind-host*",
+        Differs {
+            unless: "0.0.0.0 ::",
+            problem: "The servers listen on all addresses of their hosts",
+            remedy: "Set listen.host in the configuration file of each server",
+        },
+    ),
+    (
         "dfs.nameservice.id dfs.internal.nameservices dfs.namenode.*-address*
-         dfs.namenode.*-bind-host*
          dfs.http.port dfs.https.port",
         NotNeeded("the servers have their own addresses"),
     ),

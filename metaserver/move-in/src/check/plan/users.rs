@@ -11,6 +11,7 @@ use super::{Plan, set};
 use crate::check::finding::Finding;
 
 const PROXY_USER: &str = "hadoop.proxyuser.";
+const OVERRIDES: &str = "hadoop.user.group.static.mapping.overrides";
 
 impl Plan<'_> {
     pub(super) fn users(&mut self, superuser: &str) -> Result<(), Error> {
@@ -40,7 +41,12 @@ impl Plan<'_> {
             // Hadoop takes `*` for a name unless it is the only entry.
             let [hosts, members, groups] = [list("hosts")?, list("users")?, list("groups")?]
                 .map(|all| all.iter().filter(|it| *it != "*" || all.len() == 1).cloned().collect());
-            let rules = ProxyUser { hosts, users: members, groups };
+            let mut rules = ProxyUser { hosts, users: members, groups };
+            // For users and groups, not even a comma may be beside it.
+            for (name, list) in [("users", &mut rules.users), ("groups", &mut rules.groups)] {
+                let whole = self.configuration.get(&format!("{PROXY_USER}{user}.{name}"))?;
+                list.retain(|it| it != "*" || whole.as_deref().map(str::trim) == Some("*"));
+            }
             let acts =
                 !(rules.hosts.is_empty() || rules.users.is_empty() && rules.groups.is_empty());
             match rules.check(user) {
@@ -75,7 +81,7 @@ impl Plan<'_> {
 
     /// The value has the form `user=group,group;user=group`.
     fn listed_groups(&mut self) -> Result<(), Error> {
-        let key = "hadoop.user.group.static.mapping.overrides";
+        let key = OVERRIDES;
         let Some(text) = self.configuration.get(key)? else { return Ok(()) };
         let mut users = BTreeMap::new();
         for entry in text.split(';').map(str::trim).filter(|entry| !entry.is_empty()) {
@@ -91,9 +97,27 @@ impl Plan<'_> {
         Ok(())
     }
 
+    fn warn_of_overrides(&mut self) -> Result<(), Error> {
+        let text = self.configuration.get(OVERRIDES)?.unwrap_or_default();
+        let users = text.split(';').filter_map(|entry| entry.split('=').next()).map(str::trim);
+        // Hadoop's own default lists the anonymous user of its web pages.
+        let users = Vec::from_iter(users.filter(|user| !matches!(*user, "" | "dr.who")));
+        if !users.is_empty() {
+            let finding = Finding::new(
+                "GroupOverrides",
+                "HDFS gives these users only their listed groups. metafs also gives them their \
+                 groups in LDAP, and so perhaps more rights",
+                "Remove them from each group in LDAP that they must not have",
+            );
+            self.findings.warn(finding.of(users));
+        }
+        Ok(())
+    }
+
     pub(super) fn groups(&mut self) -> Result<(), Error> {
         let key = "hadoop.security.group.mapping";
         if self.configuration.get(key)?.is_some_and(|class| class.ends_with("LdapGroupsMapping")) {
+            self.warn_of_overrides()?;
             return self.ldap(key);
         }
         let field = if self.is_for_kubernetes() {
