@@ -26,10 +26,20 @@ pub struct Edits {
     pub first_txid: u64,
     /// The highest transaction id that the follower has seen.
     pub known_txid: u64,
-    /// `dfs.namenode.snapshot.capture.openfiles`. Without it, a snapshot grows with a file that was
-    /// open when it was taken, until that is closed or changed otherwise.
-    pub captures_open_files: bool,
+    pub capture: Capture,
     pub edits: Vec<Edit>,
+}
+
+/// When a snapshot stops growing with a file that was open when it was taken. No edit shows that.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Capture {
+    /// When the file is closed, or anything but its blocks is set.
+    #[default]
+    AtChange,
+    /// The same, but `dfs.namenode.snapshot.skip.capture.accesstime-only-change` is set.
+    NotAtRead,
+    /// `dfs.namenode.snapshot.capture.openfiles` is set.
+    AtOnce,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

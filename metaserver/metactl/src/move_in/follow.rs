@@ -11,7 +11,7 @@ use metafs_admin_api::{Client, ClientError, ErrorCode, Followed};
 use metafs_hdfs_storage::configuration::{Configuration, Environment};
 use metafs_hdfs_storage::edits::{Tail, last_txid};
 use metafs_move_in::edits::{Found, Source};
-use metafs_namespace::follow::Edits;
+use metafs_namespace::follow::{Capture, Edits};
 use metafs_namespace::hdfs_tokens::{HdfsKey, TokenPage};
 
 use crate::cluster_client::ClusterClient;
@@ -49,14 +49,22 @@ pub struct HdfsOptions {
 }
 
 impl HdfsOptions {
-    pub(super) fn captures_open_files(&self) -> anyhow::Result<bool> {
-        let Some(conf) = &self.conf else { return Ok(false) };
-        captures_open_files(&Configuration::read(conf, &Environment::of_process())?)
+    pub(super) fn capture(&self) -> anyhow::Result<Capture> {
+        let Some(conf) = &self.conf else {
+            eprintln!("without --conf, assuming Hadoop's defaults for dfs.namenode.snapshot.*");
+            return Ok(Capture::default());
+        };
+        capture_of(&Configuration::read(conf, &Environment::of_process())?)
     }
 }
 
-pub(super) fn captures_open_files(configuration: &Configuration) -> anyhow::Result<bool> {
-    Ok(configuration.boolean("dfs.namenode.snapshot.capture.openfiles")?.unwrap_or(false))
+pub(super) fn capture_of(configuration: &Configuration) -> anyhow::Result<Capture> {
+    let is_set = |key: &str| configuration.boolean(&format!("dfs.namenode.snapshot.{key}"));
+    Ok(match (is_set("capture.openfiles")?, is_set("skip.capture.accesstime-only-change")?) {
+        (Some(true), _) => Capture::AtOnce,
+        (_, Some(true)) => Capture::NotAtRead,
+        _ => Capture::AtChange,
+    })
 }
 
 /// Sends edits and tokens to whichever server leads.
@@ -160,10 +168,10 @@ fn check(sent: &Edits, answer: Followed) -> anyhow::Result<Followed> {
 pub async fn send_all(
     cluster: &ClusterClient,
     directory: &Path,
-    captures: bool,
+    capture: Capture,
 ) -> anyhow::Result<Option<u64>> {
     let last = last_txid(directory)?;
-    send_until(cluster, directory, captures, last.unwrap_or(0)).await?;
+    send_until(cluster, directory, capture, last.unwrap_or(0)).await?;
     Ok(last)
 }
 
@@ -172,11 +180,11 @@ pub async fn send_all(
 pub(super) async fn send_until(
     cluster: &ClusterClient,
     directory: &Path,
-    captures: bool,
+    capture: Capture,
     until: u64,
 ) -> anyhow::Result<u64> {
     let (mut source, mut sender) =
-        (Source::open(directory)?.capturing(captures), Sender::new(cluster, LEADER_TIMEOUT));
+        (Source::open(directory)?.capturing(capture), Sender::new(cluster, LEADER_TIMEOUT));
     let progress = Progress::new("sending edits");
     let work = async {
         let mut answer = sender.send(&source.empty()).await?;
@@ -215,13 +223,13 @@ pub(super) async fn send_until(
 /// Runs `metactl move-in follow`.
 pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<String> {
     let Options { directory, once, hdfs } = options;
-    let captures = hdfs.captures_open_files()?;
+    let capture = hdfs.capture()?;
     if once {
-        let last = send_all(cluster, &directory, captures).await?.unwrap_or(0);
+        let last = send_all(cluster, &directory, capture).await?.unwrap_or(0);
         return Ok(format!("the cluster has all edits of this directory, up to {last}\n"));
     }
     let (mut source, mut end) =
-        (Source::open(&directory)?.capturing(captures), Tail::open(&directory)?);
+        (Source::open(&directory)?.capturing(capture), Tail::open(&directory)?);
     // A wrong address or key should end the command, and a later outage should not.
     let mut sender = Sender::new(cluster, LEADER_TIMEOUT);
     let mut answer = sender.send(&source.empty()).await?;

@@ -52,8 +52,8 @@ pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<St
         cluster.wait_for_leader().await?.1.move_in().await?.phase == MovePhase::Following,
         "the cluster has taken over, so its namespace no longer equals an image of HDFS"
     );
-    let captures = options.hdfs.captures_open_files()?;
-    check_position(send_until(cluster, edits, captures, txid).await?, txid)?;
+    let capture = options.hdfs.capture()?;
+    check_position(send_until(cluster, edits, capture, txid).await?, txid)?;
     let progress = Progress::new("starting the export");
     let work = async {
         let own = export(cluster, &scratch, &progress).await?;

@@ -193,10 +193,10 @@ pub async fn seal(
     directories.iter().try_for_each(|(_, locked)| locked.seal(name))?;
     let recorded = leader.seal(&chosen.request(txid)).await;
     recorded.context("the cluster has not recorded the seal; run the command again")?;
-    let captures = follow::captures_open_files(&chosen.configuration)?;
+    let capture = follow::capture_of(&chosen.configuration)?;
     for (directory, _) in directories.iter().filter(|_| before.phase == MovePhase::Following) {
         // Another directory may fill a gap.
-        if let Err(error) = follow::send_all(cluster, directory.root(), captures).await {
+        if let Err(error) = follow::send_all(cluster, directory.root(), capture).await {
             eprintln!("Not all edits of {} were applied: {error:#}", directory.root().display());
         }
     }

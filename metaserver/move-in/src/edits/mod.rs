@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use metafs_hdfs_storage::directory::NameDirectory;
 use metafs_hdfs_storage::edits::{EditsError, Next, Tail};
-use metafs_namespace::follow::Edits;
+use metafs_namespace::follow::{Capture, Edits};
 use metafs_namespace::hdfs_tokens::HdfsKey;
 
 pub(crate) use self::decode::SNAPSHOT_TIMES;
@@ -32,7 +32,7 @@ pub struct Source {
     tail: Tail,
     /// The last transaction that the cluster is known to have.
     applied: u64,
-    captures_open_files: bool,
+    capture: Capture,
     keys: Vec<HdfsKey>,
 }
 
@@ -46,24 +46,20 @@ impl Source {
             directory: directory.into(),
             tail: Tail::open(directory)?,
             applied: 0,
-            captures_open_files: false,
+            capture: Capture::default(),
             keys: Vec::new(),
         })
     }
 
-    /// Sets [`Edits::captures_open_files`].
+    /// Sets [`Edits::capture`].
     #[must_use]
-    pub fn capturing(self, captures_open_files: bool) -> Self {
-        Self { captures_open_files, ..self }
+    pub fn capturing(self, capture: Capture) -> Self {
+        Self { capture, ..self }
     }
 
     /// A batch without edits.
     pub fn empty(&self) -> Edits {
-        Edits {
-            namespace_id: self.tail.namespace_id(),
-            captures_open_files: self.captures_open_files,
-            ..Edits::default()
-        }
+        Edits { namespace_id: self.tail.namespace_id(), capture: self.capture, ..Edits::default() }
     }
 
     /// The new keys of delegation tokens in the last [`Self::read`]. The cluster must get them

@@ -149,6 +149,8 @@ impl Findings {
             self.compare("the lease holder", holders, None);
         }
         let mut blocks = [sides[0].blocks()?, sides[1].blocks()?];
+        let [own, other] = blocks.each_ref().map(|list| list.iter().map(|block| block.id));
+        let cause = cause.filter(|_| own.eq(other));
         if holders.iter().all(Option::is_some) {
             // The DataNodes decide about the end of an open file.
             for last in blocks.iter_mut().filter_map(|blocks| blocks.last_mut()) {

@@ -15,7 +15,8 @@ use crate::batch::Batch;
 use crate::block_ids::Counters;
 use crate::blocks::BlockPool;
 use crate::error::{ErrorKind, Failure};
-use crate::follow::{Action, Change, Edit, Edits};
+use crate::follow::{Action, Attribute, Capture, Change, Edit, Edits};
+use crate::inode::Inode;
 use crate::move_in::MoveIn;
 use crate::path;
 use crate::reply::Reply;
@@ -35,6 +36,12 @@ fn misfit<T>(problem: impl Into<String>) -> Result<T, Failure> {
 
 fn check_number(what: &str, number: u64) -> Result<(), Failure> {
     if number < MAX_NUMBER { Ok(()) } else { misfit(format!("the {what} {number} is too large")) }
+}
+
+/// Returns the inode from before the edit, if it is that of an open file.
+fn open_file<'r>(at: &'r ResolvedPath<'_>) -> Result<Option<&'r Inode>, Failure> {
+    let inode: &Inode = at.existing()?;
+    Ok(inode.file().and_then(|body| body.lease.as_ref()).map(|_| inode))
 }
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
@@ -84,7 +91,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                     break;
                 }
                 Ordering::Less | Ordering::Equal => {}
-                Ordering::Greater => match self.apply_edit(edit, edits.captures_open_files) {
+                Ordering::Greater => match self.apply_edit(edit, edits.capture) {
                     Ok(()) => {
                         (record.txid, record.checksum) = (txid, Some(edit.checksum));
                         record.stopped = None;
@@ -108,7 +115,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Each edit has a journal of its own, because the one before may have made a snapshot.
-    fn apply_edit(&mut self, edit: &Edit, captures_open_files: bool) -> Result<(), Failure> {
+    fn apply_edit(&mut self, edit: &Edit, capture: Capture) -> Result<(), Failure> {
         let reply = match &edit.change {
             Change::None => return Ok(()),
             Change::Token(edit) => return Ok(self.follow_token(edit)?),
@@ -119,7 +126,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             Change::At(path, action) => {
                 self.watch_for_snapshots()?;
-                let reply = self.apply_action(path, action, captures_open_files)?;
+                let reply = self.apply_action(path, action, capture)?;
                 self.save_for_snapshots()?;
                 reply
             }
@@ -137,18 +144,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         &mut self,
         path: &str,
         action: &Action,
-        captures_open_files: bool,
+        capture: Capture,
     ) -> Result<Reply, Failure> {
         let path = self.path_of_edit(path)?;
         let at = lookup_path(self, &path)?;
-        let grow = |batch: &mut Self, at: &ResolvedPath<'_>| {
-            let file = at.file()?;
-            if !captures_open_files && file.file().is_some_and(|body| body.lease.is_some()) {
-                batch.save_growth(file)?;
-                batch.watch_for_snapshots()?;
-            }
-            Ok::<_, Failure>(())
-        };
         match action {
             Action::Create(new) => return self.follow_create(at, new),
             Action::Append { holder, new_block } => {
@@ -168,27 +167,44 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             Action::AddBlock { previous, block } => {
                 self.follow_add_block(&at, *previous, *block)?;
-                grow(self, &at)?;
+                self.grow_snapshots(&at, capture)?;
             }
             Action::SetBlocks(blocks) => {
                 self.follow_blocks(&at, blocks)?;
-                grow(self, &at)?;
+                self.grow_snapshots(&at, capture)?;
             }
             Action::Recover => {
                 self.follow_recovery(&at)?;
-                grow(self, &at)?;
+                self.grow_snapshots(&at, capture)?;
             }
             Action::Close { blocks, mtime, atime } => {
                 self.follow_last_blocks(&at, blocks)?;
-                grow(self, &at)?;
+                self.grow_snapshots(&at, capture)?;
                 self.follow_close(&at, (*mtime, *atime))?;
             }
             Action::Truncate { length, block, time } => {
                 self.follow_truncate(&at, *length, *block, *time)?;
             }
-            Action::Set(attribute) => self.follow_attribute(&at, attribute)?,
+            Action::Set(attribute) => {
+                self.follow_attribute(&at, attribute)?;
+                let is_read = matches!(attribute, Attribute::Times { mtime: None, .. });
+                if is_read && capture == Capture::NotAtRead {
+                    self.grow_snapshots(&at, capture)?;
+                } else if let Some(file) = open_file(&at)? {
+                    self.end_growth(file.id)?;
+                }
+            }
         }
         Ok(Reply::Bool(true))
+    }
+
+    /// Shows the changes that the edit has made so far in the snapshots that grow with the file.
+    fn grow_snapshots(&mut self, at: &ResolvedPath<'_>, capture: Capture) -> Result<(), Failure> {
+        if let Some(file) = open_file(at)?.filter(|_| capture != Capture::AtOnce) {
+            self.save_growth(file)?;
+            self.watch_for_snapshots()?;
+        }
+        Ok(())
     }
 
     /// Some edits have the path as the client gave it.

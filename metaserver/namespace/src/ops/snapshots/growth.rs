@@ -47,6 +47,16 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(())
     }
 
+    /// Like [`Self::save_for_snapshots`], but saves the inode of `file` even if it has not changed.
+    pub(in crate::ops) fn end_growth(&mut self, file: u64) -> Result<(), RowsError> {
+        if !self.overlay.has_journal() {
+            return Ok(());
+        }
+        self.overlay.edit(file)?;
+        let covers = CoverFinder::default().find(self, file)?;
+        self.save_with_covers(Some((file, &covers)))
+    }
+
     /// Returns the snapshots that read the live inode, the newest first, and the one before them.
     fn readers_of_live(
         &mut self,

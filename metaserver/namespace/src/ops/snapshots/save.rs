@@ -74,7 +74,7 @@ enum Loss {
     Data(Vec<u8>, u64, Fate),
 }
 
-/// An inode, with the covers that count in place of its own.
+/// An inode, with the covers that count in place of its own. It is saved even if unchanged.
 pub(super) type OtherCovers<'c> = (u64, &'c [(Cover, SnapshotRef)]);
 
 /// The state of [`Batch::save_for_snapshots`].
@@ -142,7 +142,7 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
 
     fn save_inode(&mut self, before: &Inode) -> Result<(), RowsError> {
         let (id, now) = (before.id, self.batch.overlay.inode(before.id)?);
-        if now.as_deref() == Some(before) {
+        if now.as_deref() == Some(before) && self.other_covers.is_none_or(|(own, _)| own != id) {
             return Ok(());
         }
         for cover in self.covers(id)? {

@@ -224,7 +224,15 @@ fn recoveries_that_hdfs_has_begun_wait_for_the_leader() {
 
 #[test]
 fn snapshots_grow_with_an_open_file_unless_hdfs_captures_it() {
-    for (captures_open_files, expected) in [(false, [30, 150, 150]), (true, [30, 30, 100])] {
+    let read = Attribute::Times { mtime: None, atime: Some(9) };
+    for (capture, set, expected) in [
+        (Capture::AtChange, None, [30, 150, 150]),
+        (Capture::AtOnce, None, [30, 30, 100]),
+        (Capture::AtChange, Some(read.clone()), [30, 100, 100]),
+        (Capture::NotAtRead, Some(read), [30, 150, 150]),
+        // It has this replication already.
+        (Capture::NotAtRead, Some(Attribute::Replication(2)), [30, 100, 100]),
+    ] {
         let mut fs = following();
         let take = |name: &str| at("/", snapshot(SnapshotChange::Create(name.into())));
         let next = Action::AddBlock { previous: Some(block(1, 100)), block: block(2, 0) };
@@ -238,12 +246,13 @@ fn snapshots_grow_with_an_open_file_unless_hdfs_captures_it() {
             take("open"),
             at("/d/f", next),
             take("later"),
+            set.map_or(at("/x", new_inode(3, None)), |set| at("/d/f", Action::Set(set))),
             at("/d", Action::Rename { to: "/e".into(), enters: false, time: 5 }),
             at("/e/f", close(&[block(1, 100), block(2, 50)])),
             at("/e", Action::Delete { time: 6 }),
         ];
         let (namespace_id, first_txid) = (block_pool().namespace_id, IMAGE + 1);
-        let edits = Edits { namespace_id, first_txid, known_txid: 0, captures_open_files, edits };
+        let edits = Edits { namespace_id, first_txid, known_txid: 0, capture, edits };
         fs.apply(Op::Follow(edits)).unwrap();
         crate::check::reap(&mut fs.rows, 50);
         for (name, length) in ["closed", "open", "later"].into_iter().zip(expected) {
@@ -251,8 +260,8 @@ fn snapshots_grow_with_an_open_file_unless_hdfs_captures_it() {
             let found = view.file_blocks(&fs.hdfs(), &format!("{top}/d/f"), 0, u64::MAX).unwrap();
             let in_blocks: u64 = found.blocks.iter().map(|(_, row)| row.block.length).sum();
             let counted = view.content_summary(&fs.hdfs(), &top).unwrap().length;
-            assert_eq!([found.length, counted], [length; 2], "{name}, {captures_open_files}");
-            assert!(in_blocks >= length, "{name}, {captures_open_files}");
+            assert_eq!([found.length, counted], [length; 2], "{name}, {capture:?}");
+            assert!(in_blocks >= length, "{name}, {capture:?}");
         }
     }
 }
