@@ -150,7 +150,7 @@ fn print_ratio(what: &str, own: f64, other: f64, unit: &str, goal: Goal) {
         Goal::AtLeast(limit) => ("at least", limit, ratio >= limit),
     };
     let ([own, other, ratio], outcome) =
-        ([own, other, ratio].map(figure), outcome(Some(is_reached)));
+        ([own, other, ratio].map(figure), outcome(ratio.is_finite().then_some(is_reached)));
     println!("| {what} | {own} {unit} | {other} {unit} | {ratio} | {words} {limit}: {outcome} |");
 }
 
