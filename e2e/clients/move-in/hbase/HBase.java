@@ -32,7 +32,9 @@ public final class HBase {
         "hbase",
         words -> {
           // The rows since the last flush are then only in its open log.
-          if (words[0].equals("kill")) restart();
+          if (words[0].equals("kill")) {
+            restart();
+          }
           rows.awaitMore(load);
           return rows.verify(connection);
         });

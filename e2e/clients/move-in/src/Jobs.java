@@ -34,7 +34,9 @@ public final class Jobs {
         words -> {
           Rounds.awaitMore(jobs.values());
           for (String user : jobs.keySet()) {
-            if (words[0].equals("renew")) as(renewer, () -> renew(user));
+            if (words[0].equals("renew")) {
+              as(renewer, () -> renew(user));
+            }
             // Only a new connection shows that the token is still valid.
             Path log = jobs.get(user).log;
             Contents.expect(log, user, connect(user).getFileStatus(log).getOwner());

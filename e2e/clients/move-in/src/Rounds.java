@@ -67,7 +67,9 @@ final class Rounds extends Thread {
     Map<Rounds, Integer> goals = new HashMap<>();
     clients.forEach(client -> goals.put(client, client.count + 5));
     for (Rounds client : clients) {
-      while (client.count < goals.get(client)) Thread.sleep(20);
+      while (client.count < goals.get(client)) {
+        Thread.sleep(20);
+      }
     }
   }
 

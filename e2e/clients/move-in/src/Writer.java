@@ -83,7 +83,9 @@ public final class Writer {
       case "forget" -> remembered.remove(path);
       case "delete" -> delete();
       case "close" -> {
-        for (Rounds writer : writers) writer.finish();
+        for (Rounds writer : writers) {
+          writer.finish();
+        }
       }
       case "web" -> compareOverHttp(path.toUri());
       case "compare" -> {
@@ -117,7 +119,9 @@ public final class Writer {
     for (Path file : abandoned.keySet()) {
       // Each call of recoverLease starts the recovery again.
       for (int polls = 0; !fs.isFileClosed(file); polls++) {
-        if (polls % 100 == 0) fs.recoverLease(file);
+        if (polls % 100 == 0) {
+          fs.recoverLease(file);
+        }
         Thread.sleep(100);
       }
       Contents.expect(file, abandoned.get(file), Contents.read(fs, file));
@@ -128,7 +132,9 @@ public final class Writer {
       remembered.get(root).forEach((path, text) -> Contents.expect(path, text, found.get(path)));
       count += found.size();
     }
-    for (Rounds writer : writers) count += writer.compare();
+    for (Rounds writer : writers) {
+      count += writer.compare();
+    }
     return count;
   }
 
@@ -184,7 +190,9 @@ public final class Writer {
             status.isFile() ? Contents.read(fs, path) : "");
     Map<Path, String> all = new TreeMap<>(Map.of(path, attributes.toString()));
     if (status.isDirectory()) {
-      for (FileStatus child : fs.listStatus(path)) all.putAll(describe(child.getPath()));
+      for (FileStatus child : fs.listStatus(path)) {
+        all.putAll(describe(child.getPath()));
+      }
     }
     return all;
   }

@@ -91,7 +91,9 @@ public final class HBaseRows {
   public void awaitMore(Future<?> load) throws Exception {
     long goal = acknowledged + ROWS_BETWEEN_FAULTS;
     while (acknowledged < goal) {
-      if (load.isDone()) load.get();
+      if (load.isDone()) {
+        load.get();
+      }
       Thread.sleep(100);
     }
   }

@@ -37,7 +37,9 @@ public class MoveOutTest extends ClusterTest {
     List<Long> before = identity("/inline");
     servers.metactl("move-out prepare");
     for (String path : List.of("/cold", "/inline")) {
-      for (var block : client.blocks(path)) assertTrue(path, cluster.replicas(block).size() > 0);
+      for (var block : client.blocks(path)) {
+        assertTrue(path, cluster.replicas(block).size() > 0);
+      }
     }
     assertEquals(before, identity("/inline"));
     assertEquals(307, put("/later", inline));
