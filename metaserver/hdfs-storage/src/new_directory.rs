@@ -19,6 +19,8 @@ use crate::seal::{LAYOUT, Locked, SEALED, SealError};
 const WRITTEN: &str = "#Written by metactl move-out for the layout version ";
 /// The line of the image's `.md5` follows.
 const VERIFIED: &str = "#Verified by metactl move-out: ";
+/// A whole line: a hand-over with this directory has begun.
+const CHOSEN: &str = "#Chosen by metactl move-out hand-over\n";
 /// What [`Locked`] renames to `VERSION`.
 const NEXT_VERSION: &str = "VERSION.metafs";
 const NEXT_IMAGE: &str = "fsimage.metafs";
@@ -28,7 +30,8 @@ pub enum NewDirectoryError {
     #[error("{}: {reason}. Name a new or empty directory", path.display())]
     Occupied { path: PathBuf, reason: String },
     #[error(
-        "{}: this is no verified image of `metactl move-out write`, or a NameNode has run on it",
+        "{}: this is no verified image of `metactl move-out write`, or a NameNode has run on it. \
+         If `write` was interrupted, repeat it",
         .0.display()
     )]
     NotVerified(PathBuf),
@@ -130,6 +133,8 @@ pub struct Verified {
     pub directory: NameDirectory,
     pub image: ImageFile,
     pub is_sealed: bool,
+    /// See [`choose`].
+    pub is_chosen: bool,
     /// Its `VERSION` without the seal.
     released: String,
 }
@@ -153,8 +158,24 @@ impl Verified {
             return Err(NewDirectoryError::Changed(root.to_owned()));
         }
         let released = text.replace(SEALED, &format!("{LAYOUT}{layout}"));
-        Ok(Self { directory, image, is_sealed: released != text, released })
+        let (is_sealed, is_chosen) = (released != text, text.contains(CHOSEN));
+        Ok(Self { directory, image, is_sealed, is_chosen, released: released.replace(CHOSEN, "") })
     }
+}
+
+/// Records in a sealed directory whether a hand-over with it has begun. So a repetition of that
+/// hand-over can be told from one with a second directory.
+///
+/// # Errors
+/// As [`Verified::open`]; `VERSION` cannot be written.
+pub fn choose(root: &Path, is_chosen: bool) -> Result<(), NewDirectoryError> {
+    let found = Verified::open(root)?;
+    if !found.is_sealed || found.is_chosen == is_chosen {
+        return Ok(());
+    }
+    let lock = Locked::new(&found.directory)?;
+    let text = read(&found.directory.current().join("VERSION"))?.replace(CHOSEN, "");
+    lock.replace(&format!("{}{text}", if is_chosen { CHOSEN } else { "" })).map_err(failed(root))
 }
 
 /// Takes the seal off a verified directory. Repeating it changes nothing.
@@ -234,7 +255,7 @@ fn leftovers(root: &Path, own_pool: Option<&str>) -> Result<Vec<PathBuf>, NewDir
     if has_version {
         let text = read(&current.join("VERSION"))?;
         if comment(&text, WRITTEN).is_none() || !text.lines().any(|line| line == SEALED) {
-            return occupied("it belongs to a NameNode".into());
+            return occupied("it belongs to a NameNode or another daemon of HDFS".into());
         }
         let pool = NameDirectory::open(root)?.version.pool_id;
         if own_pool.is_some_and(|own| own != pool) {

@@ -60,7 +60,8 @@ pub fn text(status: &MoveOutStatus) -> String {
                 .to_owned();
         }
         MoveOutPhase::HandedOver => {
-            return "Phase: handed over. This cluster will never serve again.\n".to_owned();
+            return "Phase: handed over. This cluster will never serve again. If `metactl move-out \
+                    hand-over` was interrupted, repeat it: it unseals the directory.\n".to_owned();
         }
     };
     let mut text = format!("Phase: {phase}\n");

@@ -76,10 +76,14 @@ pub async fn run(
         eprintln!("An image has no access times of directories, so {count} of them are lost.");
     }
     let Written { directories, files, blocks, open_files, .. } = written;
+    let next = match phase {
+        MoveOutPhase::HandedOver => " --replace-lost-image`",
+        _ => "`, or `metactl move-out cancel`",
+    };
     let message = format!(
         "The cluster has stopped. {shown} is sealed, and has the verified image of {directories} \
-         directories and {files} files, of which {open_files} are open.\nRun `metactl move-out \
-         hand-over {shown}`, or `metactl move-out cancel`."
+         directories and {files} files, of which {open_files} are open. Only Hadoop {hadoop} and \
+         versions with the same layout start on it.\nRun `metactl move-out hand-over {shown}{next}."
     );
     let value = json!({
         "message": message, "txid": txid, "directories": directories, "files": files,

@@ -91,6 +91,8 @@ pub struct Image {
     pub txid: u64,
     pub pool_id: String,
     pub is_sealed: bool,
+    /// See [`choose`].
+    pub is_chosen: bool,
 }
 
 /// Checks that [`write()`] can use the directory. It changes nothing.
@@ -135,9 +137,17 @@ pub fn write(
 /// # Errors
 /// Unless it was verified, and has not changed since.
 pub fn inspect(directory: &Path) -> Result<Image, BackError> {
-    let Verified { directory, image, is_sealed, .. } = Verified::open(directory)?;
+    let Verified { directory, image, is_sealed, is_chosen, .. } = Verified::open(directory)?;
     image.verify_md5(&mut drop)?;
-    Ok(Image { txid: image.txid, pool_id: directory.version.pool_id, is_sealed })
+    Ok(Image { txid: image.txid, pool_id: directory.version.pool_id, is_sealed, is_chosen })
+}
+
+/// Records whether a hand-over with this sealed directory has begun.
+///
+/// # Errors
+/// Unless the directory was verified.
+pub fn choose(directory: &Path, is_chosen: bool) -> Result<(), BackError> {
+    Ok(new_directory::choose(directory, is_chosen)?)
 }
 
 /// Takes the seal off, so that a NameNode can start. It can be repeated.

@@ -24,7 +24,8 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
         ),
         MoveOutPhase::HandedOver => (
             Reason::HandedOver,
-            "Remove the servers from the configuration of DataNodes and clients, and delete them.",
+            "Once a NameNode serves, remove the servers from the configuration of DataNodes and \
+             clients, and delete them.",
         ),
     };
     found.add(reason, text);

@@ -36,11 +36,16 @@ fn only_a_release_takes_the_seal_off() {
     let cluster = serving();
     let (sample, _, root) = cluster.go_back(-64).unwrap();
     let (root, pool_id) = (root.path(), cluster.view().block_pool().unwrap().unwrap().pool_id);
-    let sealed = Image { txid: TARGET.txid, pool_id, is_sealed: true };
+    let sealed = Image { txid: TARGET.txid, pool_id, is_sealed: true, is_chosen: false };
     let lock = Locked::new(&sample.directory).unwrap();
     assert!(lock.unseal("nn").is_err() && lock.seal("nn").is_err());
     drop(lock);
     assert_eq!((back::inspect(root).unwrap(), layout(root)), (sealed.clone(), i32::MIN));
+    for is_chosen in [true, false, true] {
+        back::choose(root, is_chosen).unwrap();
+        let chosen = Image { is_chosen, ..sealed.clone() };
+        assert_eq!((back::inspect(root).unwrap(), layout(root)), (chosen, i32::MIN));
+    }
     for _ in 0..2 {
         back::release(root).unwrap();
         let released = Image { is_sealed: false, ..sealed.clone() };

@@ -71,7 +71,8 @@ public class MoveOutTest extends ClusterTest {
     String second = "move-out write second --hadoop 3.5 --yes";
     assertRefused(second, "handed over already");
     servers.metactl(second + " --replace-lost-image");
-    servers.metactl("move-out hand-over second");
+    assertRefused("move-out hand-over second", "with another directory");
+    servers.metactl("move-out hand-over second --replace-lost-image");
     servers.destroy();
     backup.restore();
     backup.enable();
