@@ -350,6 +350,7 @@ impl Harness {
 
     /// Deletes everything, stops the operators, and fails if a request was forbidden.
     pub async fn finish(self, operators: Vec<Operator>) {
+        let mut forbidden = self.take_forbidden();
         let clusters = self.api::<MetadataCluster>();
         for cluster in clusters.list(&ListParams::default()).await.unwrap() {
             // A cluster that the test has deleted is listed until the operator removes its finalizer.
@@ -363,7 +364,9 @@ impl Harness {
         for operator in operators {
             assert_eq!(operator.stop().await, ExitReason::Shutdown);
         }
-        let forbidden = self.take_forbidden();
+        // A late dry run of a pod is refused if its ServiceAccount has gone with the cluster.
+        let dry_run = format!("POST /api/v1/namespaces/{}/pods", self.namespace);
+        forbidden.extend(self.take_forbidden().into_iter().filter(|request| *request != dry_run));
         assert!(forbidden.is_empty(), "the chart grants too few permissions: {forbidden:?}");
         let _ = Api::<Namespace>::all(self.admin.clone())
             .delete(&self.namespace, &DeleteParams::default())
