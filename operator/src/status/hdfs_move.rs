@@ -87,6 +87,14 @@ pub fn status(leader: &Status) -> Option<HdfsMoveStatus> {
     Some(status)
 }
 
+/// Returns what stays of the last status while no server leads. HDFS goes on meanwhile.
+pub fn without_leader(mut last: HdfsMoveStatus) -> HdfsMoveStatus {
+    if last.lag_edits.take().is_some() {
+        last.summary = "FollowingStopped (lag unknown)".to_owned();
+    }
+    last
+}
+
 /// Removes the lag and the counts, so that two statuses can be compared.
 pub fn remove_volatile_numbers(status: &mut MetadataClusterStatus) {
     let remove_digits = |text: &mut String| text.retain(|character| !character.is_ascii_digit());
@@ -190,6 +198,15 @@ mod tests {
             assert!(taken_over.message.ends_with(text), "{}", taken_over.message);
             assert_eq!(json!(status.hdfs_move), shown);
         }
+    }
+
+    #[test]
+    fn the_lag_is_unknown_without_a_leader() {
+        let shown = |phase| with_vitals(move_in(phase, 0, 1)).hdfs_move.unwrap();
+        let following = without_leader(shown("Following"));
+        assert_eq!(following.lag_edits, None);
+        assert_eq!(following.summary, "FollowingStopped (lag unknown)");
+        assert_eq!(without_leader(shown("TakenOver")), shown("TakenOver"));
     }
 
     #[test]

@@ -166,7 +166,7 @@ pub fn status(
         recovery,
         hdfs_move: match leader {
             Some(leader) => hdfs_move::status(leader.status),
-            None => previous.and_then(|last| last.hdfs_move.clone()),
+            None => previous.and_then(|last| last.hdfs_move.clone()).map(hdfs_move::without_leader),
         },
         survivors: continuation::survivors(view),
         members,
