@@ -3,6 +3,8 @@
 //! A list is decoded while it is read, so it is never in memory twice. After an error the iterators
 //! end.
 
+use metafs_types::MAX_DATANODE_REPLICAS;
+
 use crate::{Replica, ReplicaState};
 
 /// Limit of replicas of one storage.
@@ -31,6 +33,8 @@ pub enum ReportError {
     NoDelimiter,
     #[error("the block report has {0} replicas, and at most {MAX_REPLICAS} are allowed")]
     TooManyReplicas(u64),
+    #[error("the DataNode has {0} replicas, and at most {MAX_DATANODE_REPLICAS} are allowed")]
+    TooManyOnDatanode(u64),
 }
 
 /// Decodes the form that DataNodes use for servers with capability bit 0.

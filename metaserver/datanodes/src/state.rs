@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use metafs_namespace::blocks::Block;
 use metafs_namespace::settings::DatanodeSettings;
+use metafs_types::MAX_DATANODE_REPLICAS;
 
 use crate::block_set::BlockSet;
 use crate::datanode::{Datanode, STALE_AFTER, Storage};
@@ -12,7 +13,7 @@ use crate::leases::ReportLeases;
 use crate::leftovers::{Inventory, Leftovers, Sweep};
 use crate::orders::{Leadership, Orders};
 use crate::replicas::{ReplicaMap, StorageNumber};
-use crate::report::{MAX_REPLICAS, ReportError};
+use crate::report::ReportError;
 use crate::rules::{self, Holder};
 use crate::storage_numbers::{StorageId, StorageNumbers};
 use crate::{
@@ -336,8 +337,8 @@ impl State {
         let replicas =
             self.storage(storage).map_or(0, |(datanode, _)| self.count_replicas(datanode));
         match replicas + more as u64 {
-            0..=MAX_REPLICAS => Ok(()),
-            too_many => Err(ReportError::TooManyReplicas(too_many)),
+            0..=MAX_DATANODE_REPLICAS => Ok(()),
+            too_many => Err(ReportError::TooManyOnDatanode(too_many)),
         }
     }
 

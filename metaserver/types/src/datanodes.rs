@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::Redundancy;
 
+/// Limit of the replicas that a server records for one DataNode.
+pub const MAX_DATANODE_REPLICAS: u64 = 50_000_000;
+
 /// The answer to `GET /v1/datanodes`. Each server answers from the reports that it has received.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -41,8 +41,8 @@ pub use backup::{
 pub use block_backup::{BlockBackupStatus, DrainState, TieredTree};
 pub use continuation::Continuation;
 pub use datanodes::{
-    AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus, Orphan, Orphans, SafeMode,
-    StorageSpace,
+    AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus, MAX_DATANODE_REPLICAS, Orphan,
+    Orphans, SafeMode, StorageSpace,
 };
 pub use integrity::{Integrity, Verification};
 pub use metafs_format::{Feature, Format, FormatRange};

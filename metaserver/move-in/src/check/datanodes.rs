@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use metafs_types::MAX_DATANODE_REPLICAS;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -33,6 +34,7 @@ struct DataNode {
     location: Option<String>,
     admin_state: String,
     decommissioned: bool,
+    num_blocks: u64,
 }
 
 impl DataNodes {
@@ -86,7 +88,7 @@ fn release(version: &str) -> Option<(u32, u32)> {
     Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
 }
 
-/// Reports the DataNodes that are too old, and those whose version is unknown.
+/// Reports the DataNodes that are too old or too full, and those whose version is unknown.
 pub(super) fn check(datanodes: Option<&DataNodes>, has_kerberos: bool, findings: &mut Findings) {
     let oldest = if has_kerberos { OLDEST_WITH_KERBEROS } else { OLDEST };
     let with = if has_kerberos { " with Kerberos" } else { "" };
@@ -99,6 +101,12 @@ pub(super) fn check(datanodes: Option<&DataNodes>, has_kerberos: bool, findings:
         return findings.warn(unknown(SAVE));
     };
     for (name, node) in live.iter().chain(dead.iter().filter(|(_, node)| !node.is_leaving())) {
+        if node.num_blocks > MAX_DATANODE_REPLICAS {
+            let problem = format!("A DataNode may have {MAX_DATANODE_REPLICAS} replicas at most");
+            let finding =
+                Finding::new("DataNodeTooFull", problem, "Spread them over more DataNodes");
+            findings.stop(finding.of([format!("{name} has {}", node.num_blocks)]));
+        }
         let version = node.version.as_deref().unwrap_or_default();
         match release(version) {
             Some(release) if release >= oldest => {}

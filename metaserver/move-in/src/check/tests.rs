@@ -223,6 +223,14 @@ fn old_datanodes_stop_the_move_and_unknown_ones_are_named() {
 }
 
 #[test]
+fn a_datanode_with_too_many_replicas_stops_the_move() {
+    let node = |blocks: u64| json!({ "version": "3.5.0", "numBlocks": blocks });
+    let all = datanodes(json!({ "a:1": node(50_000_000), "b:1": node(50_000_001) }), json!({}));
+    let found = try_check(&plain_with(&[]), &Target::Standalone, Some(&all)).unwrap().findings;
+    assert_eq!(examples(&found.obstacles, "DataNodeTooFull"), ["b:1 has 50000001"]);
+}
+
+#[test]
 fn racks_and_states_become_quoted_commands() {
     let live = json!({
         "a:1": { "xferaddr": "10.0.0.1:1", "location": "/it's $(x)", "adminState": "In Service" },
