@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::io::Errno;
+use rustix::process::{FlockType, fcntl_getlk};
 
 use crate::directory::NameDirectory;
 
@@ -35,6 +36,18 @@ fn failed(path: &Path) -> impl Fn(io::Error) -> SealError {
     move |error| SealError::Io { path: path.to_owned(), error }
 }
 
+const LOCK: &str = "in_use.lock";
+
+/// Whether no NameNode runs on a directory. It takes no lock, which could keep one from starting.
+///
+/// It is false if that is unknown, as for shared edits: those have neither a lock nor images.
+pub fn is_abandoned(directory: &NameDirectory) -> bool {
+    match File::open(directory.root().join(LOCK)) {
+        Ok(lock) => matches!(fcntl_getlk(&lock, &FlockType::WriteLock.into()), Ok(None)),
+        Err(error) => error.kind() == io::ErrorKind::NotFound && directory.newest_image().is_ok(),
+    }
+}
+
 /// A directory on which no NameNode runs, and none can start while this exists.
 ///
 /// A process must lock each directory only once: the locks of `fcntl` belong to the process.
@@ -52,7 +65,7 @@ impl Locked {
     /// # Errors
     /// A NameNode has it, or the directory is not writable.
     pub fn new(directory: &NameDirectory) -> Result<Self, SealError> {
-        let path = directory.root().join("in_use.lock");
+        let path = directory.root().join(LOCK);
         let (opened, created) = match File::create_new(&path) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
                 (File::options().read(true).write(true).open(&path), None)

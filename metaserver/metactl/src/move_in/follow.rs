@@ -9,7 +9,9 @@ use anyhow::bail;
 use clap::Args;
 use metafs_admin_api::{Client, ClientError, ErrorCode, Followed};
 use metafs_hdfs_storage::configuration::{Configuration, Environment};
+use metafs_hdfs_storage::directory::NameDirectory;
 use metafs_hdfs_storage::edits::{Tail, last_txid};
+use metafs_hdfs_storage::seal::is_abandoned;
 use metafs_move_in::edits::{Found, Source};
 use metafs_namespace::follow::{Capture, Edits};
 use metafs_namespace::hdfs_tokens::{HdfsKey, TokenPage};
@@ -262,9 +264,11 @@ pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<St
                     ..source.empty()
                 }
             }
-            // The report of a standby would hide that the active NameNode has no follower.
+            // The report of a standby, or of a NameNode that is down, would hide that the active one
+            // has no follower.
             Found::End if reported.is_due() => {
-                let known_txid = if source.is_active() { answer.txid } else { 0 };
+                let is_down = NameDirectory::open(&directory).is_ok_and(|own| is_abandoned(&own));
+                let known_txid = if source.is_active() && !is_down { answer.txid } else { 0 };
                 Edits { known_txid, ..source.empty() }
             }
             Found::End => {

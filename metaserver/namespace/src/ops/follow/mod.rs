@@ -56,11 +56,15 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             );
             return fail(ErrorKind::IllegalArgument, message);
         }
+        let before = record.txid;
         if !record.has_diverged {
             self.apply_edits(&mut record, edits)?;
         }
         record.known_txid = record.known_txid.max(edits.known_txid).max(record.txid);
-        record.followed_ms = Some(self.now());
+        // A follower that fails at the next edit repeats the last one at each of its starts.
+        if edits.edits.is_empty() || record.txid > before {
+            record.followed_ms = Some(self.now());
+        }
         self.set_move_in(&record)?;
         // Only some of the shared changes have events, and readers could not tell which.
         self.events.clear();

@@ -265,3 +265,15 @@ fn snapshots_grow_with_an_open_file_unless_hdfs_captures_it() {
         }
     }
 }
+
+#[test]
+fn a_repeated_edit_is_no_sign_of_a_working_follower() {
+    let (mut fs, edits) = (following(), [at("/d", new_inode(1, None))]);
+    follow(&mut fs, &edits);
+    let followed = record(&fs).followed_ms;
+    fs.now += 1000;
+    fs.apply(batch(IMAGE + 1, &edits)).unwrap();
+    assert_eq!(record(&fs).followed_ms, followed);
+    fs.apply(batch(0, &[])).unwrap();
+    assert!(record(&fs).followed_ms > followed);
+}
