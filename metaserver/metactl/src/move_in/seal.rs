@@ -210,6 +210,20 @@ pub async fn seal(
     status::show(&after, output)
 }
 
+/// Fails if any server knows of a takeover. That needs no leader.
+async fn check_not_taken_over(cluster: &ClusterClient) -> anyhow::Result<()> {
+    for server in cluster.all_servers().await.unwrap_or_default() {
+        let own = server.status.ok().and_then(|status| status.vitals?.move_in);
+        ensure!(
+            own.is_none_or(|own| own.phase == MovePhase::Following),
+            "the cluster has taken over, as {} shows. A NameNode would delete the newer blocks, so \
+             it must stay sealed",
+            server.name
+        );
+    }
+    Ok(())
+}
+
 /// Makes the cluster forget the seal, and then takes it off the directories.
 ///
 /// With `without_cluster`, a cluster that does not answer or has no move is left out.
@@ -221,6 +235,9 @@ pub async fn unseal(
 ) -> anyhow::Result<String> {
     let chosen = Chosen::read(options)?;
     let name = chosen.namenode.name();
+    if let (true, Ok(cluster)) = (without_cluster, &cluster) {
+        check_not_taken_over(cluster).await?;
+    }
     let asked = async {
         let (_, leader) = match without_cluster {
             true => cluster?.leader().await?,
@@ -235,7 +252,13 @@ pub async fn unseal(
             leader.unseal(&UnsealRequest { name_node, without_reports }).await?;
             directories
         }
-        Err(_) if without_cluster => chosen.lock(None)?,
+        Err(error) if without_cluster => {
+            eprintln!(
+                "Warning: the cluster was not told: {error:#}\nIf it still exists, it counts {name} \
+                 as sealed. Seal that NameNode again before a takeover."
+            );
+            chosen.lock(None)?
+        }
         Err(error) => return Err(error),
     };
     let mut had_seal = false;
