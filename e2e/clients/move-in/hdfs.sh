@@ -139,9 +139,11 @@ write_unconfirmed() { metactl move-out write "$WORK/nn1/name" --hadoop 3.5; }
 # empty_directory ID: the sealed one is outdated.
 empty_directory() { mv "$WORK/$1"/{name,old} && mkdir "$WORK/$1/name"; }
 
-# The steps from the stop of the cluster to an active NameNode.
+# move_back [COMMAND...]: the steps from the stop of the cluster to an active NameNode. The command
+# runs before the hand-over.
 move_back() {
   on nn1 manual 'move-out write'
+  "$@"
   on nn1 manual 'move-out hand-over'
   on nn1 manual 'namenode -initializeSharedEdits'
   start_namenode nn1

@@ -32,7 +32,7 @@ pub struct MoveOutBlocks {
     pub only_in_store: Counted,
     /// Evictions that were ordered already, and blocks that are being cut back after a restore.
     pub unsettled: u64,
-    /// No live DataNode has these. They include blocks that are being written.
+    /// Only dead or stale DataNodes have these, or none. They include blocks that are being written.
     pub missing: Counted,
 }
 
@@ -70,7 +70,7 @@ pub struct MoveOutStatus {
 pub struct StopRequest {
     /// The kinds of losses that an administrator has confirmed.
     pub losses: BTreeSet<Loss>,
-    /// So many blocks may have no replica on a live DataNode.
+    /// So many blocks may have no replica on a DataNode that answers.
     pub missing_blocks: u64,
 }
 
@@ -91,6 +91,11 @@ pub struct HandOverRequest {
     pub block_pool: String,
     /// No NameNode has run on it yet.
     pub sealed: bool,
+    /// A random number that its directory keeps. A repetition has the same.
+    pub mark: u32,
+    /// No NameNode has served from the directory of an earlier hand-over.
+    #[serde(default)]
+    pub replace_lost_image: bool,
     /// So many blocks may have no replica, if that is more than the stop has accepted.
     #[serde(default)]
     pub missing_blocks: u64,
@@ -102,6 +107,8 @@ pub struct HandOverRequest {
 pub struct CancelRequest {
     /// The cluster from whose export or backup this one comes has not handed over.
     pub never_handed_over: bool,
+    /// That cluster has served again. The blocks that it has written become orphans.
+    pub orphan_newer_blocks: bool,
 }
 
 /// What prevents the stop or the hand-over.
@@ -211,9 +218,9 @@ impl fmt::Display for MoveOutObstacle {
             }
             Self::MissingBlocks(count, accepted) => write!(
                 f,
-                "Blocks without a replica on a live DataNode: {count}, of which {accepted} are \
-                 accepted. HDFS would miss them. Bring their DataNodes back, or pass their number \
-                 as --missing-blocks"
+                "Blocks without a replica on a DataNode that answers: {count}, of which {accepted} \
+                 are accepted. HDFS would miss them. Bring their DataNodes back, or pass their \
+                 number as --missing-blocks"
             ),
             Self::NewerBlocks => write!(
                 f,

@@ -19,8 +19,8 @@ use crate::seal::{LAYOUT, Locked, SEALED, SealError};
 const WRITTEN: &str = "#Written by metactl move-out for the layout version ";
 /// The line of the image's `.md5` follows.
 const VERIFIED: &str = "#Verified by metactl move-out: ";
-/// A whole line: a hand-over with this directory has begun.
-const CHOSEN: &str = "#Chosen by metactl move-out hand-over\n";
+/// The number of [`mark`] follows.
+const MARKED: &str = "#Marked by metactl move-out hand-over: ";
 /// What [`Locked`] renames to `VERSION`.
 const NEXT_VERSION: &str = "VERSION.metafs";
 const NEXT_IMAGE: &str = "fsimage.metafs";
@@ -133,8 +133,6 @@ pub struct Verified {
     pub directory: NameDirectory,
     pub image: ImageFile,
     pub is_sealed: bool,
-    /// See [`choose`].
-    pub is_chosen: bool,
     /// Its `VERSION` without the seal.
     released: String,
 }
@@ -158,24 +156,24 @@ impl Verified {
             return Err(NewDirectoryError::Changed(root.to_owned()));
         }
         let released = text.replace(SEALED, &format!("{LAYOUT}{layout}"));
-        let (is_sealed, is_chosen) = (released != text, text.contains(CHOSEN));
-        Ok(Self { directory, image, is_sealed, is_chosen, released: released.replace(CHOSEN, "") })
+        Ok(Self { directory, image, is_sealed: released != text, released })
     }
 }
 
-/// Records in a sealed directory whether a hand-over with it has begun. So a repetition of that
-/// hand-over can be told from one with a second directory.
+/// Records the number `new` in a directory, unless that has one, and returns its number. So a
+/// repetition of a hand-over can be told from one with a second directory.
 ///
 /// # Errors
 /// As [`Verified::open`]; `VERSION` cannot be written.
-pub fn choose(root: &Path, is_chosen: bool) -> Result<(), NewDirectoryError> {
-    let found = Verified::open(root)?;
-    if !found.is_sealed || found.is_chosen == is_chosen {
-        return Ok(());
+pub fn mark(root: &Path, new: u32) -> Result<u32, NewDirectoryError> {
+    let directory = Verified::open(root)?.directory;
+    let version = directory.current().join("VERSION");
+    if let Some(own) = comment(&read(&version)?, MARKED).and_then(|own| own.parse().ok()) {
+        return Ok(own);
     }
-    let lock = Locked::new(&found.directory)?;
-    let text = read(&found.directory.current().join("VERSION"))?.replace(CHOSEN, "");
-    lock.replace(&format!("{}{text}", if is_chosen { CHOSEN } else { "" })).map_err(failed(root))
+    let lock = Locked::new(&directory)?;
+    lock.replace(&format!("{MARKED}{new}\n{}", read(&version)?)).map_err(failed(root))?;
+    Ok(new)
 }
 
 /// Takes the seal off a verified directory. Repeating it changes nothing.

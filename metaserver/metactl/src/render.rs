@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use metafs_admin_api::{Format, Phase, Role, Status};
 use metafs_types::verdict::Facts;
+use metafs_types::{MoveOutPhase, MovePhase};
 use serde_json::{Value, json};
 
 use crate::cluster_client::ServerReport;
@@ -89,6 +90,15 @@ pub fn note(Status { health, integrity, .. }: &Status) -> String {
     health.reason.clone().or(damage).unwrap_or_default()
 }
 
+/// Says that a leader or an observer answers no client, because of a move from or to HDFS.
+fn passive_note(Status { role, vitals, .. }: &Status) -> Option<String> {
+    let vitals = vitals.as_ref().filter(|_| matches!(role, Role::Active | Role::Observer))?;
+    let is_passive = vitals.awaits_import
+        || vitals.move_in.as_ref().is_some_and(|own| own.phase == MovePhase::Following)
+        || vitals.move_out.is_some_and(MoveOutPhase::is_stopped);
+    is_passive.then(|| "a standby to clients and DataNodes".to_owned())
+}
+
 /// Formats the output of `metactl status`.
 pub fn status(servers: &[ServerReport], facts: &Facts<'_>, problems: &str) -> String {
     let mut out = String::new();
@@ -147,7 +157,10 @@ pub fn status(servers: &[ServerReport], facts: &Facts<'_>, problems: &str) -> St
                 status.applied_index.to_string(),
                 highest.saturating_sub(status.applied_index).to_string(),
                 status.version.clone(),
-                note(status),
+                Some(note(status))
+                    .filter(|own| !own.is_empty())
+                    .or(passive_note(status))
+                    .unwrap_or_default(),
             ],
             Err(reason) => {
                 let unknown = || "-".to_owned();

@@ -73,6 +73,8 @@ pub struct MoveOut {
     pub revision: u64,
     /// For the latest stop.
     pub confirmed: Confirmed,
+    /// That of the hand-over.
+    pub mark: u32,
 }
 
 /// A step of the way back. Each one can be repeated.
@@ -91,6 +93,10 @@ pub enum MoveOutOp {
     HandOver {
         /// That of the image.
         txid: u64,
+        /// A random number in the image's directory. It tells a repetition from a second directory.
+        mark: u32,
+        /// An administrator declares that no NameNode has served from an earlier directory.
+        replaces: bool,
     },
     Cancel {
         /// An administrator declares that the source of a [`MoveOutPhase::StoppedCopy`] has not

@@ -31,6 +31,13 @@ impl Cluster {
     /// Writes a file of 100 bytes to these DataNodes, and returns the id of its block. If the
     /// writer `crashes`, another client recovers the lease.
     pub fn write(&mut self, replication: u16, datanodes: &[usize], crashes: bool) -> u64 {
+        let id = self.begin(replication, datanodes);
+        self.finish(id, datanodes, crashes);
+        id
+    }
+
+    /// Creates a file, and returns the id of its first block. The file stays open.
+    pub fn begin(&mut self, replication: u16, datanodes: &[usize]) -> u64 {
         assert!(self.is_cleared());
         let id = self.view().block_pool().unwrap().unwrap().last_block + 1;
         let options = CreateOptions {
@@ -53,7 +60,6 @@ impl Cluster {
         };
         self.mutate(add).unwrap();
         assert_eq!(self.promised.insert(id, (replication, 0)), None, "{id} is used twice");
-        self.finish(id, datanodes, crashes);
         id
     }
 

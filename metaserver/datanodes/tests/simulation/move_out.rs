@@ -1,6 +1,6 @@
 //! Stops for the way back to HDFS, and cancels or hands over.
 
-use metafs_datanodes::{AbsentBlocks, ReplicaState};
+use metafs_datanodes::{AbsentBlocks, ReplicaState, STALE_AFTER};
 use metafs_namespace::Op;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::move_out::{Confirmed, MoveOutOp};
@@ -21,7 +21,8 @@ fn stop(cluster: &mut Cluster) {
 }
 
 fn absent(cluster: &Cluster) -> Option<AbsentBlocks> {
-    cluster.known().absent_blocks(0, cluster.now)
+    let counted = cluster.known().absent_blocks(0, cluster.now)?;
+    cluster.known().with_silent_blocks(counted, &cluster.view(), cluster.now).unwrap()
 }
 
 #[test]
@@ -55,7 +56,7 @@ fn a_block_that_is_lost_after_the_stop_shows_until_hdfs_has_the_datanodes() {
     assert_eq!(absent(&cluster), Some(lost));
 
     let txid = cluster.view().move_out().unwrap().txid;
-    step(&mut cluster, MoveOutOp::HandOver { txid });
+    step(&mut cluster, MoveOutOp::HandOver { txid, mark: 1, replaces: false });
     let id = cluster.view().block_pool().unwrap().unwrap().last_block + 1;
     let of_hdfs = Block { id, generation_stamp: 1001, length: 1 };
     cluster.datanodes[1].store(replica(of_hdfs, ReplicaState::Finalized));
@@ -68,4 +69,25 @@ fn a_block_that_is_lost_after_the_stop_shows_until_hdfs_has_the_datanodes() {
     cluster.datanodes[1].kill();
     cluster.run(2 * DEAD_AFTER);
     assert_eq!(absent(&cluster), None);
+}
+
+#[test]
+fn blocks_count_as_missing_as_soon_as_their_datanodes_are_stale() {
+    let mut cluster = Cluster::new(3);
+    let [alone, _shared, deleted] = [(1, &[0][..]), (2, &[0, 1]), (1, &[0])]
+        .map(|(replication, datanodes)| cluster.write(replication, datanodes, false));
+    let [open_alone, _open_shared] = [&[0][..], &[0, 1]].map(|all| cluster.begin(2, all));
+    cluster.run(1);
+    cluster.delete(deleted);
+    stop(&mut cluster);
+    assert_eq!(absent(&cluster), Some(AbsentBlocks::default()));
+
+    cluster.datanodes[0].kill();
+    // First it is stale, and then dead.
+    for seconds in [u32::try_from(STALE_AFTER.as_secs()).unwrap(), 2 * DEAD_AFTER] {
+        cluster.run(seconds);
+        let mut found = absent(&cluster).unwrap();
+        found.first_missing.sort_unstable();
+        assert_eq!((found.missing, found.first_missing), (2, vec![alone, open_alone]));
+    }
 }

@@ -3,13 +3,14 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use clap::Args;
-use metafs_admin_api::{HandOverRequest, MoveOutPhase, Txid, UploadPhase};
+use metafs_admin_api::{HandOverRequest, Txid, UploadPhase};
 use metafs_move_in::back;
 use serde_json::json;
+use uuid::Uuid;
 
-use super::{RETRY_PAUSE, ask, status};
+use super::{RETRY_PAUSE, ask};
 use crate::cluster_client::ClusterClient;
 use crate::output::Output;
 use crate::progress::Progress;
@@ -21,7 +22,7 @@ const BACKUP_TIMEOUT: Duration = Duration::from_secs(15);
 pub struct Options {
     /// The directory of `metactl move-out write`.
     directory: PathBuf,
-    /// Number of blocks that may have no replica on a live DataNode.
+    /// Number of blocks that may have no replica on a DataNode that answers.
     #[arg(long, value_name = "BLOCKS", default_value_t = 0)]
     missing_blocks: u64,
     /// Unseals a second directory after the hand-over. Only if no NameNode has ever served from the
@@ -39,25 +40,16 @@ pub async fn run(
     let work = async {
         let own = directory.clone();
         let image = tokio::task::spawn_blocking(move || back::inspect(&own)).await??;
-        let is_other = image.is_sealed && !image.is_chosen;
-        ensure!(
-            !is_other || replace_lost_image || !has_handed_over(cluster).await?,
-            "the cluster has handed over already, with another directory. {shown} lacks all that \
-             HDFS has written since. If no NameNode has ever served from the other one, pass \
-             --replace-lost-image"
-        );
-        back::choose(&directory, true)?;
-        let (txid, block_pool, sealed) = (Txid(image.txid), image.pool_id, image.is_sealed);
-        let request = HandOverRequest { txid, block_pool, sealed, missing_blocks };
+        let request = HandOverRequest {
+            txid: Txid(image.txid),
+            block_pool: image.pool_id,
+            sealed: image.is_sealed,
+            mark: back::mark(&directory, Uuid::new_v4().as_fields().0)?,
+            replace_lost_image,
+            missing_blocks,
+        };
         progress.set("checking the blocks".into());
-        let done = ask(cluster, &progress, async |leader| leader.hand_over(&request).await).await;
-        // Without an answer, the cluster may have handed over.
-        if done.is_err()
-            && (replace_lost_image || has_handed_over(cluster).await.is_ok_and(|has| !has))
-        {
-            back::choose(&directory, false)?;
-        }
-        let done = done?;
+        let done = ask(cluster, &progress, async |leader| leader.hand_over(&request).await).await?;
         progress.set("waiting for the backup".into());
         anyhow::Ok(reaches_backup(cluster, done.applied_index.unwrap_or(0)).await)
     };
@@ -75,10 +67,6 @@ pub async fn run(
         );
     }
     output.show(&json!({ "message": message, "backedUp": is_backed_up }), message.clone() + "\n")
-}
-
-async fn has_handed_over(cluster: &ClusterClient) -> anyhow::Result<bool> {
-    Ok(status::get(cluster).await?.phase == MoveOutPhase::HandedOver)
 }
 
 /// Whether the backup gets the log up to `index` in time; `None`: the cluster makes no backup.

@@ -38,6 +38,10 @@ pub enum Command {
         /// original has not handed over. Otherwise this cluster would delete blocks of HDFS.
         #[arg(long)]
         never_handed_over: bool,
+        /// Accepts that the original has served again after its stop. The blocks that it has written
+        /// since become orphans.
+        #[arg(long, requires = "never_handed_over")]
+        orphan_newer_blocks: bool,
     },
 }
 
@@ -58,8 +62,8 @@ pub async fn run(
         }
         Command::Write(options) => write::run(cluster, options, output).await,
         Command::HandOver(options) => hand_over::run(cluster, options, output).await,
-        Command::Cancel { never_handed_over } => {
-            let request = CancelRequest { never_handed_over };
+        Command::Cancel { never_handed_over, orphan_newer_blocks } => {
+            let request = CancelRequest { never_handed_over, orphan_newer_blocks };
             let progress = Progress::new("cancelling");
             let cancel = ask(cluster, &progress, async |it| it.cancel_move_out(&request).await);
             progress.during(cancel).await?;

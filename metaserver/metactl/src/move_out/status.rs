@@ -35,7 +35,7 @@ pub fn losses(status: &MoveOutStatus) -> String {
         list(&mut text, loss.name(), all, note);
     }
     if let Some(blocks) = status.blocks.as_ref().filter(|blocks| blocks.missing.count > 0) {
-        list(&mut text, "missing blocks", &blocks.missing, ". No live DataNode has them");
+        list(&mut text, "missing blocks", &blocks.missing, ". No DataNode that answers has them");
     }
     if !text.is_empty() {
         text.insert_str(0, "Cannot go back:\n");
@@ -55,9 +55,11 @@ pub fn text(status: &MoveOutStatus) -> String {
         MoveOutPhase::Preparing => ("preparing", "write DIR --hadoop VERSION"),
         MoveOutPhase::Stopped => ("stopped, so clients wait", "hand-over DIR"),
         MoveOutPhase::StoppedCopy => {
-            return "Phase: a copy of a stopped cluster. If that one has handed over, delete this \
-                    copy. Otherwise run `metactl move-out cancel --never-handed-over`.\n"
-                .to_owned();
+            let found: String = status.obstacles.iter().map(|own| format!("{own}.\n")).collect();
+            return format!(
+                "Phase: a copy of a stopped cluster. If that one has handed over, delete this \
+                 copy. Otherwise run `metactl move-out cancel --never-handed-over`.\n{found}"
+            );
         }
         MoveOutPhase::HandedOver => {
             return "Phase: handed over. This cluster will never serve again. If `metactl move-out \

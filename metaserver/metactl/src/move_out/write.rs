@@ -2,13 +2,13 @@
 
 use std::fs::File;
 use std::io::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use futures::TryStreamExt as _;
 use indicatif::HumanBytes;
-use metafs_admin_api::{MoveOutPhase, StopRequest, Stopped};
+use metafs_admin_api::{MoveOutPhase, MoveOutStatus, StopRequest, Stopped};
 use metafs_move_in::back::{self, Target, Written};
 use serde_json::json;
 
@@ -31,7 +31,7 @@ pub struct Options {
     /// a NameNode on this image would delete all that the other has written.
     #[arg(long, requires = "yes")]
     replace_lost_image: bool,
-    /// Number of blocks that may have no replica on a live DataNode.
+    /// Number of blocks that may have no replica on a DataNode that answers.
     #[arg(long, value_name = "BLOCKS", default_value_t = 0)]
     missing_blocks: u64,
     /// Directory for temporary files, which need twice the size of an export. The default is
@@ -50,14 +50,18 @@ pub async fn run(
     let layout_version = back::layout_of(&hadoop)?;
     back::check_directory(&directory)?;
     let scratch = temp_dir.unwrap_or_else(std::env::temp_dir);
-    let no_room =
-        format!("cannot write to {}; name another directory with --temp-dir", scratch.display());
-    let mut file = tempfile::tempfile_in(&scratch).context(no_room.clone())?;
-    let (Stopped { txid }, phase) = stop(cluster, yes, replace_lost_image, missing_blocks).await?;
+    scratch_file(&scratch)?;
+    let mut status = ready_status(cluster, replace_lost_image, missing_blocks).await?;
+    if status.phase == MoveOutPhase::Preparing {
+        check(cluster, layout_version, &scratch).await.context("nothing has stopped")?;
+        status = ready_status(cluster, replace_lost_image, missing_blocks).await?;
+    }
+    let phase = status.phase;
+    let Stopped { txid } = stop(cluster, status, yes, missing_blocks).await?;
 
     let progress = Progress::new("starting the export");
     let work = async {
-        export(cluster, &mut file, &no_room, &progress).await?;
+        let file = export(cluster, &scratch, &progress).await?;
         let (target, directory) = (Target { layout_version, txid: txid.0 }, directory.clone());
         let shown = progress.clone();
         let write =
@@ -92,13 +96,12 @@ pub async fn run(
     output.show(&value, message + "\n")
 }
 
-/// Lists the losses, and stops the cluster if they are confirmed. Also returns the former phase.
-async fn stop(
+/// Returns the status, unless an obstacle prevents an image.
+async fn ready_status(
     cluster: &ClusterClient,
-    is_confirmed: bool,
     replaces_image: bool,
     missing_blocks: u64,
-) -> anyhow::Result<(Stopped, MoveOutPhase)> {
+) -> anyhow::Result<MoveOutStatus> {
     let status = status::get(cluster).await?;
     ensure!(
         status.phase != MoveOutPhase::HandedOver || replaces_image,
@@ -111,6 +114,28 @@ async fn stop(
         let list: String = obstacles.iter().map(|obstacle| format!("\n- {obstacle}.")).collect();
         bail!("cannot write an image:{list}");
     }
+    Ok(status)
+}
+
+/// Looks for files that HDFS cannot hold, while clients are still served.
+async fn check(cluster: &ClusterClient, layout_version: i32, scratch: &Path) -> anyhow::Result<()> {
+    let progress = Progress::new("checking that HDFS can hold all files");
+    let work = async {
+        let file = export(cluster, scratch, &progress).await?;
+        let (scratch, shown) = (scratch.to_owned(), progress.clone());
+        let check = move || back::check(&file, layout_version, &scratch, &mut |it| shown.set(it));
+        Ok(tokio::task::spawn_blocking(check).await??)
+    };
+    progress.during(work).await
+}
+
+/// Lists the losses, and stops the cluster if they are confirmed.
+async fn stop(
+    cluster: &ClusterClient,
+    status: MoveOutStatus,
+    is_confirmed: bool,
+    missing_blocks: u64,
+) -> anyhow::Result<Stopped> {
     let losses = status::losses(&status);
     match status.phase {
         MoveOutPhase::Preparing if !is_confirmed => bail!(
@@ -127,27 +152,35 @@ async fn stop(
         true => StopRequest { losses: status.losses.into_keys().collect(), missing_blocks },
         // A repetition confirms nothing more, and must not stop a cluster that serves again.
         false => match status.txid.filter(|_| status.phase == MoveOutPhase::Stopped) {
-            Some(txid) => return Ok((Stopped { txid }, status.phase)),
+            Some(txid) => return Ok(Stopped { txid }),
             None => bail!("{}", status::text(&status).trim_end()),
         },
     };
     let progress = Progress::new("stopping the cluster");
     let stop = ask(cluster, &progress, async |leader| leader.stop_for_move_out(&request).await);
-    Ok((progress.during(stop).await?, status.phase))
+    progress.during(stop).await
+}
+
+fn no_room(scratch: &Path) -> String {
+    format!("cannot write to {}; name another directory with --temp-dir", scratch.display())
+}
+
+fn scratch_file(scratch: &Path) -> anyhow::Result<File> {
+    tempfile::tempfile_in(scratch).with_context(|| no_room(scratch))
 }
 
 async fn export(
     cluster: &ClusterClient,
-    file: &mut File,
-    no_room: &str,
+    scratch: &Path,
     progress: &Progress,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<File> {
+    let mut file = scratch_file(scratch)?;
     let mut stream = ask(cluster, progress, async |leader| leader.export().await).await?;
     let mut done = 0;
     while let Some(bytes) = stream.try_next().await.context("the export was interrupted")? {
-        file.write_all(&bytes).with_context(|| no_room.to_owned())?;
+        file.write_all(&bytes).with_context(|| no_room(scratch))?;
         done += bytes.len() as u64;
         progress.set(format!("exported {}", HumanBytes(done)));
     }
-    Ok(())
+    Ok(file)
 }

@@ -91,8 +91,6 @@ pub struct Image {
     pub txid: u64,
     pub pool_id: String,
     pub is_sealed: bool,
-    /// See [`choose`].
-    pub is_chosen: bool,
 }
 
 /// Checks that [`write()`] can use the directory. It changes nothing.
@@ -101,6 +99,28 @@ pub struct Image {
 /// If it is not writable, or has other files than those of a sealed attempt.
 pub fn check_directory(directory: &Path) -> Result<(), BackError> {
     Ok(NewDirectory::check(directory)?)
+}
+
+/// Checks that [`write()`] can convert the export of a cluster that still serves. It ignores
+/// truncations, because the stop waits for them.
+///
+/// # Errors
+/// If the export is damaged, or has another [`Obstacle`].
+pub fn check(
+    export: &File,
+    layout_version: i32,
+    scratch: &Path,
+    progress: &mut dyn FnMut(String),
+) -> Result<(), BackError> {
+    let source = Source::load(export, Target { layout_version, txid: 0 }, scratch, progress)?;
+    let mut writer = Writer::new(io::sink(), layout_version).map_err(walk::not_written)?;
+    match walk::walk(&source, &mut writer, &mut |it| progress(format!("checked {it}"))) {
+        Err(BackError::Obstacles(mut found)) => {
+            found.0.remove(&Obstacle::Truncation);
+            if found.0.is_empty() { Ok(()) } else { Err(BackError::Obstacles(found)) }
+        }
+        result => result.map(drop),
+    }
 }
 
 /// Writes a sealed directory for a NameNode, verifies it, and marks it as verified. `progress` gets
@@ -137,17 +157,17 @@ pub fn write(
 /// # Errors
 /// Unless it was verified, and has not changed since.
 pub fn inspect(directory: &Path) -> Result<Image, BackError> {
-    let Verified { directory, image, is_sealed, is_chosen, .. } = Verified::open(directory)?;
+    let Verified { directory, image, is_sealed, .. } = Verified::open(directory)?;
     image.verify_md5(&mut drop)?;
-    Ok(Image { txid: image.txid, pool_id: directory.version.pool_id, is_sealed, is_chosen })
+    Ok(Image { txid: image.txid, pool_id: directory.version.pool_id, is_sealed })
 }
 
-/// Records whether a hand-over with this sealed directory has begun.
+/// See [`new_directory::mark`].
 ///
 /// # Errors
 /// Unless the directory was verified.
-pub fn choose(directory: &Path, is_chosen: bool) -> Result<(), BackError> {
-    Ok(new_directory::choose(directory, is_chosen)?)
+pub fn mark(directory: &Path, new: u32) -> Result<u32, BackError> {
+    Ok(new_directory::mark(directory, new)?)
 }
 
 /// Takes the seal off, so that a NameNode can start. It can be repeated.

@@ -9,7 +9,6 @@ use crate::command::BlockOp;
 use crate::error::{ErrorKind, Failure, RowsError};
 use crate::features::{BLOCK_FLOOR, EVENTS};
 use crate::keys;
-use crate::move_out::MoveOutPhase;
 use crate::permission::check_superuser;
 use crate::reply::Reply;
 use crate::resolve::not_formed;
@@ -134,7 +133,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// The gap grows with the age of the rows. So it also covers a cluster that was restored from
     /// the same backup earlier, and was lost again.
     pub(super) fn skip_blocks(&mut self, since_ms: i64) -> Result<(), RowsError> {
-        if self.state.is_following || self.state.move_out == MoveOutPhase::HandedOver {
+        if self.state.is_following || self.state.move_out.is_stopped() {
             // The counters stay those that HDFS knows, so that its newer blocks show as such.
             return Ok(());
         }

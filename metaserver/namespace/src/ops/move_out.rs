@@ -22,6 +22,10 @@ const COPY: &str = "This is a copy of a cluster that had stopped for the way bac
                     one has handed over, delete this copy: it would delete blocks of HDFS. \
                     Otherwise run `metactl move-out cancel --never-handed-over`";
 
+const OTHER_DIRECTORY: &str = "The cluster has handed over already, with another directory. This \
+                               one lacks all that HDFS has written since. If no NameNode has ever \
+                               served from the other one, pass --replace-lost-image";
+
 fn refuse<T>(message: &str) -> Result<T, Failure> {
     fail(ErrorKind::Io, message.into())
 }
@@ -35,8 +39,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             );
         }
         self.housekeeping_beside_hdfs(|_| Ok(Reply::Done))?;
-        let record = self.move_out()?;
-        let next = match (op, self.state.move_out) {
+        let (record, phase) = (self.move_out()?, self.state.move_out);
+        let next = match (op, phase) {
             (MoveOutOp::Cancel { never_handed_over: true }, Phase::StoppedCopy)
             | (MoveOutOp::Cancel { .. }, Phase::Stopped) => {
                 // Writers could not renew their leases.
@@ -74,8 +78,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 let missing_blocks = record.confirmed.missing_blocks.max(confirmed.missing_blocks);
                 MoveOut { confirmed: Confirmed { losses, missing_blocks }, ..record }
             }
-            (MoveOutOp::HandOver { txid }, phase) if phase.is_stopped() && *txid == record.txid => {
-                MoveOut { phase: Phase::HandedOver, ..record }
+            (&MoveOutOp::HandOver { txid, mark, replaces }, _)
+                if phase.is_stopped() && txid == record.txid =>
+            {
+                if phase == Phase::HandedOver && mark != record.mark && !replaces {
+                    return refuse(OTHER_DIRECTORY);
+                }
+                MoveOut { phase: Phase::HandedOver, mark, ..record }
             }
             (MoveOutOp::HandOver { .. }, _) => {
                 return refuse(
@@ -85,6 +94,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
         };
         self.set_move_out(&next)?;
+        if phase == Phase::StoppedCopy {
+            // The original may have served again, for an unknown time.
+            self.skip_blocks(0)?;
+        }
         Ok(Reply::Done)
     }
 

@@ -28,6 +28,10 @@ fn step(fs: &mut Fs, op: MoveOutOp) -> Result<Reply, FsError> {
     fs.apply(Op::MoveOut(op))
 }
 
+fn hand_over(txid: u64) -> MoveOutOp {
+    MoveOutOp::HandOver { txid, mark: 1, replaces: false }
+}
+
 /// Returns the stop that a leader would propose after a check of the present rows.
 fn checked(fs: &Fs, losses: &[Loss]) -> MoveOutOp {
     let confirmed = Confirmed { losses: losses.iter().copied().collect(), missing_blocks: 0 };
@@ -177,13 +181,13 @@ fn a_cancelled_stop_keeps_the_leases_and_its_image_is_never_handed_over() {
     }
     fs.apply(Op::ExpireLeases { max_files: 9 }).unwrap();
     assert!(fs.status("/f").unwrap().under_construction);
-    assert_refused(step(&mut fs, MoveOutOp::HandOver { txid }), "not of the present stop");
+    assert_refused(step(&mut fs, hand_over(txid)), "not of the present stop");
     fs.must(mkdirs("/new"));
     step(&mut fs, MoveOutOp::Prepare).unwrap();
     assert_outdated(&mut fs, late);
-    assert_refused(step(&mut fs, MoveOutOp::HandOver { txid }), "not of the present stop");
+    assert_refused(step(&mut fs, hand_over(txid)), "not of the present stop");
     assert!(stop(&mut fs) > txid);
-    assert_refused(step(&mut fs, MoveOutOp::HandOver { txid }), "not of the present stop");
+    assert_refused(step(&mut fs, hand_over(txid)), "not of the present stop");
 }
 
 #[test]
@@ -191,7 +195,7 @@ fn after_the_hand_over_neither_the_cluster_nor_a_copy_serves_again() {
     let mut fs = serving();
     write(&mut fs, "/f", &[7]);
     let txid = stop(&mut fs);
-    step(&mut fs, MoveOutOp::HandOver { txid }).unwrap();
+    step(&mut fs, hand_over(txid)).unwrap();
     let ([imported, restored], pool) = (copies(&fs), fs.view().block_pool().unwrap());
     for mut fs in [fs, imported, restored] {
         // Otherwise the blocks that HDFS writes would not count as newer.
@@ -200,10 +204,23 @@ fn after_the_hand_over_neither_the_cluster_nor_a_copy_serves_again() {
             assert_refused(step(&mut fs, MoveOutOp::Cancel { never_handed_over }), "never serve");
         }
         assert_eq!(stop(&mut fs), txid);
-        step(&mut fs, MoveOutOp::HandOver { txid }).unwrap();
+        step(&mut fs, hand_over(txid)).unwrap();
         assert_eq!(fs.view().move_out_phase(), MoveOutPhase::HandedOver);
         assert_stopped(&mut fs);
     }
+}
+
+#[test]
+fn a_second_directory_is_handed_over_only_on_a_declaration() {
+    let mut fs = serving();
+    let txid = stop(&mut fs);
+    let second = |replaces| MoveOutOp::HandOver { txid, mark: 2, replaces };
+    step(&mut fs, hand_over(txid)).unwrap();
+    assert_refused(step(&mut fs, second(false)), "with another directory");
+    for replaces in [true, false] {
+        step(&mut fs, second(replaces)).unwrap();
+    }
+    assert_refused(step(&mut fs, hand_over(txid)), "with another directory");
 }
 
 #[test]
@@ -211,7 +228,7 @@ fn a_cluster_without_files_takes_no_import_after_its_hand_over() {
     let mut fs = serving();
     assert!(fs.view().is_untouched().unwrap());
     let txid = stop(&mut fs);
-    step(&mut fs, MoveOutOp::HandOver { txid }).unwrap();
+    step(&mut fs, hand_over(txid)).unwrap();
     assert!(!fs.view().is_untouched().unwrap());
 }
 
@@ -221,11 +238,16 @@ fn a_copy_of_a_stopped_cluster_hands_nothing_over_and_serves_only_on_a_declarati
     write(&mut fs, "/f", &[7]);
     let txid = stop(&mut fs);
     for mut copy in copies(&fs) {
-        for op in [MoveOutOp::HandOver { txid }, checked(&copy, &[]), CANCEL] {
+        for op in [hand_over(txid), checked(&copy, &[]), CANCEL] {
             assert_refused(step(&mut copy, op), "This is a copy");
         }
         assert_stopped(&mut copy);
+        // Blocks that HDFS or the original have written count as newer, and later as orphans.
+        let pool = fs.view().block_pool().unwrap().unwrap();
+        assert_eq!(copy.view().block_pool().unwrap().as_ref(), Some(&pool));
         step(&mut copy, MoveOutOp::Cancel { never_handed_over: true }).unwrap();
+        let gaps = copy.view().block_pool().unwrap().unwrap().gaps;
+        assert!(gaps.iter().any(|gap| gap.contains(&(pool.last_block + 1))));
         copy.must(mkdirs("/new"));
         assert!(stop(&mut copy) > txid);
     }

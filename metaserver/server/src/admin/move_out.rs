@@ -11,7 +11,7 @@ use metafs_admin_api::{
     CancelRequest, Counted, Done, ErrorCode, HandOverRequest, MoveOutBlocks, MoveOutObstacle,
     MoveOutStatus, StopRequest, Stopped, Txid,
 };
-use metafs_datanodes::{AbsentBlocks, Clearance, Datanodes};
+use metafs_datanodes::{AbsentBlocks, Clearance};
 use metafs_namespace::move_out::{Confirmed, Loss, MoveOut, MoveOutOp, MoveOutPhase, Tally};
 use metafs_namespace::{Op, Reply, Rows, RowsError, View};
 
@@ -42,28 +42,6 @@ fn with_paths(
         }
     }
     Ok(Counted { count, examples: named.examples })
-}
-
-/// Returns the blocks that are being written to no live DataNode. The block manager leaves them to
-/// their writers, and does not count them as missing. A lease recovery of HDFS would drop them.
-fn stranded_blocks(
-    view: &View<'_, impl Rows + ?Sized>,
-    datanodes: &Datanodes,
-) -> Result<Vec<u64>, RowsError> {
-    let (mut found, now) = (Vec::new(), Instant::now());
-    for file in view.open_files(0)? {
-        let Some(last) = view.file_end(file)?.and_then(|end| end.last) else { continue };
-        let is_counted =
-            last.recovery.is_some() || (last.has_unknown_pipeline && last.block.length > 0);
-        if last.has_targets()
-            && !is_counted
-            && !metafs_frontend::locate(datanodes, &last, now).iter().any(|at| at.datanode.is_live)
-            && view.path_of(file)?.is_some()
-        {
-            found.push(last.block.id);
-        }
-    }
-    Ok(found)
 }
 
 /// Says why inline files or stored blocks do not reach the DataNodes.
@@ -126,11 +104,8 @@ fn describe(
         status.unconfirmed = unconfirmed
             .filter(|loss| !(record.phase.is_stopped() && record.confirmed.losses.contains(loss)))
             .collect();
-        let stranded = stranded_blocks(&view, datanodes)?;
-        let is_known = stranded.is_empty() || !datanodes.awaits_reports(Instant::now());
-        if let Some(mut all) = absent.filter(|_| is_known) {
-            all.missing += stranded.len() as u64;
-            all.first_missing.extend(stranded.into_iter().take(Tally::EXAMPLES));
+        let absent = absent.map(|all| datanodes.with_silent_blocks(all, &view, Instant::now()));
+        if let Some(all) = absent.transpose()?.flatten() {
             status.blocks = Some(MoveOutBlocks {
                 only_in_store: with_paths(&view, all.only_in_store, &all.first_only_in_store)?,
                 unsettled: all.unsettled,
@@ -222,7 +197,14 @@ pub async fn hand_over(
     State(admin): State<AdminState>,
     body: Bytes,
 ) -> Result<Json<Done>, AdminError> {
-    let HandOverRequest { txid: Txid(txid), block_pool, sealed, missing_blocks } = parse(&body)?;
+    let HandOverRequest {
+        txid: Txid(txid),
+        block_pool,
+        sealed,
+        mark,
+        replace_lost_image: replaces,
+        missing_blocks,
+    } = parse(&body)?;
     let (mut record, status) = observe(&admin).await?;
     let pool = admin.node()?.view(|view| view.block_pool()).flatten().map_err(internal)?;
     if pool.is_none_or(|own| own.pool_id != block_pool) {
@@ -230,11 +212,12 @@ pub async fn hand_over(
         return Err(AdminError::new(ErrorCode::Conflict, message));
     }
     let is_done = record.phase == MoveOutPhase::HandedOver && !sealed;
-    if record.phase.is_stopped() && record.txid == txid && !is_done {
+    let is_refused = record.phase == MoveOutPhase::HandedOver && mark != record.mark && !replaces;
+    if record.phase.is_stopped() && record.txid == txid && !is_done && !is_refused {
         record.confirmed.missing_blocks = record.confirmed.missing_blocks.max(missing_blocks);
         refuse("hand over", &status.find_obstacles(&record.confirmed))?;
     }
-    admin.propose(Op::MoveOut(MoveOutOp::HandOver { txid })).await
+    admin.propose(Op::MoveOut(MoveOutOp::HandOver { txid, mark, replaces })).await
 }
 
 /// `POST /v1/move-out/cancel`.
@@ -242,6 +225,25 @@ pub async fn cancel(
     State(admin): State<AdminState>,
     body: Bytes,
 ) -> Result<Json<Done>, AdminError> {
-    let CancelRequest { never_handed_over } = parse(&body)?;
+    let CancelRequest { never_handed_over, orphan_newer_blocks } = parse(&body)?;
+    let node = admin.node()?;
+    node.read().await?;
+    let (datanodes, now) = (admin.server.datanodes(), Instant::now());
+    let awaits_reports = datanodes.awaits_reports(now);
+    let found = node.view(|view| (view.move_out_phase(), datanodes.clearance(view, 0, now)));
+    let (phase, clearance) = found.map_err(internal)?;
+    if phase == MoveOutPhase::StoppedCopy && never_handed_over && !orphan_newer_blocks {
+        if clearance.map_err(internal)? == Clearance::Denied {
+            let message = "DataNodes have blocks that were written after the stop. If HDFS has \
+                           written them, delete this copy. If the original has cancelled and \
+                           served again, restore a later state, or pass --orphan-newer-blocks";
+            return Err(AdminError::new(ErrorCode::Conflict, message));
+        }
+        if awaits_reports {
+            let message = "only the DataNodes can show that no NameNode has taken over, and they \
+                           may still report";
+            return Err(AdminError::new(ErrorCode::Unavailable, message));
+        }
+    }
     admin.propose(Op::MoveOut(MoveOutOp::Cancel { never_handed_over })).await
 }

@@ -36,20 +36,20 @@ fn only_a_release_takes_the_seal_off() {
     let cluster = serving();
     let (sample, _, root) = cluster.go_back(-64).unwrap();
     let (root, pool_id) = (root.path(), cluster.view().block_pool().unwrap().unwrap().pool_id);
-    let sealed = Image { txid: TARGET.txid, pool_id, is_sealed: true, is_chosen: false };
+    let sealed = Image { txid: TARGET.txid, pool_id, is_sealed: true };
     let lock = Locked::new(&sample.directory).unwrap();
     assert!(lock.unseal("nn").is_err() && lock.seal("nn").is_err());
     drop(lock);
     assert_eq!((back::inspect(root).unwrap(), layout(root)), (sealed.clone(), i32::MIN));
-    for is_chosen in [true, false, true] {
-        back::choose(root, is_chosen).unwrap();
-        let chosen = Image { is_chosen, ..sealed.clone() };
-        assert_eq!((back::inspect(root).unwrap(), layout(root)), (chosen, i32::MIN));
+    for new in [7, 8] {
+        assert_eq!(back::mark(root, new).unwrap(), 7);
+        assert_eq!((back::inspect(root).unwrap(), layout(root)), (sealed.clone(), i32::MIN));
     }
     for _ in 0..2 {
         back::release(root).unwrap();
         let released = Image { is_sealed: false, ..sealed.clone() };
         assert_eq!((back::inspect(root).unwrap(), layout(root)), (released, -64));
+        assert_eq!(back::mark(root, 9).unwrap(), 7);
     }
     // Nor does it take off the seal of an old NameNode.
     let (old, root) = Sample::newest(PLAIN).copy();

@@ -75,6 +75,18 @@ fn storage_types_go_back_only_to_a_hadoop_that_has_them() {
 }
 
 #[test]
+fn the_check_before_the_stop_finds_all_obstacles_but_truncations() {
+    let mut cluster = serving();
+    let policy = StoragePolicy::AllNvdimm.id();
+    cluster.mutate(Mutation::SetStoragePolicy { path: "/files/one".into(), policy }).unwrap();
+    cluster.mutate(Mutation::Truncate { path: "/files/three".into(), length: 5 }).unwrap();
+    let check = |layout| back::check(&cluster.export(), layout, &std::env::temp_dir(), &mut drop);
+    check(-67).unwrap();
+    let Err(BackError::Obstacles(found)) = check(-66) else { panic!("no obstacle") };
+    assert_eq!(found.0, [(Obstacle::Nvdimm, (1, vec!["/files/one".to_owned()]))].into());
+}
+
+#[test]
 fn a_reserved_name_and_huge_xattrs_are_obstacles() {
     let mut cluster = serving();
     let mut inode = Inode::clone(&cluster.view().find(&cluster.caller, "/tmp").unwrap().unwrap());

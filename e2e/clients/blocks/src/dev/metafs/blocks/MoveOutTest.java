@@ -44,12 +44,17 @@ public class MoveOutTest extends ClusterTest {
     assertEquals(before, identity("/inline"));
     assertEquals(307, put("/later", inline));
     assertRefused(WRITE, "nothing has stopped yet");
+    client.fs.setStoragePolicy(new Path("/inline"), "ALL_NVDIMM");
+    assertRefused("move-out write name --hadoop 3.3 --yes", "lacks the storage type NVDIMM");
+    client.fs.unsetStoragePolicy(new Path("/inline"));
     var open = client.create("/open", 2);
     open.write(inline);
     open.hflush();
 
     servers.metactl(WRITE + " --yes");
-    assertTrue(servers.metactl("status").contains("has stopped for the way back"));
+    status = servers.metactl("status");
+    assertTrue(status, status.contains("has stopped for the way back"));
+    assertTrue(status, status.contains("a standby to clients"));
     assertEquals(403, put("/later", inline));
     servers.metactl("move-out cancel");
     assertRefused("move-out hand-over name", "not of the present stop");
