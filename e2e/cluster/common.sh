@@ -118,7 +118,11 @@ wait_for() {
       return 1
     fi
     # A call of kubectl needs 0.1 s of CPU time, which slows down what it waits for.
-    if ((SECONDS - start < 3)); then sleep 0.2; else sleep 0.7; fi
+    case $((SECONDS - start)) in
+      0 | 1) sleep 0.2 ;;
+      [2-7]) sleep 0.7 ;;
+      *) sleep 1.5 ;;
+    esac
   done
 }
 

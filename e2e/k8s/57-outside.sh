@@ -98,14 +98,18 @@ must "the ports of the servers are fixed" patch_cluster '{"spec": {"external": {
 check "the configuration names them" wait_for 60 "the ports" \
   mentions ':30009<' in_namespace get configmap "$NAME-discovery-external" -o yaml
 
-must "the type becomes LoadBalancer" patch_cluster '{"spec": {"external": {"type": "LoadBalancer"}}}'
-check "the status waits for the load balancers" wait_reason ExternalReady AwaitingAddress 60
-must "they get addresses" assign_balancers
-must "the servers give them out" wait_condition ExternalReady 180
-must "the configuration is copied again" paste_here 'get configmap'
-check "it names the load balancers" grep -q "$BALANCERS\..*:8020" conf/hdfs-site.xml
-check "the client writes through them" upload /balanced
-check "it reads through them" are_intact {hdfs,webhdfs}://"$NAME"/balanced
+# 59-move-in uses load balancers too.
+if [[ -n ${METAFS_FULL:-} ]]; then
+  must "the type becomes LoadBalancer" \
+    patch_cluster '{"spec": {"external": {"type": "LoadBalancer"}}}'
+  check "the status waits for the load balancers" wait_reason ExternalReady AwaitingAddress 60
+  must "they get addresses" assign_balancers
+  must "the servers give them out" wait_condition ExternalReady 180
+  must "the configuration is copied again" paste_here 'get configmap'
+  check "it names the load balancers" grep -q "$BALANCERS\..*:8020" conf/hdfs-site.xml
+  check "the client writes through them" upload /balanced
+  check "it reads through them" are_intact {hdfs,webhdfs}://"$NAME"/balanced
+fi
 
 must "the manual stops exposing the cluster" paste_here '"external": null'
 check "the Services and the ConfigMap are deleted" wait_for 60 "the deletion" prints 0 exposed
