@@ -123,10 +123,12 @@ impl Findings {
     fn directories(&mut self, inodes: [&Inode; 2], of_mtime: Option<Cause>) {
         self.compare("the modification time", inodes.map(|it| it.mtime), of_mtime);
         let bodies = inodes.map(Inode::directory);
-        self.compare("the name quota", inodes.map(name_quota), None);
-        self.compare("the space quota", bodies.map(|it| it?.space_quota), None);
+        let is_top = inodes[0].snapshot().is_some_and(|at| at.root == inodes[0].id);
+        let cause = is_top.then_some(Cause::QuotaOfSnapshot);
+        self.compare("the name quota", inodes.map(name_quota), cause);
+        self.compare("the space quota", bodies.map(|it| it?.space_quota), cause);
         let by_type = |it: &Inode| StorageType::ALL.map(|kind| it.type_quotas.get(kind));
-        self.compare("the list of quotas by storage type", inodes.map(by_type), None);
+        self.compare("the list of quotas by storage type", inodes.map(by_type), cause);
         self.compare("allowSnapshot", inodes.map(Inode::is_snapshottable), None);
     }
 

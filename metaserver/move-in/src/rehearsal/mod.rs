@@ -29,6 +29,7 @@ pub enum Cause {
     SnapshotTime,
     TimeInSnapshot,
     OpenInSnapshot,
+    QuotaOfSnapshot,
 }
 
 impl fmt::Display for Cause {
@@ -41,6 +42,7 @@ impl fmt::Display for Cause {
             Self::OpenInSnapshot => {
                 "The active NameNode knows more about the end of an open file than its edits say"
             }
+            Self::QuotaOfSnapshot => "An imported snapshot has the latest quotas of its directory",
         })
     }
 }

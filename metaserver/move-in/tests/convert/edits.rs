@@ -11,6 +11,8 @@ use metafs_namespace::command::QuotaChange;
 use metafs_namespace::follow::{Action, Attribute, Change, Edit, Edits};
 use metafs_namespace::keys::table;
 use metafs_namespace::move_in::MoveIn;
+use metafs_namespace::snapshots::SnapshotOp;
+use metafs_namespace::storage_type::StorageType;
 use metafs_namespace::xattr::parse_name;
 use metafs_namespace::{Mutation, Op, Rows};
 
@@ -81,7 +83,7 @@ fn each_image_with_its_edits_equals_all_later_images() {
                     let is_possible = |(_, text): &(String, String)| match cause {
                         Cause::SnapshotTime => is_old,
                         Cause::TimeInSnapshot => text.starts_with("the modification time"),
-                        Cause::OpenInSnapshot => false,
+                        Cause::OpenInSnapshot | Cause::QuotaOfSnapshot => false,
                     };
                     assert!(found.listed.iter().all(is_possible), "{place}: {found:?}");
                 }
@@ -232,4 +234,30 @@ fn the_rehearsal_compares_large_directories_across_pages() {
     let paths = Vec::from_iter(report.errors.listed.iter().map(|(path, _)| path));
     assert_eq!(paths, ["/0005", "/1000", "/1001", "/2099"]);
     assert_eq!(report.compared, 1 + 2100 - 4);
+}
+
+#[test]
+fn only_the_top_of_a_snapshot_may_have_another_quota() {
+    let with_quota_in_snapshot = |of: &str, bytes| {
+        let mut cluster = Cluster::serving(&Sample::of(PLAIN)[1].export().unwrap().0);
+        let set = |bytes| Mutation::SetTypeQuota {
+            path: of.into(),
+            storage_type: StorageType::Disk,
+            quota: QuotaChange::Set(bytes),
+        };
+        let snapshot = SnapshotOp::Create { path: "/".into(), name: "s".into(), schedule: None };
+        let allow = SnapshotOp::Allow { path: "/".into() };
+        for step in
+            [set(bytes), Mutation::Snapshot(allow), Mutation::Snapshot(snapshot), set(1 << 50)]
+        {
+            cluster.mutate(step).unwrap();
+        }
+        cluster
+    };
+    for (of, errors) in [("/", 0), ("/tmp", 1)] {
+        let [own, image] = [1 << 40, 1 << 50].map(|bytes| with_quota_in_snapshot(of, bytes));
+        let report = compare(&own.rows, &image.rows, -67, &mut drop).unwrap();
+        assert_eq!(report.errors.count, errors, "{report:?}");
+        assert_eq!(report.expected.contains_key(&Cause::QuotaOfSnapshot), errors == 0);
+    }
 }
