@@ -1,11 +1,12 @@
 //! Runs `metactl move-out hand-over`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, anyhow};
 use clap::Args;
 use metafs_admin_api::{HandOverRequest, Txid, UploadPhase};
+use metafs_hdfs_storage::directory::NameDirectory;
 use metafs_move_in::back;
 use serde_json::json;
 use uuid::Uuid;
@@ -39,7 +40,14 @@ pub async fn run(
     let (progress, shown) = (Progress::new("checking the image"), directory.display());
     let work = async {
         let own = directory.clone();
-        let image = tokio::task::spawn_blocking(move || back::inspect(&own)).await??;
+        let image = tokio::task::spawn_blocking(move || back::inspect(&own)).await?;
+        let image = image.map_err(|error| match is_unsealed(&directory) {
+            true => anyhow!(error).context(
+                "this directory has no seal. If a NameNode has run on it since its hand-over, \
+                 nothing is left to do",
+            ),
+            false => anyhow!(error),
+        })?;
         let request = HandOverRequest {
             txid: Txid(image.txid),
             block_pool: image.pool_id,
@@ -67,6 +75,10 @@ pub async fn run(
         );
     }
     output.show(&json!({ "message": message, "backedUp": is_backed_up }), message.clone() + "\n")
+}
+
+fn is_unsealed(directory: &Path) -> bool {
+    NameDirectory::open(directory).is_ok_and(|own| own.version.layout != i32::MIN)
 }
 
 /// Whether the backup gets the log up to `index` in time; `None`: the cluster makes no backup.

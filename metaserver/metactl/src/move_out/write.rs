@@ -9,7 +9,7 @@ use clap::Args;
 use futures::TryStreamExt as _;
 use indicatif::HumanBytes;
 use metafs_admin_api::{MoveOutPhase, MoveOutStatus, StopRequest, Stopped};
-use metafs_move_in::back::{self, Target, Written};
+use metafs_move_in::back::{self, BackError, Target, Written};
 use serde_json::json;
 
 use super::{ask, status};
@@ -68,12 +68,19 @@ pub async fn run(
             move || back::write(&file, target, &directory, &scratch, &mut |text| shown.set(text));
         anyhow::Ok(tokio::task::spawn_blocking(write).await??)
     };
-    let written = progress.during(work).await.context(match phase {
-        MoveOutPhase::HandedOver => "the image is not written",
-        _ => {
-            "the cluster has stopped, but the image is not written. Repeat this command, or run \
-             `metactl move-out cancel`"
-        }
+    let written = progress.during(work).await.map_err(|error| {
+        let is_hindered = matches!(error.downcast_ref(), Some(BackError::Obstacles(_)));
+        error.context(match phase {
+            MoveOutPhase::HandedOver => "the image is not written",
+            _ if is_hindered => {
+                "the cluster has stopped, but this image is not written. Name a newer Hadoop if \
+                 that helps. To change the files, run `metactl move-out cancel`, and prepare again"
+            }
+            _ => {
+                "the cluster has stopped, but the image is not written. Repeat this command, or \
+                 run `metactl move-out cancel`"
+            }
+        })
     })?;
     let shown = directory.display();
     if let count @ 1.. = written.directory_access_times {

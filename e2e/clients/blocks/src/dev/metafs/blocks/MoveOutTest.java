@@ -46,7 +46,6 @@ public class MoveOutTest extends ClusterTest {
     assertRefused(WRITE, "nothing has stopped yet");
     client.fs.setStoragePolicy(new Path("/inline"), "ALL_NVDIMM");
     assertRefused("move-out write name --hadoop 3.3 --yes", "lacks the storage type NVDIMM");
-    client.fs.unsetStoragePolicy(new Path("/inline"));
     var open = client.create("/open", 2);
     open.write(inline);
     open.hflush();
@@ -56,7 +55,9 @@ public class MoveOutTest extends ClusterTest {
     assertTrue(status, status.contains("has stopped for the way back"));
     assertTrue(status, status.contains("a standby to clients"));
     assertEquals(403, put("/later", inline));
+    assertRefused("move-out write older --hadoop 3.3", "To change the files, run");
     servers.metactl("move-out cancel");
+    client.fs.unsetStoragePolicy(new Path("/inline"));
     assertRefused("move-out hand-over name", "not of the present stop");
     byte[] written = Client.concat(inline, Client.fill(open, 50));
     client.assertContent("/open", written);
