@@ -68,7 +68,7 @@ listing=$(sorted_listing)
 log "hadoop fs -count /: $before"
 must "the cluster is deleted with its volumes" delete_cluster
 # With takeover, the new cluster does not wait for the old one's lease to end. The tests in
-# metaserver/backup cover that.
+# metaserver/backup/backup cover that.
 must "a cluster is created to restore the backup" make_with Recovery ", takeover: true"
 must "the new cluster becomes ready" wait_ready 180
 check "the backup is restored" wait_condition Recovered 600

@@ -51,7 +51,7 @@ check "the condition reports BackupExists" \
   wait_for 180 "the condition" prints BackupExists ready_reason
 check "the status shows the number of files" prints 50 backup_files
 mdc -o wide
-# The simulations of metaserver/backup show this too.
+# The simulations of metaserver/backup/backup show this too.
 if [[ -n ${METAFS_FULL:-} ]]; then
   # The lease of the deleted cluster ends after a minute.
   sleep 80

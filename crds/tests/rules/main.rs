@@ -114,7 +114,8 @@ async fn the_samples_are_accepted() {
     install(&client).await;
     let samples = concat!(env!("CARGO_MANIFEST_DIR"), "/../manifests/samples");
     // What `metactl move-in check` writes.
-    let written = concat!(env!("CARGO_MANIFEST_DIR"), "/../metaserver/move-in/src/check/samples");
+    let written =
+        concat!(env!("CARGO_MANIFEST_DIR"), "/../metaserver/hadoop/move-in/src/check/samples");
     let written = ["", "-plain"].map(|kind| format!("{written}/metadatacluster{kind}.yaml").into());
     let mut tested = 0;
     for path in std::fs::read_dir(samples).unwrap().map(|it| it.unwrap().path()).chain(written) {

@@ -48,13 +48,14 @@ const NEGOTIATE: [&str; 3] = ["--negotiate", "-u", ":"];
 
 #[test]
 fn each_route_of_the_page_and_of_monitoring_is_in_the_table() {
-    let page = include_str!("../../../metaserver/web-page/src/routes.rs").lines();
+    let page = include_str!("../../../metaserver/serve/web-page/src/routes.rs").lines();
     let page = page.filter(|line| line.starts_with("        (\""));
     let page = page.filter_map(|line| line.split_once("\") =>")?.0.split_once(", \""));
     let page = page.flat_map(|(methods, name)| {
         methods.split('"').skip(1).step_by(2).map(move |method| (method, format!("/ui/api/{name}")))
     });
-    let monitoring = include_str!("../../../metaserver/monitoring/src/lib.rs").split(".route(");
+    let monitoring =
+        include_str!("../../../metaserver/serve/monitoring/src/lib.rs").split(".route(");
     let monitoring = monitoring.skip(1).filter_map(|rest| rest.split('"').nth(1));
     let found = page.chain(monitoring.map(|path| ("GET", path.to_owned())));
     let mut unlisted = BTreeSet::from_iter(found);

@@ -210,8 +210,10 @@ fn the_resources_of_a_move_from_hdfs_are_valid_and_have_no_unknown_field() {
         }
     }
     for sample in [
-        include_str!("../../../metaserver/move-in/src/check/samples/metadatacluster.yaml"),
-        include_str!("../../../metaserver/move-in/src/check/samples/metadatacluster-plain.yaml"),
+        include_str!("../../../metaserver/hadoop/move-in/src/check/samples/metadatacluster.yaml"),
+        include_str!(
+            "../../../metaserver/hadoop/move-in/src/check/samples/metadatacluster-plain.yaml"
+        ),
     ] {
         let written: serde_json::Value = serde_yaml::from_str(sample).unwrap();
         let spec = serde_yaml::from_str::<MetadataCluster>(sample).unwrap().spec;

@@ -127,7 +127,7 @@ await test("a missing block of a deleted file leads to the snapshot that keeps i
 });
 
 await test("each runbook that a problem names is in the program", async () => {
-  const rules = new URL("../../../../metaserver/types/src/verdict/reason.rs", import.meta.url);
+  const rules = new URL("../../../../metaserver/core/types/src/verdict/reason.rs", import.meta.url);
   const named = (await readFile(rules, "utf8")).match(/(?<=^ +\w+ \w+ ")[a-z-]+/gm);
   for (const name of new Set(named ?? assert.fail("no runbook is named"))) {
     await open(`runbooks/${name}`);

@@ -189,7 +189,7 @@ def test_without_the_pod_monitor_only_an_operator_that_was_scraped_is_missed(tmp
 
 
 def test_each_problem_of_the_verdict_has_an_alert_with_its_level_and_its_runbook():
-    source = (REPO / "metaserver/types/src/verdict/reason.rs").read_text()
+    source = (REPO / "metaserver/core/types/src/verdict/reason.rs").read_text()
     reasons = re.findall(r'^ +(Critical|Warning) (\w+) "([\w-]*)"', source, re.MULTILINE)
     assert len(reasons) > 30
     # MetafsNoLeader fires for a cluster that is not formed.

@@ -1,7 +1,7 @@
 //! Tests of the log and the store together. They are one binary, because each links RocksDB.
 
 mod cluster;
-#[path = "../../../consensus/src/testing/cluster.rs"]
+#[path = "../../../core/consensus/src/testing/cluster.rs"]
 mod common;
 mod crash;
 mod damaged_log;

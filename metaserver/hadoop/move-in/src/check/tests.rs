@@ -1,0 +1,262 @@
+use std::path::{Path, PathBuf};
+
+use metafs_hdfs_storage::configuration::Environment;
+use serde_json::{Value, json};
+
+use super::plan::{Field, limits};
+use super::*;
+
+const PLAIN: [(&str, &str); 3] = [
+    ("dfs.nameservices", "prod"),
+    ("dfs.namenode.rpc-address.prod", "nn:8020"),
+    ("dfs.name.dir", "/name"),
+];
+
+const KERBEROS: [(&str, &str); 3] = [
+    ("hadoop.security.authentication", "kerberos"),
+    ("dfs.block.access.token.enable", "true"),
+    ("dfs.namenode.kerberos.principal", "nn/_HOST@R"),
+];
+
+fn samples() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("src/check/samples")
+}
+
+fn kubernetes() -> Target {
+    Target::Kubernetes { krb5_conf: Some("[libdefaults]\ndefault_realm = EXAMPLE.COM\n".into()) }
+}
+
+fn try_check(
+    configuration: &Configuration,
+    target: &Target,
+    datanodes: Option<&DataNodes>,
+) -> Result<Report, Error> {
+    let counts = Counts { files: 20_000_000, blocks: 20_000_000, ..Counts::default() };
+    let survey = &Survey { counts, root_owner: "hdfs".into(), ..Survey::default() };
+    let nameservice = &configuration.nameservice(None)?;
+    check(&Hdfs { survey, configuration, nameservice, datanodes, superuser: None }, target)
+}
+
+fn plain_with(pairs: &[(&str, &str)]) -> Configuration {
+    Configuration::from_pairs(PLAIN.iter().chain(pairs).copied())
+}
+
+fn report(pairs: &[(&str, &str)], target: &Target) -> Report {
+    try_check(&plain_with(pairs), target, None).unwrap()
+}
+
+fn secure_sample(target: &Target) -> Report {
+    let configuration = Configuration::read(&samples().join("conf"), &Environment::default());
+    try_check(&configuration.unwrap(), target, None).unwrap()
+}
+
+fn codes(findings: &[Finding]) -> Vec<&str> {
+    findings.iter().map(|finding| finding.code).collect()
+}
+
+fn examples(findings: &[Finding], code: &str) -> Vec<String> {
+    let with_code = findings.iter().filter(|finding| finding.code == code);
+    with_code.flat_map(|finding| finding.examples.clone()).collect()
+}
+
+fn file(report: &Report, name: &str) -> Value {
+    serde_yaml::from_str(&report.files.iter().find(|file| file.name == name).unwrap().text).unwrap()
+}
+
+/// The tests of the operator and of the resource's schema read the same files.
+#[test]
+fn the_files_are_those_of_the_samples() {
+    let mut files =
+        [secure_sample(&Target::Standalone).files, secure_sample(&kubernetes()).files].concat();
+    let plain = report(&[], &kubernetes()).files.remove(0);
+    files.push(File { name: "metadatacluster-plain.yaml", ..plain });
+    files.retain(|file| {
+        std::fs::read_to_string(samples().join(file.name)).ok() != Some(file.text.clone())
+    });
+    let changed: Vec<_> =
+        files.iter().map(|file| format!("{} is now:\n{}", file.name, file.text)).collect();
+    assert!(changed.is_empty(), "{}", changed.join("\n"));
+}
+
+#[test]
+fn each_key_is_accounted_for_and_no_secret_is_shown() {
+    for target in [Target::Standalone, kubernetes()] {
+        let report = secure_sample(&target);
+        assert_eq!(report.findings.obstacles, []);
+        let keys_with = |result| report.keys.iter().filter(move |key| key.result == result);
+        let reported: Vec<_> = keys_with(KeyResult::Reported).map(|key| &key.key).collect();
+        assert_eq!(reported, ["com.example.password", "hadoop.security.authorization", "realm"]);
+        let warnings = &report.findings.warnings;
+        assert_eq!(examples(warnings, "UnknownKey"), ["com.example.password", "realm"]);
+        assert_eq!(examples(warnings, "NotCarriedOver"), ["hadoop.security.authorization"]);
+        assert!(keys_with(KeyResult::CarriedOver).any(|key| key.key == "dfs.blocksize"));
+        assert!(!format!("{report:?}").contains("top-secret"));
+    }
+}
+
+#[test]
+fn keys_that_metafs_cannot_honour_stop_the_move() {
+    let provider = "dfs.namenode.inode.attributes.provider.class";
+    let algorithm = "hadoop.security.secret-manager.key-generator.algorithm";
+    let with_kerberos = |pair| [&KERBEROS[..], &[pair]].concat();
+    for (pairs, expected) in [
+        (
+            vec![(provider, "org.apache.ranger.authorization.hadoop.RangerHdfsAuthorizer")],
+            &["Authorizer"][..],
+        ),
+        (vec![(provider, "${unknown}")], &["Authorizer"]),
+        (
+            vec![(
+                provider,
+                "org.apache.hadoop.hdfs.server.namenode.DefaultINodeAttributesProvider",
+            )],
+            &[],
+        ),
+        (vec![("dfs.namenode.provided.enabled", "true")], &["ProvidedStorage"]),
+        (vec![("dfs.block.access.token.enable", "true")], &["BlockTokens"]),
+        (vec![("hadoop.security.authentication", "tbds")], &["Authentication"]),
+        (vec![("dfs.namenode.shared.edits.dir", "qjournal://j/p")], &["EditsDirectory"]),
+        (vec![("dfs.namenode.fs-limits.min-block-size", "1g")], &["SettingInvalid"]),
+        (KERBEROS.to_vec(), &[]),
+        (
+            with_kerberos(("hadoop.security.auth_to_local", "RULE:[1:$1]((?!a).*)")),
+            &["SettingInvalid"],
+        ),
+        (vec![(algorithm, "HmacSHA256")], &[]),
+        (with_kerberos((algorithm, "HmacSHA1")), &[]),
+        (with_kerberos((algorithm, "HmacSHA256")), &["TokenAlgorithm"]),
+        (with_kerberos(("hadoop.security.sasl.mechanism", "SCRAM-SHA-256")), &["TokenAlgorithm"]),
+        (with_kerberos(("hadoop.rpc.protection", "secrecy")), &["SettingInvalid"]),
+    ] {
+        let report = report(&pairs, &Target::Standalone);
+        assert_eq!(codes(&report.findings.obstacles), expected, "{pairs:?}");
+        assert_eq!(report.possible, expected.is_empty());
+    }
+}
+
+#[test]
+fn what_only_a_resource_rejects_stops_only_a_move_to_kubernetes() {
+    let without_krb5_conf = Target::Kubernetes { krb5_conf: None };
+    for (pairs, expected) in [
+        (&[("dfs.nameservices", "HDFS+1"), ("fs.defaultFS", "hdfs://nn")][..], "NameserviceName"),
+        (&[("dfs.permissions.superusergroup", "domain admins")], "SettingInvalid"),
+        (&KERBEROS, "Krb5Conf"),
+    ] {
+        assert_eq!(codes(&report(pairs, &without_krb5_conf).findings.obstacles), [expected]);
+        assert!(report(pairs, &Target::Standalone).possible);
+    }
+    let unusual = [("dfs.nameservices", "HDFS_1.a"), ("fs.defaultFS", "hdfs://nn")];
+    assert!(report(&unusual, &without_krb5_conf).possible);
+}
+
+#[test]
+fn values_that_change_or_are_left_out_are_reported() {
+    let report = report(
+        &[
+            ("dfs.namenode.fs-limits.max-xattr-size", "0"),
+            ("fs.trash.interval", "0.5"),
+            ("dfs.checksum.type", "CRC32"),
+            ("dfs.bytes-per-checksum", "512"),
+            ("hadoop.proxyuser.hue.hosts", "*.example.com"),
+            ("dfs.replication", "${env.REPLICAS:-2}"),
+        ],
+        &Target::Standalone,
+    );
+    let settings = file(&report, "settings.yaml");
+    let fields = ["maxXattrSize", "trashIntervalMinutes", "defaultReplication", "proxyUsers"];
+    assert_eq!(
+        fields.map(|name| &settings[name]),
+        [&json!(32768), &json!(1), &json!(2), &json!({})]
+    );
+    let listed = |code| examples(&report.findings.warnings, code).join(";");
+    assert_eq!(
+        listed("OutOfRange"),
+        "dfs.namenode.fs-limits.max-xattr-size: maxXattrSize is 32768"
+    );
+    assert_eq!(listed("NotCarriedOver"), "dfs.checksum.type");
+    assert_eq!(listed("FromEnvironment"), "dfs.replication uses env.REPLICAS");
+    assert!(listed("ProxyUserInvalid").starts_with("hosts of hue: "));
+    let error = try_check(&plain_with(&[("dfs.blocksize", "128MB")]), &Target::Standalone, None);
+    assert!(error.unwrap_err().to_string().starts_with("dfs.blocksize is \"128MB\""));
+}
+
+#[test]
+fn the_ranges_are_within_those_of_the_resource() {
+    let definition = include_str!("../../../../../crds/metadataclusters.yaml");
+    let definition: Value = serde_yaml::from_str(definition).unwrap();
+    let spec =
+        &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"];
+    for number in limits::OF_NAMESPACE.iter().chain(&limits::OF_KERBEROS).chain(&limits::OF_LDAP) {
+        let path = match number.field {
+            Field::Setting(path, _) => path.to_owned(),
+            Field::Security(path) => format!("security.{path}"),
+        };
+        let schema = path.split('.').fold(spec, |schema, name| &schema["properties"][name]);
+        let [least, most] = ["minimum", "maximum"].map(|end| schema[end].as_f64().unwrap() as u64);
+        assert!(least <= *number.range.start() && most == *number.range.end(), "{path}");
+    }
+}
+
+fn datanodes(live: Value, dead: Value) -> DataNodes {
+    let bean = json!({ "LiveNodes": live.to_string(), "DeadNodes": dead.to_string() });
+    DataNodes::parse(&json!({ "beans": [{ "name": "other" }, bean] }).to_string()).unwrap()
+}
+
+#[test]
+fn old_datanodes_stop_the_move_and_unknown_ones_are_named() {
+    let live = json!({
+        "a:1": { "version": "2.6.0-cdh5.16.2" },
+        "b:1": { "version": "2.10.2" },
+        "c:1": { "version": "3.1.1.7.1.7.0-551" },
+    });
+    let all = datanodes(live, json!({ "d:1": {}, "e:1": { "decommissioned": true } }));
+    let findings = |pairs, datanodes| {
+        try_check(&plain_with(pairs), &Target::Standalone, datanodes).unwrap().findings
+    };
+    let plain = findings(&[], Some(&all));
+    assert_eq!(examples(&plain.obstacles, "DataNodeTooOld"), ["a:1 has 2.6.0-cdh5.16.2"]);
+    assert_eq!(examples(&plain.warnings, "DataNodeVersionUnknown"), ["d:1"]);
+    assert_eq!(findings(&KERBEROS, Some(&all)).obstacles[0].count, 2);
+    assert!(codes(&findings(&[], None).warnings).contains(&"DataNodeVersionUnknown"));
+    assert!(DataNodes::parse("<html>").unwrap_err().starts_with("it is not JSON"));
+    assert!(DataNodes::parse("{}").unwrap_err().starts_with("it has no LiveNodes"));
+}
+
+#[test]
+fn a_datanode_with_too_many_replicas_stops_the_move() {
+    let node = |blocks: u64| json!({ "version": "3.5.0", "numBlocks": blocks });
+    let all = datanodes(json!({ "a:1": node(50_000_000), "b:1": node(50_000_001) }), json!({}));
+    let found = try_check(&plain_with(&[]), &Target::Standalone, Some(&all)).unwrap().findings;
+    assert_eq!(examples(&found.obstacles, "DataNodeTooFull"), ["b:1 has 50000001"]);
+}
+
+#[test]
+fn racks_and_states_become_quoted_commands() {
+    let live = json!({
+        "a:1": { "xferaddr": "10.0.0.1:1", "location": "/it's $(x)", "adminState": "In Service" },
+        "b:1": { "location": "/default-rack", "adminState": "Entering Maintenance" },
+    });
+    let commands = datanodes(live, json!({ "c:1": { "decommissioned": true } })).commands();
+    let expected = [
+        r"metactl datanodes rack '/it'\''s $(x)' '10.0.0.1:1'",
+        "metactl datanodes maintenance 'b:1'",
+        "metactl datanodes decommission 'c:1'",
+    ];
+    assert_eq!(commands, expected);
+}
+
+#[test]
+fn rights_that_could_grow_are_left_out_or_reported() {
+    let pairs = [
+        ("hadoop.proxyuser.hue.hosts", "*"),
+        ("hadoop.proxyuser.hue.users", "*,"),
+        ("dfs.namenode.rpc-bind-host", "10.0.0.1"),
+        ("dfs.namenode.http-bind-host", "0.0.0.0"),
+    ];
+    let report = report(&pairs, &Target::Standalone);
+    assert!(file(&report, "settings.yaml")["proxyUsers"]["hue"].is_null());
+    let warnings = &report.findings.warnings;
+    assert_eq!(examples(warnings, "NotCarriedOver"), ["dfs.namenode.rpc-bind-host"]);
+    let warnings = secure_sample(&Target::Standalone).findings.warnings;
+    assert_eq!(examples(&warnings, "GroupOverrides"), ["etl"]);
+}
