@@ -16,9 +16,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.3.0
+    helm.sh/chart: metafs-operator-0.4.0
 ---
 # Source: metafs-operator/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -9382,9 +9382,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.3.0
+    helm.sh/chart: metafs-operator-0.4.0
 rules:
   # The operator reads the resource, sets its finalizer and annotations, and writes its status.
   - apiGroups: [metafs.dev]
@@ -9465,9 +9465,9 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.3.0
+    helm.sh/chart: metafs-operator-0.4.0
 rules:
   - apiGroups: [metafs.dev]
     resources: [metadataclusters, metadataclusters/scale]
@@ -9482,9 +9482,9 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.3.0
+    helm.sh/chart: metafs-operator-0.4.0
 rules:
   - apiGroups: [metafs.dev]
     resources: [metadataclusters, metadataclusters/status]
@@ -9498,9 +9498,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.3.0
+    helm.sh/chart: metafs-operator-0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -9520,9 +9520,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.3.0
+    helm.sh/chart: metafs-operator-0.4.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -9537,9 +9537,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.3.0
+    helm.sh/chart: metafs-operator-0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -9558,9 +9558,9 @@ metadata:
   labels:
     app.kubernetes.io/name: metafs-operator
     app.kubernetes.io/instance: metafs-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: metafs-operator-0.3.0
+    helm.sh/chart: metafs-operator-0.4.0
 spec:
   replicas: 1
   selector:
@@ -9572,9 +9572,9 @@ spec:
       labels:
         app.kubernetes.io/name: metafs-operator
         app.kubernetes.io/instance: metafs-operator
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: metafs-operator-0.3.0
+        helm.sh/chart: metafs-operator-0.4.0
     spec:
       serviceAccountName: metafs-operator
       securityContext:
