@@ -4,4 +4,6 @@
 source "$(dirname "${BASH_SOURCE[0]}")/all.sh"
 # shellcheck source=SCRIPTDIR/checks.sh
 source "$LIB/checks.sh"
+# shellcheck source=SCRIPTDIR/absence.sh
+source "$LIB/absence.sh"
 use_cluster

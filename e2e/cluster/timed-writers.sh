@@ -54,7 +54,7 @@ stop_timed() {
   local files content=${2:-}
   in_client touch "/tmp/timed-$1/stop"
   wait_for 90 "the client to end" in_client test -e "/tmp/timed-$1/ended"
-  not in_client grep '^put:' "/tmp/timed-$1/log"
+  prints '' in_client sed -n '/^put:/p' "/tmp/timed-$1/log"
   files=$(timed_files "$1")
   at_least "$(hdfs -count "/$1" | awk '{ print $2 }')" "$files"
   equal "$(hdfs -cat "/$1/*" | wc -c)" "$((files * ${#content}))"

@@ -70,6 +70,7 @@ SH
 
 # nothing_lost: downloads every acknowledged batch and compares it byte for byte.
 nothing_lost() {
+  stored_at_least 1
   in_client sh -c "rm -rf /tmp/writers-back && hadoop fs -get $WRITE_TOP /tmp/writers-back"
   comparison_program | in_client sh -s
 }

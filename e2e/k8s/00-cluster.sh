@@ -77,7 +77,7 @@ nodes_of_pods() {
 }
 free_volumes() {
   kubectl get pv -o jsonpath='{range .items[*]}{.status.phase}{"\n"}{end}' |
-    grep -c Available || true
+    awk '/Available/ { n++ } END { print n + 0 }'
 }
 # reaches_two_pods: connects until a second pod answers, since a Service selects pods at random.
 # One pod may not reach itself: kube-proxy masquerades such connections only on the node it names.

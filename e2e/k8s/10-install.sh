@@ -4,7 +4,7 @@ set -euo pipefail
 # shellcheck source=SCRIPTDIR/../cluster/metafs.sh
 source "$(dirname "$(readlink -f "$0")")/../cluster/metafs.sh"
 
-leader_is_a_member() { mentions "$(leader)" mdc_field '.status.members[*].name'; }
+leader_is_a_member() { prints Leader member_field "$(leader)" role; }
 status_is_current() {
   prints "$(mdc_field .metadata.generation)" mdc_field .status.observedGeneration
 }

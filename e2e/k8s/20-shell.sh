@@ -46,7 +46,7 @@ set_and_remove_xattr() {
   hdfs -setfattr -n user.origin -v tour "$TOP/dir"
   mentions 'user.origin="tour"' hdfs -getfattr -d "$TOP/dir"
   hdfs -setfattr -x user.origin "$TOP/dir"
-  not mentions user.origin hdfs -getfattr -d "$TOP/dir"
+  lacks user.origin hdfs -getfattr -d "$TOP/dir"
 }
 set_and_remove_acl() {
   local acl
@@ -55,7 +55,7 @@ set_and_remove_acl() {
   contains "$acl" user:bob:r-x
   contains "$acl" default:group:auditors:r-x
   hdfs -setfacl -b "$TOP/dir"
-  not mentions user:bob hdfs -getfacl "$TOP/dir"
+  lacks user:bob hdfs -getfacl "$TOP/dir"
 }
 touch_and_test() {
   hdfs -touchz "$TOP/empty"
@@ -63,18 +63,19 @@ touch_and_test() {
   hdfs -test -f "$TOP/empty"
   hdfs -test -d "$TOP/dir"
 }
+is_absent() { fails_with 'No such file or directory' hdfs -ls "$1"; }
 remove_to_trash() {
   hdfs_with_trash -rm "$TOP/empty"
-  not hdfs -test -e "$TOP/empty"
+  is_absent "$TOP/empty"
   hdfs -test -e "/user/hdfs/.Trash/Current$TOP/empty"
 }
 expunge() {
   hdfs_with_trash -expunge -immediate
-  not hdfs -test -e "/user/hdfs/.Trash/Current$TOP/empty"
+  is_absent "/user/hdfs/.Trash/Current$TOP/empty"
 }
 remove_for_good() {
   hdfs -rm -r -skipTrash "$TOP/tree"
-  not hdfs -test -e "$TOP/tree"
+  is_absent "$TOP/tree"
   prints "3 1 $(stat -c %s "$TREE/$(a_file)")" count_of "$TOP"
 }
 read_from_snapshot() {

@@ -30,7 +30,7 @@ check "another CPU request is accepted" \
 check "the operator replaces the first pod" wait_for 120 "the pod" rolled_at_least 1
 check "the operator is killed during the rollout" kill_operator
 check "the first leader, $first_leader, is not replaced yet" \
-  not prints 50m pod_field "$first_leader" "$CPU"
+  lacks '^50m$' pod_field "$first_leader" "$CPU"
 check "the operator replaces all pods" wait_for 300 "the pods" rolled_at_least "$size"
 check "the cluster is ready after the rollout" wait_ready 120
 must "the clients stop" stop_writers

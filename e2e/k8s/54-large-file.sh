@@ -65,7 +65,7 @@ declare_backup() {
     credentialsSecret: {name: tablestore-credentials}, caSecret: {name: minio-tls}}"
 }
 # or_status COMMAND...: shows the status if the command fails.
-or_status() { "$@" || { mdc_field .status && return 1; }; }
+or_status() { with_errexit "$@" || { mdc_field .status && return 1; }; }
 write_small_file() { hdfs -put - /small <<<hello; }
 delete_everything() {
   delete_cluster

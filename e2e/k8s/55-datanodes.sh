@@ -45,10 +45,7 @@ racks_are_zones() {
 # has_blocks POD
 has_blocks() { mentions blk_ in_namespace exec "$1" -- ls -R /disks/0/hdfs /disks/1/hdfs; }
 # all_restarted OLD-UIDS
-all_restarted() {
-  local uid
-  for uid in $(datanode_uids); do [[ $1 != *"$uid"* ]]; done
-}
+all_restarted() { lacks "${1// /|}" datanode_uids; }
 # The client's pod has the discovery ConfigMap, and nothing else of the cluster.
 datanode_joins_from_elsewhere() {
   in_client sh -c 'HADOOP_LOG_DIR=/tmp hdfs datanode >/tmp/datanode.log 2>&1 &'
@@ -64,9 +61,10 @@ lose_disks() {
   in_namespace delete pod "$1" --wait=false
   wait_for 300 "new volumes" is_ready_without "$claims" || { mdc_field .status && return 1; }
 }
+claims_differ_from() { lacks "^$1\$" of_datanodes pvc .metadata.uid; }
 # is_ready_without OLD-CLAIM-UIDS
 is_ready_without() {
-  [[ $(of_datanodes pvc .metadata.uid) != "$1" ]]
+  claims_differ_from "$1"
   prints True condition_field Ready status
 }
 # evict_without_disks POD OTHER: OTHER can be evicted only when POD has its replicas again.
@@ -78,7 +76,7 @@ evict_without_disks() {
   wait_for 180 "the eviction" evict "$1"
   fails_with 'disruption budget' evict "$2" '?dryRun=All'
   wait_for 300 "the next eviction" evict "$2" '?dryRun=All'
-  [[ $(of_datanodes pvc .metadata.uid) != "$claims" ]]
+  claims_differ_from "$claims"
   at_least "$(in_namespace exec "$1" -- ls -R /disks/{0,1}/hdfs | grep -c '\.meta$')" 30
 }
 delete_cluster_and_pods() {

@@ -55,15 +55,15 @@ write_through_failover() {
     wait_for 120 "another leader" leader_is_not "$former" >&2
     seq 2000001 4000000
   } | outside_fs -D dfs.blocksize=8388608 -D dfs.replication=4 -put - /failover 2>writer.log
-  not grep -E 'Abandoning|Error Recovery' writer.log
+  exits_with 1 grep -E 'Abandoning|Error Recovery' writer.log
 }
 pod_writes_to_all() {
   write_large_file /from-pod -D dfs.blocksize=4194304 -D dfs.replication=4 2>writer.log
-  not grep -E 'Abandoning|Error Recovery' writer.log
+  exits_with 1 grep -E 'Abandoning|Error Recovery' writer.log
 }
 outside_replicas() { find blocks -path '*/finalized/*' -name '*.meta' | wc -l; }
 upload() { $LARGE_CONTENT | outside_fs -put - "$1"; }
-exposed() { in_namespace get services,configmaps -o name | grep -c "/$NAME-.*external" || true; }
+is_not_exposed() { lacks "/$NAME-.*external" in_namespace get services,configmaps -o name; }
 
 SPREAD="{topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule,
   labelSelector: {matchLabels: {metafs.dev/datanodes: $NAME}}}"
@@ -78,8 +78,10 @@ check "60 of 60 answers have the client's zone first" reads_near /everywhere
 check "it is not exposed without the explicit field" \
   fails_with allowUnauthenticated patch_cluster '{"spec": {"external": {"type": "NodePort"}}}'
 must "the outside machine starts" start_outside
-check "it has no route to a pod" not outside ip route get "$(pod_field "$NAME-0" .status.podIP)"
-check "it has no cluster DNS" not outside getent hosts "$NAME.$NAMESPACE.svc.cluster.local"
+check "it has no route to a pod" \
+  fails_with 'Network is unreachable' outside ip route get "$(pod_field "$NAME-0" .status.podIP)"
+# The status 2 means that the name was not found.
+check "it has no cluster DNS" exits_with 2 outside getent hosts "$NAME.$NAMESPACE.svc.cluster.local"
 must "the manual exposes the cluster" paste_here NodePort
 must "the manual copies the configuration" paste_here 'get configmap'
 must "the manual writes and reads from outside" mentions 4000000 paste_outside 'hadoop fs -put'
@@ -112,4 +114,4 @@ if [[ -n ${METAFS_FULL:-} ]]; then
 fi
 
 must "the manual stops exposing the cluster" paste_here '"external": null'
-check "the Services and the ConfigMap are deleted" wait_for 60 "the deletion" prints 0 exposed
+check "the Services and the ConfigMap are deleted" wait_for 60 "the deletion" is_not_exposed

@@ -41,6 +41,7 @@ objects_come_back() {
 discovery_stays_deleted() {
   delete_discovery
   not wait_for 10 "the ConfigMap" discovery_exists
+  fails_with NotFound discovery_exists
 }
 make_stuck_cluster() {
   apply - <<YAML
@@ -50,13 +51,12 @@ metadata: {name: stuck, namespace: $NAMESPACE}
 spec: {replicas: 1, volumeRetention: Delete, storage: {storageClassName: does-not-exist}}
 YAML
 }
-operator_log() {
-  kubectl -n "$OPERATOR_NAMESPACE" logs -l "app.kubernetes.io/name=$OPERATOR" --tail=-1
-}
 # The API server also answers "forbidden" where a storage class cannot expand volumes.
-nothing_is_forbidden() {
-  not grep -i forbidden <(operator_log | grep -v 'resizing PersistentVolumeClaim')
+log_without_resizes() {
+  kubectl -n "$OPERATOR_NAMESPACE" logs -l "app.kubernetes.io/name=$OPERATOR" --tail=-1 |
+    grep -v 'resizing PersistentVolumeClaim'
 }
+nothing_is_forbidden() { lacks '[Ff]orbidden' log_without_resizes; }
 
 must "a cluster that keeps its volumes is created" make_cluster_that_keeps_volumes
 must "the cluster becomes ready" wait_ready 120

@@ -60,7 +60,7 @@ annotate() { in_namespace annotate --overwrite metadatacluster "$NAME" "$1"; }
 hand_over() { annotate "metafs.dev/operator=$OPERATOR_NAMESPACE/$1"; }
 manager() { mdc_field '.metadata.annotations.metafs\.dev/operator'; }
 nothing_is_forbidden() {
-  not grep -i forbidden <(in_operators logs deployment/canary-metafs-operator)
+  lacks '[Ff]orbidden' in_operators logs deployment/canary-metafs-operator
 }
 
 must "the cluster is ready" wait_ready 120
@@ -69,7 +69,7 @@ must "two replicas of the operator run" start_second_replica
 holder=$(lease_holder)
 # The pod's name comes before the first underscore.
 pod=${holder%%_*}
-check "one of them holds the Lease" mentions "$pod" in_operators get pods -o name
+check "one of them holds the Lease" in_operators get "pod/$pod"
 check "the holder, $pod, is killed" kill_operator "$pod"
 check "another replica takes the Lease" wait_for 60 "the Lease" lease_holder_is_not "$holder"
 check "the new holder restores a ConfigMap" discovery_comes_back
