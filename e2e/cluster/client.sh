@@ -39,7 +39,7 @@ spec:
         - {name: HADOOP_CONF_DIR, value: /etc/hadoop/conf}
         - {name: HADOOP_USER_NAME, value: hdfs}
       # On a busy machine, a pod without a request gets almost no CPU time.
-      resources: {requests: {cpu: 500m, memory: 256Mi}}
+      resources: {requests: {cpu: 300m, memory: 256Mi}}
       securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
       volumeMounts: [{name: conf, mountPath: /etc/hadoop/conf}]
   volumes:

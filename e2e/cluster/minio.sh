@@ -36,7 +36,13 @@ minio_manifest() {
   sed "s|MINIO_IMAGE|$MINIO_IMAGE|; s|MINIO_NODE|$MINIO_NODE|" "$E2E/manifests/minio.yaml"
 }
 start_minio() {
-  if [[ -n $MINIO_NODE ]]; then import_minio_image; fi
+  if [[ -n $MINIO_NODE ]]; then
+    # Tests in other namespaces may start theirs at the same time.
+    (
+      flock 7
+      import_minio_image 7>&-
+    ) 7>"$CACHE/minio-image.lock"
+  fi
   make_minio_certificate
   minio_manifest | in_namespace apply --server-side --force-conflicts -f -
   in_namespace wait --for=condition=Ready pod/minio --timeout=120s

@@ -2,7 +2,7 @@
 # volume after its claim was deleted, and offers it again. Sourced after config.sh.
 # shellcheck shell=bash
 
-VOLUMES_PER_NODE=12
+VOLUMES_PER_NODE=16
 # Nothing enforces this size.
 VOLUME_SIZE=20Gi
 

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Keeps a large file while DataNodes leave and restart, and servers come and go. The file is deleted
-# and undeleted, and the cluster is restored from S3: to the second before a mistake, and by the
-# same manifest. Each block has one replica, so the loss of any volume shows. At the end, with two
-# replicas, a DataNode loses its disks, and the other one is evicted without its disks.
+# and undeleted, and the cluster is restored from S3 to the second before a mistake. Each block has
+# one replica, so the loss of any volume shows. At the end, with two replicas, a DataNode loses its
+# disks, and the other one is evicted without its disks.
+# With METAFS_FULL, the same manifest restores the cluster a second time.
 set -euo pipefail
 export METAFS_NAME=blocks
 # shellcheck source=SCRIPTDIR/../cluster/metafs.sh
@@ -139,11 +140,13 @@ must "it continues the backup" wait_condition Synced 120
 # The deletion of the cluster waits for the upload of this change.
 must "it takes a write" hdfs -mv /tree /later
 
-must "the cluster loses all servers again" delete_cluster_and_pods
-must "the same manifest is applied" declare_cluster 2 5
-check "the backup is restored" wait_condition Recovered 120
-check "no block is missing" wait_condition BlocksHealthy 120
-must "the Hadoop client starts again" start_client
+if [[ -n ${METAFS_FULL:-} ]]; then
+  must "the cluster loses all servers again" delete_cluster_and_pods
+  must "the same manifest is applied" declare_cluster 2 5
+  check "the backup is restored" wait_condition Recovered 120
+  check "no block is missing" wait_condition BlocksHealthy 120
+  must "the Hadoop client starts again" start_client
+fi
 check "the restored file has the same SHA-256" large_file_is_intact /later/large
 must "each block gets a second replica" in_client timeout 240 hadoop fs -setrep -w 2 /later/large
 check "a DataNode that loses its disks is replaced" lose_disks "$NAME-datanode-1"

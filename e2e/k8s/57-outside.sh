@@ -100,7 +100,6 @@ must "the ports of the servers are fixed" patch_cluster '{"spec": {"external": {
 check "the configuration names them" wait_for 60 "the ports" \
   mentions ':30009<' in_namespace get configmap "$NAME-discovery-external" -o yaml
 
-# 59-move-in uses load balancers too.
 if [[ -n ${METAFS_FULL:-} ]]; then
   must "the type becomes LoadBalancer" \
     patch_cluster '{"spec": {"external": {"type": "LoadBalancer"}}}'
