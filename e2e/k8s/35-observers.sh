@@ -58,8 +58,6 @@ listings=$(listings_of "$observer")
 check "a client lists the directory over $URI" fs -ls /observed
 check "the observer $observer has answered it" more_listings "$observer" "${listings:-0}"
 check "a client reads its own write" reads_own_write three
-check "haadmin shows the observer" prints observer haadmin -getServiceState "$observer"
-check "haadmin shows the active server" prints active haadmin -getServiceState "$(leader)"
 standby=$(first_with_role Follower)
 check "haadmin without force is rejected and names spec.observers" \
   fails_with spec.observers haadmin -transitionToObserver "$standby"

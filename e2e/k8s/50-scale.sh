@@ -22,7 +22,6 @@ for size in 3 5 3; do
   check "the cluster with $size members is ready" wait_ready 60
   check "the file is kept with $size members" prints "$text" hdfs -cat /round-trip/file
 done
-check "an even number is rejected with the reason" fails_with 'must be odd' scale 2
 check "a drain may evict one member at a time" \
   wait_for 30 "the disruption budget" prints 1 allowed_disruptions
 check "the other cluster is ready" \

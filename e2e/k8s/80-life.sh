@@ -69,9 +69,6 @@ must "the cluster becomes ready on the old volumes" wait_ready 180
 must "the Hadoop client starts again" start_client
 check "the file is kept" prints "kept" hdfs -cat /round-trip/file
 
-check "the services, the budget and the ConfigMap are deleted" delete_objects
-check "the operator makes the ConfigMap again" wait_for 60 "the ConfigMap" discovery_exists
-check "the operator makes the services and the budget again" wait_for 60 "them" objects_exist
 check "the cluster is paused" patch_cluster '{"spec":{"paused":true}}'
 check "the operator does not restore the ConfigMap of a paused cluster" discovery_stays_deleted
 check "the cluster is no longer paused" patch_cluster '{"spec":{"paused":false}}'

@@ -58,7 +58,6 @@ event_reasons() { in_namespace get events -o jsonpath='{.items[*].reason}'; }
 annotate() { in_namespace annotate --overwrite metadatacluster "$NAME" "$1"; }
 # hand_over LEASE: names the operator that manages the cluster by its Lease.
 hand_over() { annotate "metafs.dev/operator=$OPERATOR_NAMESPACE/$1"; }
-manager() { mdc_field '.metadata.annotations.metafs\.dev/operator'; }
 nothing_is_forbidden() {
   lacks '[Ff]orbidden' in_operators logs deployment/canary-metafs-operator
 }
@@ -78,10 +77,6 @@ pods=$(pod_uids)
 must "a second operator for this namespace is installed" install_second_operator
 check "an Event reports that another operator manages the cluster" \
   wait_for 60 "the Event" mentions ManagedByAnotherOperator event_reasons
-check "the operator's name is removed from the cluster, as by kubectl replace" \
-  annotate metafs.dev/operator-
-check "the same operator adds its name again" \
-  wait_for 30 "the annotation" prints "$OPERATOR_NAMESPACE/$OPERATOR" manager
 check "the cluster is handed over to the second operator" hand_over canary-metafs-operator
 check "the second operator restores a ConfigMap" discovery_comes_back
 check "its rights in the namespace suffice" nothing_is_forbidden

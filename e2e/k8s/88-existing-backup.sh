@@ -67,22 +67,6 @@ check "the cluster accepts writes" write_files /second
 check "the new writes are backed up" wait_condition Synced 120
 before=$(counts)
 
-# 55-datanodes shows this too.
-if [[ -n ${METAFS_FULL:-} ]]; then
-  must "the cluster is deleted with its volumes a second time" delete_cluster
-  must "the manifest with Restore is applied" apply_restoring_manifest
-  check "the cluster restores the backup without help" wait_condition Recovered 300
-  check "the restored cluster is ready" wait_ready 60
-  must "the Hadoop client starts a third time" start_client
-  check "the counts are the same after the second restore" prints "$before" counts
-  pods=$(pod_uids)
-  check "the manifest with Restore is applied to the running cluster" apply_restoring_manifest
-  check "the running cluster accepts writes" write_files /third
-  check "these writes are backed up" wait_condition Synced 120
-  check "no pod has restarted" prints "$pods" pod_uids
-  before=$(counts)
-fi
-
 check "all volumes are deleted, but not the Secret" delete_volumes
 check "an Event reports that the cluster is lost and a new one starts" \
   wait_for 300 "the Event" event_exists ClusterLost
