@@ -11,7 +11,9 @@ leader_events() {
   in_namespace get events -o custom-columns=REASON:.reason,MESSAGE:.message --field-selector \
     "involvedObject.kind=MetadataCluster,involvedObject.name=$NAME"
 }
-leader_event_exists() { [[ $(leader_events) == *[Ll]eader* ]]; }
+has_event_after_term() {
+  (($(leader_events | grep -oP 'became the leader in term \K\d+' | sort -n | tail -n 1) > $1))
+}
 term_is_above() { (($(mdc_field .status.term) > $1)); }
 
 must "the cluster is ready" wait_ready 120
@@ -25,7 +27,7 @@ check "the leader's pod $old is killed" kill_pod "$old"
 check "the servers acknowledge more writes" \
   wait_for 180 "six more batches" stored_at_least $((before + 6))
 check "the status shows a term after $term" wait_for 60 "the status" term_is_above "$term"
-check "an Event names the new leader" wait_for 60 "the Event" leader_event_exists
+check "an Event names the new leader" wait_for 60 "the Event" has_event_after_term "$term"
 must "the clients stop" stop_writers
 log_writers
 check "no acknowledged write is lost" nothing_lost
