@@ -28,19 +28,26 @@ def target(page: str, link: str) -> str:
     """Returns the path in the repository to which a link of a page leads."""
     return posixpath.normpath(posixpath.join(posixpath.dirname(page), link))
 
+def listed_pages(text: str) -> list[object]:
+    """Returns the navigation for the list in a part of the index."""
+    entries: list[object] = []
+    for title, link in re.findall(r"^- \[(.+?)\]\((.+?)\)", text, re.MULTILINE):
+        if link.endswith("/README.md"):
+            pages = sorted((REPO / "docs" / link).parent.glob("*.md"))
+            others = [str(page.relative_to(REPO / "docs")) for page in pages]
+            entries.append({title: [link, *(page for page in others if page != link)]})
+        else:
+            entries.append({title: address(target("docs/README.md", link))})
+    return entries
+
 def on_config(config: MkDocsConfig) -> None:
     """Makes the navigation from the headings and lists of the index."""
     config.nav = [{"Home": "README.md"}]
     for section in (REPO / "docs/README.md").read_text().split("\n## ")[1:]:
-        entries: list[dict[str, str | list[str]]] = []
-        for title, link in re.findall(r"^- \[(.+?)\]\((.+?)\)", section, re.MULTILINE):
-            if link.endswith("/README.md"):
-                pages = sorted((REPO / "docs" / link).parent.glob("*.md"))
-                others = [str(page.relative_to(REPO / "docs")) for page in pages]
-                entries.append({title: [link, *(page for page in others if page != link)]})
-            else:
-                entries.append({title: address(target("docs/README.md", link))})
-        config.nav.append({section.partition("\n")[0]: entries})
+        top, *groups = section.split("\n### ")
+        entries = listed_pages(top)
+        entries.extend({group.partition("\n")[0]: listed_pages(group)} for group in groups)
+        config.nav.append({top.partition("\n")[0]: entries})
 
 def on_files(files: Files, config: MkDocsConfig) -> None:
     """Adds the Markdown files from outside docs/, and all files that a page links to."""

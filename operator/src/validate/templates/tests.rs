@@ -236,7 +236,7 @@ fn the_examples_of_the_manual_are_valid() {
     let pages = [
         include_str!("../../../../docs/operate/templates.md"),
         include_str!("../../../../docs/operate/teams.md"),
-        include_str!("../../../../docs/operate/snapshot-schedules.md"),
+        include_str!("../../../../docs/use/snapshots.md"),
     ];
     for example in pages.iter().flat_map(|page| page.split("```yaml\nspec:\n").skip(1)) {
         let example: Value = serde_yaml::from_str(example.split("```").next().unwrap()).unwrap();
