@@ -1,4 +1,5 @@
-# Three servers with small volumes, for a first try. The cluster survives the loss of one server.
+# Three servers with small volumes. The cluster survives the loss of one server. It has no DataNodes,
+# so a file can have at most 64 KiB. first-cluster.yaml stores files of any size.
 #   kubectl apply -f manifests/samples/metadatacluster.yaml
 #   kubectl wait mdc/demo --for=condition=Ready --timeout=5m
 apiVersion: metafs.dev/v1alpha1
