@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.metafs.support.Proxy;
 import java.io.FileReader;
 import java.io.IOException;
 import java.net.URI;
@@ -129,15 +130,16 @@ class RouterTest {
       throws Exception {
     Path file = new Path(mount, method);
     federated.create(file).close();
-    try (LossyLink link = new LossyLink(ROUTERS.get(0).getRpcServerAddress(), method);
+    try (Proxy link = new Proxy(ROUTERS.get(0).getRpcServerAddress());
         FileSystem fs = client(link.port())) {
+      link.closeAtAnswerTo(method);
       switch (method) {
         case "create" -> fs.create(file.suffix(".new"), false).close();
         case "append" -> fs.append(file).close();
         case "rename" -> assertTrue(fs.rename(file, file.suffix(".new")));
         default -> assertTrue(fs.delete(file, false));
       }
-      assertTrue(link.hasLostAnAnswer());
+      assertTrue(link.isClosed());
     }
   }
 

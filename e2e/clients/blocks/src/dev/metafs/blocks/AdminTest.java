@@ -1,12 +1,13 @@
 package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Client.BLOCK;
-import static dev.metafs.blocks.Conditions.consistently;
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.consistently;
+import static dev.metafs.support.Conditions.eventually;
+import static dev.metafs.support.Servers.assertField;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
-import dev.metafs.rpc.Tools;
+import dev.metafs.support.Tools;
 import java.util.List;
 import org.apache.hadoop.fs.FsShell;
 import org.apache.hadoop.hdfs.protocol.LocatedBlock;
@@ -21,15 +22,15 @@ public class AdminTest extends ClusterTest {
     byte[] content = client.write("/file", 1, 4 * BLOCK);
     servers.change("datanodes decommission " + leaving.address());
     client.dfsadmin("-refreshNodes").mentions("Refresh nodes successful");
-    servers.awaitDatanode(leaving, "adminState", "Decommissioning");
+    servers.awaitDatanode(leaving.address(), "adminState", "Decommissioning");
     servers.awaitBlocks("paused", false);
     // A standby that does not know the DataNode yet may answer the report.
     eventually(() -> client.dfsadmin("-report").mentions("Decommission in progress"));
     consistently(
-        () -> Servers.assertField(servers.status(leaving), "adminState", "Decommissioning"));
+        () -> assertField(servers.datanode(leaving.address()), "adminState", "Decommissioning"));
 
     Node other = addNodes(1).get(0);
-    servers.awaitDatanode(leaving, "adminState", "Decommissioned");
+    servers.awaitDatanode(leaving.address(), "adminState", "Decommissioned");
     assertEquals(4, other.replicas().size());
     eventually(() -> client.dfsadmin("-report").mentions("Status : Decommissioned"));
     client.write("/later", 1, 8 * BLOCK);
@@ -46,11 +47,11 @@ public class AdminTest extends ClusterTest {
     byte[] twice = client.write("/twice", 2, BLOCK);
     addNodes(1);
     servers.change("datanodes maintenance " + resting.address());
-    servers.awaitDatanode(resting, "adminState", "InMaintenance");
+    servers.awaitDatanode(resting.address(), "adminState", "InMaintenance");
     resting.stop();
     client.assertContent("/single", single);
     servers.change("datanodes dead-after 5");
-    servers.awaitDatanode(resting, "live", false);
+    servers.awaitDatanode(resting.address(), "live", false);
     LocatedBlock block = client.blocks("/twice").get(0);
     consistently(() -> assertEquals(1, cluster.replicas(block).size()));
 

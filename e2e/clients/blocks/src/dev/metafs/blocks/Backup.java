@@ -1,9 +1,11 @@
 package dev.metafs.blocks;
 
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.metafs.support.Programs;
+import dev.metafs.support.Servers;
 import java.io.IOException;
 
 /** The backup of a cluster in the Tablestore emulator. */
@@ -43,7 +45,7 @@ final class Backup {
 
   void resume() throws IOException {
     cluster.processes.startDaemon(
-        EMULATOR, Processes.program(EMULATOR, "--config", "tablestore.yaml"));
+        EMULATOR, Programs.metafs(EMULATOR, "--config", "tablestore.yaml"));
   }
 
   /** Forms a read-only cluster from the backup. The DataNodes find it without a restart. */

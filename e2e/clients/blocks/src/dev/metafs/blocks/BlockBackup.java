@@ -1,9 +1,10 @@
 package dev.metafs.blocks;
 
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.metafs.support.Servers;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -1,8 +1,8 @@
 package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Client.BLOCK;
-import static dev.metafs.blocks.Conditions.eventually;
-import static dev.metafs.blocks.Servers.assertField;
+import static dev.metafs.support.Conditions.eventually;
+import static dev.metafs.support.Servers.assertField;
 import static org.junit.Assert.assertArrayEquals;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
@@ -109,7 +109,7 @@ public class BlockBackupTest extends ClusterTest {
     Files.delete(backup.objects(first("/a")).get(0));
     byte[] intact = Files.readAllBytes(backup.objects(first("/b")).get(0));
     damage(backup.objects(first("/b")).get(0).toFile());
-    servers.change("backup verify --on-leader");
+    servers.change("backup verify --on-leader", "The leader uploads those again");
     assertEquals(1, backup.objects(first("/a")).size());
     assertArrayEquals(intact, Files.readAllBytes(backup.objects(first("/b")).get(0)));
     assertTrue(FileUtil.fullyDeleteContents(backup.store));
@@ -220,7 +220,7 @@ public class BlockBackupTest extends ClusterTest {
     assertFiles();
     backup.enable();
     assertTrue(servers.metactl("recovery cut-lost").contains("/log"));
-    servers.change("recovery cut-lost --yes");
+    servers.change("recovery cut-lost --yes", "the cluster is read-only");
     client.shell("-rm -skipTrash /lost");
     backup.awaitStored();
     assertTrue(FileUtil.fullyDelete(former));

@@ -2,6 +2,7 @@ package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Output.OUT;
 
+import dev.metafs.support.Conditions;
 import java.time.Duration;
 import java.util.Map;
 import java.util.TreeMap;

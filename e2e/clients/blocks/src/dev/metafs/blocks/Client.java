@@ -1,10 +1,10 @@
 package dev.metafs.blocks;
 
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertArrayEquals;
 import static org.junit.Assert.assertTrue;
 
-import dev.metafs.rpc.Tools;
+import dev.metafs.support.Tools;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

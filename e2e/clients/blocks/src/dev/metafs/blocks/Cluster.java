@@ -1,9 +1,10 @@
 package dev.metafs.blocks;
 
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Servers;
 import java.io.File;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -54,7 +55,7 @@ final class Cluster {
     List<String> options = new ArrayList<>(List.of("--nameservice", name, "--block-pool"));
     hadoopSettings.forEach((key, value) -> options.add("-D" + key + "=" + value));
     processes = new Processes(new File(System.getProperty("blocks.work"), name), options);
-    servers = new Servers(processes);
+    servers = processes.servers;
     conf = processes.conf;
     client = new Client(conf);
   }
@@ -81,7 +82,7 @@ final class Cluster {
   }
 
   void awaitReports() throws Exception {
-    for (Node node : running()) servers.awaitDatanode(node, "reported", true);
+    for (Node node : running()) servers.awaitDatanode(node.address(), "reported", true);
   }
 
   /** Lists the replicas on the disks of the running DataNodes. */

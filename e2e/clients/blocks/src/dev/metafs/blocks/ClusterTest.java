@@ -1,10 +1,11 @@
 package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Client.BLOCK;
-import static dev.metafs.blocks.Conditions.consistently;
+import static dev.metafs.support.Conditions.consistently;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Servers;
 import java.util.List;
 import java.util.Map;
 import org.junit.Rule;
@@ -55,7 +56,9 @@ public abstract class ClusterTest {
   List<EmbeddedNode> addNodes(int count) throws Exception {
     var added = cluster.addEmbedded(count);
     for (EmbeddedNode node : added) node.setCapacity(CAPACITY);
-    for (EmbeddedNode node : added) servers.awaitDatanode(node, "capacityBytes", CAPACITY);
+    for (EmbeddedNode node : added) {
+      servers.awaitDatanode(node.address(), "capacityBytes", CAPACITY);
+    }
     return added;
   }
 

@@ -1,9 +1,10 @@
 package dev.metafs.blocks;
 
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Conditions;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -79,7 +80,8 @@ final class Comparison {
     try {
       List<Target> targets =
           Arrays.asList(
-              new Target("NameNode", processes.hosts.get(0), processes, new Client(processes.conf)),
+              new Target(
+                  "NameNode", processes.servers.hosts.get(0), processes, new Client(processes.conf)),
               new Target("metafs", cluster.servers.leader(), cluster.processes, cluster.client));
       Map<Target, Measurement> measurements = new HashMap<>();
       for (Target target : targets) measurements.put(target, benchmark.prepare(target));

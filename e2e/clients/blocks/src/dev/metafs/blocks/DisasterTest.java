@@ -1,8 +1,8 @@
 package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Client.BLOCK;
-import static dev.metafs.blocks.Conditions.consistently;
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.consistently;
+import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
@@ -89,7 +89,7 @@ public class DisasterTest extends ClusterTest {
     backup.enableWrites();
     Node added = addNodes(1).get(0);
     client.shell("-setrep 3 /file");
-    servers.awaitDatanode(added, "replicas", 2);
+    servers.awaitDatanode(added.address(), "replicas", 2);
     servers.awaitBlocks("corrupt", 0);
     for (Node node : former) node.stop();
     client.assertContent("/file", content);

@@ -4,6 +4,7 @@ import static dev.metafs.blocks.Client.BLOCK;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Conditions;
 import java.io.File;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,9 +1,10 @@
 package dev.metafs.blocks;
 
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Conditions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,8 +1,9 @@
 package dev.metafs.blocks;
 
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Conditions;
 import java.io.File;
 import java.io.IOException;
 import java.time.Duration;

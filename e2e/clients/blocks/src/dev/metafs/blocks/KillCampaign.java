@@ -1,9 +1,12 @@
 package dev.metafs.blocks;
 
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.eventually;
+import static dev.metafs.support.Suite.SERVERS;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Conditions;
+import dev.metafs.support.Servers;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -142,7 +145,8 @@ final class KillCampaign {
   /** Each verification lets the leader delete the objects that no file needs. */
   private Void keepVerifying(AtomicBoolean isOver) throws Exception {
     while (!isOver.get()) {
-      cluster.servers.change(VERIFY);
+      // The store is away for a while, and may come back empty.
+      cluster.servers.change(VERIFY, "were not verified", "The leader uploads those again");
       TimeUnit.SECONDS.sleep(2);
     }
     return null;
@@ -235,7 +239,7 @@ final class KillCampaign {
           node.start();
           // Until it answers, the leader may still report the state of the killed process.
           eventually(() -> cluster.client.dfsadmin("-getVolumeReport " + node.rpcAddress()));
-          cluster.servers.awaitDatanode(node, "live", true);
+          cluster.servers.awaitDatanode(node.address(), "live", true);
           return null;
         });
   }

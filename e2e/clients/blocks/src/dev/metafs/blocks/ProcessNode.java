@@ -12,14 +12,14 @@ final class ProcessNode extends Node {
 
   @Override
   void start() throws Exception {
-    processes.control("start-datanode", String.valueOf(number));
+    processes.servers.control("start-datanode", String.valueOf(number));
     isRunning = true;
   }
 
   @Override
   void stop() throws Exception {
     isRunning = false;
-    processes.control("kill-datanode", String.valueOf(number));
+    processes.servers.control("kill-datanode", String.valueOf(number));
   }
 
   @Override

@@ -1,8 +1,9 @@
 package dev.metafs.blocks;
 
-import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Programs;
+import dev.metafs.support.Servers;
 import java.io.File;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -22,7 +23,7 @@ final class Processes {
   }
 
   final File directory;
-  final List<String> hosts;
+  final Servers servers;
   /** The same configuration as the processes have. */
   final Configuration conf = new HdfsConfiguration();
 
@@ -35,35 +36,16 @@ final class Processes {
   Processes(File directory, List<String> options) throws IOException {
     this.directory = directory;
     directory.mkdirs();
-    ProcessBuilder command = starter("up", "--hadoop-defaults");
+    ProcessBuilder command = Programs.starter(directory, "up", "--hadoop-defaults");
     command.command().addAll(options);
     starter = command.redirectError(log("starter")).start();
     String ready = starter.inputReader().readLine();
     if (ready == null) throw new IOException(Files.readString(log("starter").file().toPath()));
-    hosts = List.of(ready.split(" ")[0].split(","));
+    servers = new Servers(directory, List.of(ready.split(" ")[0].split(",")));
     basePort = Integer.parseInt(ready.split(" ")[1]);
     Configuration site = new Configuration(false);
     site.addResource(new File(directory, "hdfs-site.xml").toURI().toURL());
     site.forEach(entry -> conf.set(entry.getKey(), entry.getValue()));
-  }
-
-  /** Runs an action of metafs-cluster, such as the start of a server or a DataNode. */
-  void control(String... action) throws Exception {
-    run(starter(action));
-  }
-
-  private ProcessBuilder starter(String... arguments) {
-    ProcessBuilder command = program("metafs-cluster", arguments);
-    command.environment().put("METAFS_CLUSTER", directory.getAbsolutePath());
-    return command;
-  }
-
-  /** Returns the command for a program of metafs. */
-  static ProcessBuilder program(String name, String... arguments) {
-    File program = new File(System.getProperty("blocks.programs"), name);
-    ProcessBuilder command = new ProcessBuilder(program.getAbsolutePath());
-    command.command().addAll(List.of(arguments));
-    return command;
   }
 
   /** Returns the command for a JVM that reads Hadoop's configuration from the directory. */
@@ -97,14 +79,7 @@ final class Processes {
 
   /** Runs a command that must succeed, and returns all that it prints. */
   String run(ProcessBuilder command) throws Exception {
-    return finish(command.directory(directory).redirectErrorStream(true).start());
-  }
-
-  /** Waits for a process that must succeed, and returns its output. */
-  static String finish(Process process) throws Exception {
-    String output = new String(process.getInputStream().readAllBytes()).strip();
-    assertEquals(output + "\nexit status", 0, process.waitFor());
-    return output;
+    return Programs.run(command.directory(directory));
   }
 
   /** Sends SIGKILL, and waits until the process has ended. Fails if it has ended by itself. */

@@ -2,6 +2,8 @@ package dev.metafs.blocks;
 
 import static org.junit.Assert.assertArrayEquals;
 
+import dev.metafs.support.Conditions;
+import dev.metafs.support.Programs;
 import java.io.IOException;
 import java.io.InputStream;
 import java.security.MessageDigest;
@@ -45,7 +47,7 @@ final class PutCampaign {
     long killed = System.nanoTime();
     double pause = send(put, digest, half, size);
     put.getOutputStream().close();
-    Processes.finish(put);
+    Programs.finish(put);
     campaign.log("the file is closed");
 
     cluster.awaitExactReplicas();

@@ -3,6 +3,7 @@ package dev.metafs.blocks;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
 
+import dev.metafs.support.Conditions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,11 +1,11 @@
 package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Client.BLOCK;
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertTrue;
 
-import dev.metafs.rpc.Tools;
+import dev.metafs.support.Tools;
 import java.net.InetSocketAddress;
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -66,7 +66,7 @@ public class RecoveryTest extends ClusterTest {
     eventually(() -> assertTrue(client.fs.recoverLease(new Path("/empty"))));
     servers.awaitBlocks("missing", 1);
     eventually(() -> assertTrue(client.fsck("/").out().contains("give-up-block")));
-    servers.change("datanodes give-up-block /log");
+    servers.change("datanodes give-up-block /log", "a DataNode may still bring it");
     client.awaitHealthy();
     client.assertContent("/log", kept);
   }

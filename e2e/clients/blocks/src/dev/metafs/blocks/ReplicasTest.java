@@ -1,7 +1,7 @@
 package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Client.BLOCK;
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertArrayEquals;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertThrows;

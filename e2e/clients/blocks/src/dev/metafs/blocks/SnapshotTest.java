@@ -1,14 +1,15 @@
 package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Client.BLOCK;
-import static dev.metafs.blocks.Conditions.consistently;
-import static dev.metafs.blocks.Conditions.eventually;
-import static dev.metafs.blocks.Servers.assertField;
+import static dev.metafs.support.Conditions.consistently;
+import static dev.metafs.support.Conditions.eventually;
+import static dev.metafs.support.Servers.assertField;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertNotEquals;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Metrics;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -253,7 +254,7 @@ public class SnapshotTest extends ClusterTest {
       node.start();
     }
     backup.enable();
-    eventually(() -> servers.change("recovery cut-lost --yes"));
+    servers.change("recovery cut-lost --yes", "the cluster is read-only");
     files.put("/data/live", stored.get("/data/live"));
     eventually(
         () -> {
@@ -328,13 +329,14 @@ public class SnapshotTest extends ClusterTest {
     conf.set(provider, ObserverReadProxyProvider.class.getName());
     eventually(
         () -> {
-          long before = servers.calls(leader, "getBlockLocations");
+          long before = Metrics.of(leader).calls("getBlockLocations");
           try (FileSystem fs = new Client(conf).fs) {
             snapshots.verify(fs);
           }
-          assertEquals("reads at the leader", before, servers.calls(leader, "getBlockLocations"));
+          assertEquals(
+              "reads at the leader", before, Metrics.of(leader).calls("getBlockLocations"));
         });
-    assertTrue(servers.calls(observer, "getBlockLocations") > 0);
+    assertTrue(Metrics.of(observer).calls("getBlockLocations") > 0);
   }
 
   /** Waits until the counts have nothing that only snapshots keep. */

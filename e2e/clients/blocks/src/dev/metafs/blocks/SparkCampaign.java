@@ -1,5 +1,6 @@
 package dev.metafs.blocks;
 
+import dev.metafs.support.Programs;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
@@ -24,14 +25,14 @@ final class SparkCampaign {
       campaign.log("killing the leader");
       cluster.servers.failOver();
     }
-    String summary = Processes.finish(spark);
+    String summary = Programs.finish(spark);
     cluster.awaitExactReplicas();
 
     campaign.log("losing all servers and disks");
     backup.awaitStored();
     backup.loseEverything();
     backup.restore();
-    Processes.finish(start(cluster, "--check=" + summary.split(" ")[0]));
+    Programs.finish(start(cluster, "--check=" + summary.split(" ")[0]));
     return summary + ", " + kills + " leaders killed, read without DataNodes after a restore";
   }
 

@@ -1,7 +1,7 @@
 package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Client.BLOCK;
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.eventually;
 import static java.util.stream.Collectors.joining;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertThrows;
@@ -108,7 +108,7 @@ public class StoragePolicyTest extends ClusterTest {
     var second = addTyped("ARCHIVE SSD").get(0);
     for (var node : List.of(first, second)) {
       node.setCapacity(CAPACITY / 4);
-      servers.awaitDatanode(node, "capacityBytes", CAPACITY / 2);
+      servers.awaitDatanode(node.address(), "capacityBytes", CAPACITY / 2);
     }
     runTool(Balancer.class, "-Ddfs.balancer.getBlocks.min-block-size=1", "-threshold", "5");
     awaitTypes("/cold", "ARCHIVE");

@@ -1,15 +1,18 @@
 package dev.metafs.blocks;
 
-import static dev.metafs.blocks.Conditions.eventually;
-import static dev.metafs.blocks.Conditions.secondsSince;
 import static dev.metafs.blocks.Output.OUT;
-import static dev.metafs.blocks.Servers.assertField;
+import static dev.metafs.support.Conditions.eventually;
+import static dev.metafs.support.Conditions.secondsSince;
+import static dev.metafs.support.Servers.assertField;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Proxy;
+import dev.metafs.support.Servers;
 import java.io.File;
 import java.io.FileOutputStream;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.net.URI;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -33,7 +36,8 @@ final class StoreBenchmark {
   private final Cluster cluster;
   private final Servers servers;
   private final Minio minio;
-  private final DelayProxy proxy;
+  private final Proxy proxy;
+  private final String proxyUrl;
   /** It has copies of the large files, for rclone. */
   private final File local;
 
@@ -53,7 +57,9 @@ final class StoreBenchmark {
     fileMib = Math.max(1, campaign.number("--mib"));
     minio = new Minio(cluster.processes);
     minio.createBucket("namespace");
-    proxy = new DelayProxy(minio.port, DELAY_MS);
+    proxy = new Proxy(new InetSocketAddress("127.0.0.1", minio.port));
+    proxy.delayRequests(DELAY_MS);
+    proxyUrl = "http://127.0.0.1:" + proxy.port();
     local = new File(cluster.processes.directory, "files");
     assertTrue(local.mkdir());
   }
@@ -152,7 +158,7 @@ final class StoreBenchmark {
     for (int turn = 0; turn < turns; turn++) {
       servers.destroy();
       long start = System.nanoTime();
-      cluster.processes.control("form", settings("Recovery", true, proxy.url));
+      servers.control("form", settings("Recovery", true, proxyUrl));
       eventually(
           POLL_MS,
           () -> {
@@ -162,9 +168,9 @@ final class StoreBenchmark {
           });
       sample("restore " + files, secondsSince(start));
     }
-    long goal = proxy.bytes.get() + files * fileMib * MIB;
+    long goal = proxy.bytes() + files * fileMib * MIB;
     read(cluster.client.fs, files);
-    eventually(() -> assertTrue("the workers avoid the proxy", proxy.bytes.get() >= goal));
+    eventually(() -> assertTrue("the workers avoid the proxy", proxy.bytes() >= goal));
     sample("memory " + files, workers().peakMib());
   }
 
@@ -178,7 +184,7 @@ final class StoreBenchmark {
 
   /** A new instance has nothing in its cache. It connects before the time runs. */
   private double readWithS3a() throws IOException {
-    try (FileSystem s3a = Minio.s3a(proxy.url, "rclone0")) {
+    try (FileSystem s3a = Minio.s3a(proxyUrl, "rclone0")) {
       s3a.getFileStatus(new Path("/0"));
       return read(s3a, FILES);
     }

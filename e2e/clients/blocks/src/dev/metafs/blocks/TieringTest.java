@@ -1,11 +1,12 @@
 package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Client.BLOCK;
-import static dev.metafs.blocks.Conditions.eventually;
+import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Servers;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -150,7 +151,7 @@ public class TieringTest extends ClusterTest {
     String delete =
         "backup delete %s --owner-is-alive --store %s"
             .formatted(status.get("clusterId").asText(), status.at("/remote/location").asText());
-    servers.change(withoutBackup());
+    servers.change(withoutBackup(), "these settings end the block backup");
     Throwable refusal = assertThrows(Throwable.class, () -> servers.metactl(delete));
     assertTrue(refusal.toString(), refusal.toString().contains("Pass --with-blocks"));
     servers.metactl(delete + " --with-blocks");

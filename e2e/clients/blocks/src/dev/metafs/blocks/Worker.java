@@ -1,5 +1,6 @@
 package dev.metafs.blocks;
 
+import dev.metafs.support.Programs;
 import java.io.IOException;
 import java.net.Proxy;
 import java.net.URI;
@@ -14,13 +15,13 @@ final class Worker {
   Worker(Cluster cluster, int number) {
     processes = cluster.processes;
     name = "worker" + number;
-    host = processes.hosts.get(0).replaceFirst("\\d+$", String.valueOf(200 + number));
+    host = processes.servers.hosts.get(0).replaceFirst("\\d+$", String.valueOf(200 + number));
   }
 
   /** Starts the worker, and tells it only this server. */
   void start(String server) throws IOException {
     String options = "worker --key-file key --host %s --servers %s:8031".formatted(host, server);
-    ProcessBuilder command = Processes.program("metaserver", options.split(" "));
+    ProcessBuilder command = Programs.metafs("metaserver", options.split(" "));
     process = processes.startDaemon(name, command);
   }
 

@@ -38,8 +38,8 @@ public class AclTest extends FSAclBaseTest {
 
   @BeforeAll
   public static void init() throws Exception {
-    conf = Servers.configure(new Configuration());
-    FileSystem fs = FileSystem.get(Servers.NAMESPACE, conf);
+    conf = Clients.configure(new Configuration());
+    FileSystem fs = FileSystem.get(Clients.NAMESPACE, conf);
     FSDirectory directory = mock(FSDirectory.class);
     when(directory.getINode(anyString(), any()))
         .thenAnswer(call -> inode(fs, new Path((String) call.getArgument(0))));
@@ -55,7 +55,7 @@ public class AclTest extends FSAclBaseTest {
   @BeforeAll
   @AfterAll
   public static void empty() throws Exception {
-    FileSystem fs = FileSystem.get(Servers.NAMESPACE, Servers.configure(new Configuration()));
+    FileSystem fs = FileSystem.get(Clients.NAMESPACE, Clients.configure(new Configuration()));
     for (FileStatus left : fs.listStatus(new Path("/"))) {
       fs.delete(left.getPath(), true);
     }
@@ -75,12 +75,12 @@ public class AclTest extends FSAclBaseTest {
 
   @Override
   protected FileSystem createFileSystem() throws Exception {
-    return FileSystem.newInstance(Servers.NAMESPACE, conf);
+    return FileSystem.newInstance(Clients.NAMESPACE, conf);
   }
 
   @Override
   protected FileSystem createFileSystem(UserGroupInformation user) throws Exception {
-    return Servers.as(user, conf);
+    return Clients.as(user, conf);
   }
 
   /** The base class restarts its NameNode here, to check what it has kept. */

@@ -22,7 +22,7 @@ public class FileSystemContractTest extends FileSystemContractBaseTest {
   public void setUp() throws Exception {
     Configuration conf = new Configuration();
     conf.set("fs.permissions.umask-mode", TEST_UMASK);
-    fs = Servers.asPlainUser(conf);
+    fs = Clients.asPlainUser(conf);
     workingDirectory = fs.getWorkingDirectory().toUri().getPath();
   }
 

@@ -20,7 +20,7 @@ public class MainOperationsTest extends FSMainOperationsBaseTest {
 
   @Override
   protected FileSystem createFileSystem() throws Exception {
-    return Servers.asPlainUser(new Configuration());
+    return Clients.asPlainUser(new Configuration());
   }
 
   @Override

@@ -11,12 +11,12 @@ final class WebHdfsContract extends AbstractFSContract {
   WebHdfsContract(Configuration conf) {
     super(conf);
     addConfResource("contract/webhdfs.xml");
-    Servers.configure(getConf());
+    Clients.configure(getConf());
   }
 
   @Override
   public FileSystem getTestFileSystem() throws IOException {
-    return FileSystem.get(Servers.NAMESPACE, getConf());
+    return FileSystem.get(Clients.NAMESPACE, getConf());
   }
 
   @Override

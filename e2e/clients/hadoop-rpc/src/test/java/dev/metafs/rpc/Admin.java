@@ -1,5 +1,6 @@
 package dev.metafs.rpc;
 
+import static dev.metafs.support.Suite.SERVERS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -62,7 +63,7 @@ final class Admin {
   private JsonNode call(String method, String path, JsonNode body) throws Exception {
     String challenge = open("GET", "/v1/status").getHeaderField("x-metafs-challenge");
     String nonce = UUID.randomUUID().toString().replace("-", "");
-    Path file = Path.of(System.getProperty("rpc.work"), "key");
+    Path file = SERVERS.directory.toPath().resolve("key");
     byte[] secret = mac(bytes(Files.readString(file).strip()), bytes("metafs admin"));
     byte[] code =
         mac(secret, bytes("request"), bytes(method), bytes(path), bytes(challenge), bytes(nonce));

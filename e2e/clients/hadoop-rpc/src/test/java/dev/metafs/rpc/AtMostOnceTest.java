@@ -1,10 +1,14 @@
 package dev.metafs.rpc;
 
+import static dev.metafs.support.Conditions.until;
+import static dev.metafs.support.Suite.SERVERS;
 import static org.junit.Assert.assertArrayEquals;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Metrics;
+import dev.metafs.support.Proxy;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
@@ -36,25 +40,25 @@ public class AtMostOnceTest {
 
   private static final Path TOP = new Path("/at-most-once");
 
-  private final List<Forwarder> forwarders = new ArrayList<>();
+  private final List<Proxy> forwarders = new ArrayList<>();
   private DistributedFileSystem direct;
   private DistributedFileSystem client;
   private Path file;
 
   @Before
   public void clientThroughForwarders() throws Exception {
-    Servers.awaitHealthy();
-    direct = Servers.client(Servers.Provider.CONFIGURED);
-    Configuration conf = Servers.conf(Servers.Provider.CONFIGURED);
+    Roles.awaitHealthy();
+    direct = Clients.client(Clients.Provider.CONFIGURED);
+    Configuration conf = Clients.conf(Clients.Provider.CONFIGURED);
     // A long timeout: a response is lost only together with the connection.
     conf.setInt("ipc.client.rpc-timeout.ms", 60_000);
-    for (String host : Servers.hosts()) {
-      String front = Servers.address(101 + Servers.hosts().indexOf(host));
-      forwarders.add(new Forwarder(front, 8020, host));
-      String name = Servers.NAMESERVICE + "." + Servers.id(host);
+    for (String host : SERVERS.hosts) {
+      String front = SERVERS.address(101 + SERVERS.hosts.indexOf(host));
+      forwarders.add(new Proxy(front, 8020, host));
+      String name = Clients.NAMESERVICE + "." + SERVERS.id(host);
       conf.set("dfs.namenode.rpc-address." + name, front + ":8020");
     }
-    client = Servers.client(conf);
+    client = Clients.client(conf);
     direct.mkdirs(TOP);
     file = new Path(TOP, "file-" + System.nanoTime());
     // Now the client knows the leader.
@@ -63,37 +67,37 @@ public class AtMostOnceTest {
 
   @After
   public void closeAll() throws Exception {
-    for (Forwarder forwarder : forwarders) {
+    for (Proxy forwarder : forwarders) {
       forwarder.close();
     }
     client.close();
     direct.close();
-    Servers.awaitHealthy();
+    Roles.awaitHealthy();
   }
 
   /** Runs {@code action}. The leader dies before it responds to the call of {@code method}. */
   private <T> T leaderDiesIn(String method, Callable<T> action) throws Exception {
-    String leader = Servers.active();
-    Forwarder before = forwarders.get(Servers.hosts().indexOf(leader));
+    String leader = Roles.active();
+    Proxy before = forwarders.get(SERVERS.hosts.indexOf(leader));
     Map<String, Metrics> metrics = new HashMap<>();
-    for (String host : Servers.hosts()) {
+    for (String host : SERVERS.hosts) {
       metrics.put(host, Metrics.of(host));
     }
     before.swallowAnswersFrom(method);
     ExecutorService thread = Executors.newSingleThreadExecutor();
     try {
       Future<T> result = thread.submit(action);
-      Await.until(
+      until(
           method + " on the leader", 10, () -> metrics.get(leader).since(leader, method) == 1);
       assertTrue("its answer passed", before.swallowing());
       assertFalse("it was answered", result.isDone());
-      Servers.kill(leader);
+      SERVERS.kill(leader);
       before.pass();
       T value = result.get(30, TimeUnit.SECONDS);
       // Another server has answered the retry. That is not always the active one: an observer with
       // the only copy of the log entry leads first, and then transfers the leadership.
       long answered = 0;
-      for (String host : Servers.hosts()) {
+      for (String host : SERVERS.hosts) {
         if (!host.equals(leader)) {
           answered += metrics.get(host).since(host, method);
         }
@@ -102,7 +106,7 @@ public class AtMostOnceTest {
       return value;
     } finally {
       thread.shutdownNow();
-      Servers.start(leader);
+      SERVERS.start(leader);
     }
   }
 
@@ -173,7 +177,7 @@ public class AtMostOnceTest {
           return null;
         });
     assertArrayEquals(value, direct.getXAttr(file, "user.once"));
-    Servers.awaitHealthy();
+    Roles.awaitHealthy();
     client.mkdirs(TOP);
     leaderDiesIn(
         "removeXAttr",

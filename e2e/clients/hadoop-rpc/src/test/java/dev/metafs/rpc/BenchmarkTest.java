@@ -2,6 +2,7 @@ package dev.metafs.rpc;
 
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Metrics;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.hadoop.conf.Configuration;
@@ -24,9 +25,9 @@ public class BenchmarkTest {
 
   @Before
   public void empty() throws Exception {
-    Servers.awaitHealthy();
-    active = Servers.active();
-    try (DistributedFileSystem client = Servers.client(Servers.Provider.CONFIGURED)) {
+    Roles.awaitHealthy();
+    active = Roles.active();
+    try (DistributedFileSystem client = Clients.client(Clients.Provider.CONFIGURED)) {
       client.delete(TOP, true);
     }
   }

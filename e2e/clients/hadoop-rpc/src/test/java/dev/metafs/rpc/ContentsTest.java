@@ -1,5 +1,6 @@
 package dev.metafs.rpc;
 
+import static dev.metafs.support.Conditions.until;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -35,7 +36,7 @@ public class ContentsTest {
   public static void servers() throws Exception {
     assumeTrue(DataNodes.areUsed(), "there are no DataNodes");
     FileSystem.closeAll();
-    Servers.awaitHealthy();
+    Roles.awaitHealthy();
   }
 
   @Nested
@@ -117,7 +118,7 @@ public class ContentsTest {
     @BeforeEach
     public void makeFile() throws Exception {
       new Random(1).nextBytes(contents);
-      client = Servers.client(Servers.Provider.CONFIGURED);
+      client = Clients.client(Clients.Provider.CONFIGURED);
       file = new Path("/blocks/" + System.nanoTime());
       try (FSDataOutputStream out = create(client)) {
         out.write(contents);
@@ -159,18 +160,18 @@ public class ContentsTest {
     @Timeout(60)
     public void truncatesInsideABlock() throws Exception {
       assertFalse(client.truncate(file, BLOCK / 2));
-      Await.until("the shorter block", 30, () -> client.isFileClosed(file));
+      until("the shorter block", 30, () -> client.isFileClosed(file));
       hasFirst(BLOCK / 2);
     }
 
     @Test
     @Timeout(60)
     public void recoversTheLeaseOfAnOpenFile() throws Exception {
-      try (DistributedFileSystem lost = Servers.client(Servers.Provider.CONFIGURED)) {
+      try (DistributedFileSystem lost = Clients.client(Clients.Provider.CONFIGURED)) {
         FSDataOutputStream out = create(lost);
         out.write(contents, 0, BLOCK / 2);
         out.hflush();
-        Await.until("the recovery of the lease", 30, () -> client.recoverLease(file));
+        until("the recovery of the lease", 30, () -> client.recoverLease(file));
         hasFirst(BLOCK / 2);
       }
     }

@@ -29,7 +29,7 @@ public class ContractTest {
   @BeforeAll
   public static void servers() throws Exception {
     FileSystem.closeAll();
-    Servers.awaitHealthy();
+    Roles.awaitHealthy();
   }
 
   @Nested

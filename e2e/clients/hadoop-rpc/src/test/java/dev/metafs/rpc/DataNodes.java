@@ -1,5 +1,8 @@
 package dev.metafs.rpc;
 
+import static dev.metafs.support.Conditions.until;
+import static dev.metafs.support.Suite.SERVERS;
+
 import java.io.IOException;
 import java.util.Arrays;
 import org.apache.hadoop.hdfs.DistributedFileSystem;
@@ -18,8 +21,8 @@ final class DataNodes {
 
   /** Waits until the active server can place blocks on all of them. */
   static void awaitRegistered() throws Exception {
-    try (DistributedFileSystem client = Servers.client(Servers.Provider.CONFIGURED)) {
-      Await.until(COUNT + " DataNodes", 60, () -> usable(client) == COUNT);
+    try (DistributedFileSystem client = Clients.client(Clients.Provider.CONFIGURED)) {
+      until(COUNT + " DataNodes", 60, () -> usable(client) == COUNT);
     }
   }
 
@@ -31,12 +34,12 @@ final class DataNodes {
 
   /** Starts a DataNode, and waits until it is registered. The first one has the number 1. */
   static void start(int number) throws Exception {
-    Servers.run(Servers.property("rpc.starter"), "start-datanode", String.valueOf(number));
-    Servers.run(Servers.property("rpc.starter"), "await-datanodes");
+    SERVERS.control("start-datanode", String.valueOf(number));
+    SERVERS.control("await-datanodes");
   }
 
   /** Sends SIGKILL, and waits until the DataNode has ended. */
   static void kill(int number) throws Exception {
-    Servers.run(Servers.property("rpc.starter"), "kill-datanode", String.valueOf(number));
+    SERVERS.control("kill-datanode", String.valueOf(number));
   }
 }

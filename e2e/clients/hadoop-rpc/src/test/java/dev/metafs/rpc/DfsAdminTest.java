@@ -2,6 +2,7 @@ package dev.metafs.rpc;
 
 import static org.junit.Assert.assertEquals;
 
+import dev.metafs.support.Tools;
 import java.util.List;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FSDataOutputStream;
@@ -19,20 +20,20 @@ import org.junit.runners.Parameterized;
 @RunWith(Parameterized.class)
 public class DfsAdminTest {
   @Parameterized.Parameters(name = "{0}")
-  public static List<Servers.Provider> providers() {
-    return List.of(Servers.Provider.CONFIGURED, Servers.Provider.OBSERVER);
+  public static List<Clients.Provider> providers() {
+    return List.of(Clients.Provider.CONFIGURED, Clients.Provider.OBSERVER);
   }
 
   private final Configuration conf;
 
-  public DfsAdminTest(Servers.Provider provider) {
-    conf = Servers.conf(provider);
+  public DfsAdminTest(Clients.Provider provider) {
+    conf = Clients.conf(provider);
   }
 
   @Before
   public void servers() throws Exception {
     FileSystem.closeAll();
-    Servers.awaitHealthy();
+    Roles.awaitHealthy();
   }
 
   private Tools.Result dfsadmin(String... arguments) throws Exception {
@@ -64,7 +65,7 @@ public class DfsAdminTest {
 
   @Test
   public void openFiles() throws Exception {
-    try (FileSystem writer = Servers.client(conf);
+    try (FileSystem writer = Clients.client(conf);
         FSDataOutputStream out = writer.create(new Path("/open-files/one"))) {
       dfsadmin("-listOpenFiles", "-path", "/open-files").mentions("/open-files/one");
     }
@@ -88,7 +89,7 @@ public class DfsAdminTest {
     assertEquals(
         List.of("none", "inf", "none", "inf", "1", "3", "0", top),
         List.of(hadoop("-count", "-q", top).succeeds().out().strip().split("\\s+")));
-    Servers.as("mallory", () -> dfsadmin("-setQuota", "5", top).refuses("Superuser privilege"));
+    Clients.as("mallory", () -> dfsadmin("-setQuota", "5", top).refuses("Superuser privilege"));
     dfsadmin("-setQuota", "0", top).refuses("Invalid values for quota");
   }
 

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 public class FileContextTest {
   private static FileContext context() throws IOException {
     return FileContext.getFileContext(
-        Servers.NAMESPACE, Servers.conf(Servers.Provider.OBSERVER));
+        Clients.NAMESPACE, Clients.conf(Clients.Provider.OBSERVER));
   }
 
   @Nested
@@ -26,7 +26,7 @@ public class FileContextTest {
 
     @BeforeAll
     public static void servers() throws Exception {
-      Servers.awaitHealthy();
+      Roles.awaitHealthy();
     }
 
     @Override

@@ -1,10 +1,12 @@
 package dev.metafs.rpc;
 
+import static dev.metafs.support.Conditions.until;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertTrue;
 import static org.junit.Assume.assumeTrue;
 
+import dev.metafs.support.Tools;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import org.apache.hadoop.conf.Configuration;
@@ -19,12 +21,12 @@ import org.junit.Test;
 
 /** Runs {@code hdfs fsck}. Needs a DataNode. */
 public class FsckTest {
-  private final Configuration conf = Servers.conf(Servers.Provider.CONFIGURED);
+  private final Configuration conf = Clients.conf(Clients.Provider.CONFIGURED);
 
   @BeforeClass
   public static void servers() throws Exception {
     assumeTrue("there are no DataNodes", DataNodes.areUsed());
-    Servers.awaitHealthy();
+    Roles.awaitHealthy();
   }
 
   private DFSck tool() {
@@ -41,7 +43,7 @@ public class FsckTest {
 
   @Test(timeout = 180_000)
   public void findsAndDeletesAFileWithoutAGoodReplica() throws Exception {
-    try (DistributedFileSystem client = Servers.client(conf)) {
+    try (DistributedFileSystem client = Clients.client(conf)) {
       Path good = new Path("/fsck/good");
       Path bad = new Path("/fsck/bad");
       DFSTestUtil.createFile(client, good, 1000, (short) 1, 1);
@@ -54,7 +56,7 @@ public class FsckTest {
       assertEquals(-1, fsck("/fsck", "-move").status());
 
       client.getClient().reportBadBlocks(new LocatedBlock[] {block});
-      Await.until("the status CORRUPT", 30, () -> fsck("/fsck").status() == 1);
+      until("the status CORRUPT", 30, () -> fsck("/fsck").status() == 1);
       String list = fsck("/fsck", "-list-corruptfileblocks").out();
       assertTrue(list, list.contains(name + "\t" + bad) && list.contains("has 1 CORRUPT"));
       RemoteIterator<Path> corrupt = client.listCorruptFileBlocks(new Path("/fsck"));
@@ -62,7 +64,7 @@ public class FsckTest {
       assertFalse(corrupt.hasNext());
 
       // A new leader deletes nothing while it waits for reports.
-      Await.until("the deletion", 90, () -> fsck("/fsck", "-delete").status() == 1);
+      until("the deletion", 90, () -> fsck("/fsck", "-delete").status() == 1);
       assertFalse(client.exists(bad));
       fsck("/fsck", "-files").mentions(good.toString());
     }

@@ -11,13 +11,13 @@ final class HdfsContract extends AbstractFSContract {
   HdfsContract(Configuration conf) {
     super(conf);
     addConfResource("contract/hdfs.xml");
-    Servers.conf(Servers.Provider.OBSERVER)
+    Clients.conf(Clients.Provider.OBSERVER)
         .forEach(entry -> getConf().set(entry.getKey(), entry.getValue()));
   }
 
   @Override
   public FileSystem getTestFileSystem() throws IOException {
-    return FileSystem.get(Servers.NAMESPACE, getConf());
+    return FileSystem.get(Clients.NAMESPACE, getConf());
   }
 
   @Override

@@ -13,12 +13,12 @@ final class InlineFiles {
   static void write(String path, byte[] contents, long blockSize) throws Exception {
     if (Kerberos.isUsed()) {
       String file = Files.write(Files.createTempFile("inline", null), contents).toString();
-      String url = "https://" + Servers.active() + ":9871/webhdfs/v1" + path;
+      String url = "https://" + Roles.active() + ":9871/webhdfs/v1" + path;
       String query = "?op=CREATE&data=true&blocksize=" + blockSize;
       assertEquals(" 201", Kerberos.curl("hdfs", "-T", file, url + query));
       return;
     }
-    String address = "http://" + Servers.active() + ":9870/webhdfs/v1" + path;
+    String address = "http://" + Roles.active() + ":9870/webhdfs/v1" + path;
     URL url = new URL(address + "?op=CREATE&user.name=hdfs&data=true&blocksize=" + blockSize);
     HttpURLConnection connection = (HttpURLConnection) url.openConnection();
     connection.setInstanceFollowRedirects(false);

@@ -1,5 +1,6 @@
 package dev.metafs.rpc;
 
+import static dev.metafs.support.Suite.SERVERS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.Assert.assertEquals;
 
@@ -12,7 +13,7 @@ import org.apache.hadoop.security.token.Token;
 
 /** The users of a secure cluster. There are none without {@code run --kerberos}. */
 final class Kerberos {
-  private static final File DIRECTORY = new File(System.getProperty("rpc.work"), "security");
+  private static final File DIRECTORY = new File(SERVERS.directory, "security");
 
   private Kerberos() {}
 

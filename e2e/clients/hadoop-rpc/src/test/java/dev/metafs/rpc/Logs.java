@@ -1,5 +1,7 @@
 package dev.metafs.rpc;
 
+import static dev.metafs.support.Conditions.until;
+import static dev.metafs.support.Suite.SERVERS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.File;
@@ -12,8 +14,8 @@ import java.util.List;
 /** What the servers log from now on, with their audit logs. */
 final class Logs {
   private final List<File> files =
-      Servers.hosts().stream()
-          .map(host -> new File(Servers.property("rpc.work"), host + ".log"))
+      SERVERS.hosts.stream()
+          .map(host -> new File(SERVERS.directory, host + ".log"))
           .toList();
   private final List<Long> starts = files.stream().map(File::length).toList();
 
@@ -30,7 +32,7 @@ final class Logs {
 
   /** Waits for a line with all these parts. */
   void await(String... parts) throws Exception {
-    Await.until(
+    until(
         "a line of the log with " + List.of(parts),
         10,
         () -> text().lines().anyMatch(line -> Arrays.stream(parts).allMatch(line::contains)));

@@ -1,10 +1,14 @@
 package dev.metafs.rpc;
 
-import static dev.metafs.rpc.Servers.Provider.OBSERVER;
-import static dev.metafs.rpc.Servers.Provider.OBSERVER_WITH_ADDRESS;
+import static dev.metafs.rpc.Clients.Provider.OBSERVER;
+import static dev.metafs.rpc.Clients.Provider.OBSERVER_WITH_ADDRESS;
+import static dev.metafs.support.Conditions.until;
+import static dev.metafs.support.Suite.SERVERS;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Metrics;
+import dev.metafs.support.Proxy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
@@ -35,8 +39,8 @@ public class ObserverReadsTest {
 
   @Before
   public void servers() throws Exception {
-    Servers.awaitHealthy();
-    try (DistributedFileSystem client = Servers.client(Servers.Provider.CONFIGURED)) {
+    Roles.awaitHealthy();
+    try (DistributedFileSystem client = Clients.client(Clients.Provider.CONFIGURED)) {
       client.delete(TOP, true);
       client.mkdirs(TOP);
     }
@@ -44,21 +48,21 @@ public class ObserverReadsTest {
 
   @After
   public void serversAgain() throws Exception {
-    Servers.awaitHealthy();
+    Roles.awaitHealthy();
   }
 
   @Test
   public void readsLandOnTheObserverAndWritesOnTheActive() throws Exception {
-    try (DistributedFileSystem client = Servers.client(OBSERVER)) {
+    try (DistributedFileSystem client = Clients.client(OBSERVER)) {
       landWhereTheyShould(client);
     }
   }
 
   private static void landWhereTheyShould(DistributedFileSystem client) throws Exception {
-    String active = Servers.active();
+    String active = Roles.active();
     client.getFileStatus(TOP);
     Metrics onActive = Metrics.of(active);
-    Metrics onObserver = Metrics.of(Servers.observer());
+    Metrics onObserver = Metrics.of(Roles.observer());
     int rounds = 25;
     for (int i = 0; i < rounds; i++) {
       Path file = new Path(TOP, "file-" + System.nanoTime());
@@ -76,24 +80,24 @@ public class ObserverReadsTest {
     }
     assertEquals(3 * rounds, onActive.since(active, WRITES));
     assertEquals(0, onActive.since(active, READS));
-    assertEquals(9 * rounds, onObserver.since(Servers.observer(), READS));
-    assertEquals(0, onObserver.since(Servers.observer(), WRITES));
+    assertEquals(9 * rounds, onObserver.since(Roles.observer(), READS));
+    assertEquals(0, onObserver.since(Roles.observer(), WRITES));
   }
 
   @Test
   public void oneAddressForWhicheverServerIsActive() throws Exception {
-    Configuration conf = Servers.conf(OBSERVER_WITH_ADDRESS);
-    String address = Servers.address(109);
+    Configuration conf = Clients.conf(OBSERVER_WITH_ADDRESS);
+    String address = SERVERS.address(109);
     conf.set(
-        "dfs.client.failover.ipfailover.virtual-address." + Servers.NAMESERVICE,
+        "dfs.client.failover.ipfailover.virtual-address." + Clients.NAMESERVICE,
         "hdfs://" + address + ":8020");
-    try (Forwarder forwarder = new Forwarder(address, 8020, Servers.active());
-        DistributedFileSystem client = Servers.client(conf)) {
+    try (Proxy forwarder = new Proxy(address, 8020, Roles.active());
+        DistributedFileSystem client = Clients.client(conf)) {
       landWhereTheyShould(client);
-      String before = Servers.active();
-      Servers.metactl("transfer-leader", "--to", Servers.standby());
-      Await.until("another active server", 10, () -> !Servers.active().equals(before));
-      forwarder.retarget(Servers.active());
+      String before = Roles.active();
+      SERVERS.metactl("transfer-leader --to " + Roles.standby());
+      until("another active server", 10, () -> !Roles.active().equals(before));
+      forwarder.retarget(Roles.active());
       landWhereTheyShould(client);
     }
   }
@@ -101,7 +105,7 @@ public class ObserverReadsTest {
   @Test
   public void aFreshClientReadsAtOnce() throws Exception {
     long start = System.nanoTime();
-    try (DistributedFileSystem client = Servers.client(OBSERVER)) {
+    try (DistributedFileSystem client = Clients.client(OBSERVER)) {
       client.getFileStatus(TOP);
     }
     long millis = (System.nanoTime() - start) / 1_000_000;
@@ -122,7 +126,7 @@ public class ObserverReadsTest {
       }
       breakThings();
       backOnTheObserver(sessions);
-      Await.until(
+      until(
           "thousands of pairs",
           40,
           () -> pairs(sessions) >= 2000 || running.stream().anyMatch(Future::isDone));
@@ -148,42 +152,42 @@ public class ObserverReadsTest {
   }
 
   private static void breakThings() throws Exception {
-    String observer = Servers.observer();
+    String observer = Roles.observer();
     Thread.sleep(1000);
-    Servers.pause(observer);
+    SERVERS.control("pause", observer);
     Thread.sleep(2000);
-    Servers.resume(observer);
+    SERVERS.control("resume", observer);
     Thread.sleep(500);
 
-    String leader = Servers.active();
-    Servers.kill(leader);
-    Servers.active();
-    Servers.start(leader);
-    Servers.awaitHealthy();
+    String leader = Roles.active();
+    SERVERS.kill(leader);
+    Roles.active();
+    SERVERS.start(leader);
+    Roles.awaitHealthy();
 
-    Servers.kill(observer);
+    SERVERS.kill(observer);
     Thread.sleep(1500);
-    Servers.start(observer);
-    Servers.awaitHealthy();
+    SERVERS.start(observer);
+    Roles.awaitHealthy();
 
     // The old leader does not know yet that it is no longer the leader.
-    String silent = Servers.active();
-    Servers.pause(silent);
-    Await.until("another active server", 10, () -> !Servers.active().equals(silent));
-    Servers.resume(silent);
-    Servers.awaitHealthy();
+    String silent = Roles.active();
+    SERVERS.control("pause", silent);
+    until("another active server", 10, () -> !Roles.active().equals(silent));
+    SERVERS.control("resume", silent);
+    Roles.awaitHealthy();
   }
 
   /** Waits until every client's reads reach the observer again. */
   private static void backOnTheObserver(List<Session> sessions) throws Exception {
-    Metrics before = Metrics.of(Servers.observer());
+    Metrics before = Metrics.of(Roles.observer());
     long pairs = pairs(sessions);
-    Await.until(
+    until(
         "reads on the observer",
         15,
         () -> {
           long since = pairs(sessions) - pairs;
-          long there = before.since(Servers.observer(), READS);
+          long there = before.since(Roles.observer(), READS);
           // Each pair reads at least once. Some calls may have started earlier.
           return since > 300 && there >= since / 2;
         });

@@ -1,5 +1,6 @@
 package dev.metafs.rpc;
 
+import static dev.metafs.support.Conditions.until;
 import static org.junit.Assert.assertArrayEquals;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
@@ -8,6 +9,7 @@ import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 import static org.junit.Assume.assumeTrue;
 
+import dev.metafs.support.Tools;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.URI;
@@ -49,7 +51,7 @@ public class ProtocolsTest {
   @Rule public final Timeout timeout = Timeout.seconds(120);
   @Rule public final TemporaryFolder local = new TemporaryFolder();
 
-  private final Configuration conf = Servers.conf(Servers.Provider.CONFIGURED);
+  private final Configuration conf = Clients.conf(Clients.Provider.CONFIGURED);
   private final byte[] contents = new byte[5 * BLOCK / 2];
   private final Path top = new Path("/protocols/" + System.nanoTime());
   private FileSystem client;
@@ -57,13 +59,13 @@ public class ProtocolsTest {
   @BeforeClass
   public static void servers() throws Exception {
     assumeTrue("there are no DataNodes", DataNodes.areUsed());
-    Servers.awaitHealthy();
+    Roles.awaitHealthy();
   }
 
   @Before
   public void connect() throws Exception {
     new Random(1).nextBytes(contents);
-    FileSystem.setDefaultUri(conf, URI.create(scheme + "://" + Servers.NAMESERVICE));
+    FileSystem.setDefaultUri(conf, URI.create(scheme + "://" + Clients.NAMESERVICE));
     client = FileSystem.newInstance(conf);
     client.mkdirs(top);
   }
@@ -99,8 +101,8 @@ public class ProtocolsTest {
     hasFirst(contents.length, path);
     assertEquals(3, client.getFileBlockLocations(path, 0, contents.length).length);
     assertFalse(client.truncate(path, BLOCK + 7));
-    try (DistributedFileSystem hdfs = Servers.client(conf)) {
-      Await.until("the shorter block", 60, () -> hdfs.isFileClosed(path));
+    try (DistributedFileSystem hdfs = Clients.client(conf)) {
+      until("the shorter block", 60, () -> hdfs.isFileClosed(path));
     }
     hasFirst(BLOCK + 7, path);
   }
@@ -130,7 +132,7 @@ public class ProtocolsTest {
       hasFirst(SMALL, inline);
       assertEquals(client.getFileChecksum(stored), client.getFileChecksum(inline));
       assertEquals(client.getFileChecksum(stored, 20_000), client.getFileChecksum(inline, 20_000));
-      try (FileSystem composite = Servers.client(conf)) {
+      try (FileSystem composite = Clients.client(conf)) {
         assertEquals(composite.getFileChecksum(stored), composite.getFileChecksum(inline));
       }
     }

@@ -1,11 +1,15 @@
 package dev.metafs.rpc;
 
+import static dev.metafs.support.Conditions.until;
+import static dev.metafs.support.Suite.SERVERS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertNotEquals;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Metrics;
+import dev.metafs.support.Tools;
 import java.io.File;
 import java.nio.file.Files;
 import java.security.PrivilegedExceptionAction;
@@ -53,11 +57,11 @@ public class SecureAccessTest extends SecureCase {
             token.cancel(conf);
             return null;
           };
-      fails("AccessControlException", () -> Servers.as("bob", () -> token.renew(conf)));
-      fails("AccessControlException", () -> Servers.as("bob", cancel));
-      assertTrue(Servers.as("yarn", () -> token.renew(conf)) > System.currentTimeMillis());
+      fails("AccessControlException", () -> Clients.as("bob", () -> token.renew(conf)));
+      fails("AccessControlException", () -> Clients.as("bob", cancel));
+      assertTrue(Clients.as("yarn", () -> token.renew(conf)) > System.currentTimeMillis());
       worksAs("alice", client(Kerberos.holder(token), scheme));
-      Servers.as("yarn", cancel);
+      Clients.as("yarn", cancel);
       fails("InvalidToken", () -> client(Kerberos.holder(token), scheme).mkdirs(file));
       assertFalse(logs.text().contains(token.encodeToUrlString()));
     }
@@ -66,16 +70,16 @@ public class SecureAccessTest extends SecureCase {
   @Test
   public void aNewTokenReadsAtTheObserver() throws Exception {
     write(superuser, file);
-    String provider = "dfs.client.failover.proxy.provider." + Servers.NAMESERVICE;
-    conf.set(provider, Servers.conf(Servers.Provider.OBSERVER).get(provider));
-    Metrics before = Metrics.of(Servers.observer());
+    String provider = "dfs.client.failover.proxy.provider." + Clients.NAMESERVICE;
+    conf.set(provider, Clients.conf(Clients.Provider.OBSERVER).get(provider));
+    Metrics before = Metrics.of(Roles.observer());
     FileSystem task = client(Kerberos.holder(token()));
-    Await.until(
+    until(
         "a read at the observer",
         20,
         () -> {
           reads(task, file);
-          return before.since(Servers.observer(), "getBlockLocations") > 0;
+          return before.since(Roles.observer(), "getBlockLocations") > 0;
         });
   }
 
@@ -83,17 +87,17 @@ public class SecureAccessTest extends SecureCase {
   public void aTokenAndItsOpenFileSurviveAFailover() throws Exception {
     Token<?> token = token();
     FileSystem task = client(Kerberos.holder(token));
-    String leader = Servers.active();
+    String leader = Roles.active();
     try (FSDataOutputStream out = task.create(file, (short) 1)) {
       out.write(content.getBytes(UTF_8));
       out.hflush();
-      Servers.kill(leader);
+      SERVERS.kill(leader);
       // A reader of an open file shows its block token to the DataNode's RPC port.
       reads(task, file);
-      assertTrue(Servers.as("yarn", () -> token.renew(conf)) > System.currentTimeMillis());
+      assertTrue(Clients.as("yarn", () -> token.renew(conf)) > System.currentTimeMillis());
     } finally {
-      Servers.start(leader);
-      Servers.awaitHealthy();
+      SERVERS.start(leader);
+      Roles.awaitHealthy();
     }
     worksAs("alice", client(Kerberos.holder(token)));
   }
@@ -113,18 +117,18 @@ public class SecureAccessTest extends SecureCase {
 
   @Test
   public void onlyASuperuserFailsOverWithHaadmin() throws Exception {
-    String active = Servers.active();
-    String standby = Servers.standby();
+    String active = Roles.active();
+    String standby = Roles.standby();
     PrivilegedExceptionAction<Tools.Result> failover =
         () ->
             Tools.run(
-                conf, "", DFSHAAdmin::new, "-failover", Servers.id(active), Servers.id(standby));
+                conf, "", DFSHAAdmin::new, "-failover", SERVERS.id(active), SERVERS.id(standby));
     Logs logs = new Logs();
-    assertNotEquals(0, Servers.as("alice", failover).status());
+    assertNotEquals(0, Clients.as("alice", failover).status());
     logs.await("allowed=false", "ugi=alice");
-    assertEquals(active, Servers.active());
+    assertEquals(active, Roles.active());
     failover.run().succeeds();
-    assertEquals(standby, Servers.active());
-    Servers.awaitHealthy();
+    assertEquals(standby, Roles.active());
+    Roles.awaitHealthy();
   }
 }

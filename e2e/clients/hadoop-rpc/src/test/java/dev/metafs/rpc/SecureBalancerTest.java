@@ -1,8 +1,11 @@
 package dev.metafs.rpc;
 
+import static dev.metafs.support.Conditions.until;
+import static dev.metafs.support.Suite.SERVERS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.Assert.assertEquals;
 
+import dev.metafs.support.Tools;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetSocketAddress;
@@ -37,27 +40,27 @@ public class SecureBalancerTest extends SecureCase {
     }
     DataNode small = startSmallDataNode();
     try {
-      Await.until("the small DataNode", 60, () -> usedPercent(hdfs) >= 0);
+      until("the small DataNode", 60, () -> usedPercent(hdfs) >= 0);
       InetSocketAddress[] favoured = {small.getXferAddress()};
       var builder = hdfs.createFile(file).recursive().replication((short) 1).blockSize(MIB);
       try (OutputStream out = builder.favoredNodes(favoured).build()) {
         out.write(content.repeat(100).getBytes(UTF_8));
       }
       assertEquals(4, blocksOn(small));
-      Await.until("its report of the space", 60, () -> usedPercent(hdfs) > 10);
+      until("its report of the space", 60, () -> usedPercent(hdfs) > 10);
 
       conf.setInt("dfs.balancer.getBlocks.min-block-size", 1);
       Class<?> command = Class.forName(Balancer.class.getName() + "$Cli");
       Tool balancer = (Tool) ReflectionUtils.newInstance(command, conf);
       // The default policy would also count the other files on this machine.
       Tools.run(conf, "", () -> balancer, "-policy", "blockpool").succeeds();
-      Await.until("a moved block", 60, () -> blocksOn(small) < 4);
+      until("a moved block", 60, () -> blocksOn(small) < 4);
       assertEquals(content.repeat(100), DFSTestUtil.readFile(hdfs, file));
       hdfs.delete(top, true);
     } finally {
       small.shutdown();
       // After a restart, the servers no longer count on it.
-      Servers.run(Servers.property("rpc.starter"), "configure", "{}");
+      SERVERS.control("configure", "{}");
     }
   }
 
@@ -71,9 +74,9 @@ public class SecureBalancerTest extends SecureCase {
       conf.set("dfs.datanode." + name, "127.0.0.1:0");
     }
     UserGroupInformation login = UserGroupInformation.getLoginUser();
-    DataNode node = Servers.as("dn", () -> DataNode.createDataNode(null, new Configuration(conf)));
+    DataNode node = Clients.as("dn", () -> DataNode.createDataNode(null, new Configuration(conf)));
     UserGroupInformation.setLoginUser(login);
-    Await.until("its volume", 60, node::isDatanodeFullyStarted);
+    until("its volume", 60, node::isDatanodeFullyStarted);
     try (var volumes = node.getFSDataset().getFsVolumeReferences()) {
       ((FsVolumeImpl) volumes.get(0)).setCapacityForTesting(28 * MIB);
     }

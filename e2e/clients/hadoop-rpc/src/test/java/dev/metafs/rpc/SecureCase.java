@@ -33,7 +33,7 @@ import org.junit.rules.Timeout;
 public abstract class SecureCase {
   @Rule public final Timeout timeout = Timeout.seconds(180);
 
-  final Configuration conf = Servers.conf(Servers.Provider.CONFIGURED);
+  final Configuration conf = Clients.conf(Clients.Provider.CONFIGURED);
   final Path top = new Path("/secure/" + UUID.randomUUID());
   final Path file = new Path(top, "file");
   final String content = UUID.randomUUID().toString().repeat(1000);
@@ -43,7 +43,7 @@ public abstract class SecureCase {
   @BeforeClass
   public static void servers() throws Exception {
     assumeTrue("the cluster is open", Kerberos.isUsed());
-    Servers.awaitHealthy();
+    Roles.awaitHealthy();
   }
 
   @Before
@@ -68,7 +68,7 @@ public abstract class SecureCase {
   }
 
   FileSystem client(UserGroupInformation user, String scheme) throws Exception {
-    URI uri = URI.create(scheme + "://" + Servers.NAMESERVICE);
+    URI uri = URI.create(scheme + "://" + Clients.NAMESERVICE);
     // Clients of one context share their connections for contents, whatever their protection.
     conf.set("dfs.client.context", UUID.randomUUID().toString());
     FileSystem client = as(user, () -> FileSystem.newInstance(uri, new Configuration(conf)));
@@ -106,7 +106,7 @@ public abstract class SecureCase {
   }
 
   static String url(Path path, String query) throws Exception {
-    return "https://" + Servers.active() + ":9871/webhdfs/v1" + path + "?" + query;
+    return "https://" + Roles.active() + ":9871/webhdfs/v1" + path + "?" + query;
   }
 
   static void contains(String text, String part) {

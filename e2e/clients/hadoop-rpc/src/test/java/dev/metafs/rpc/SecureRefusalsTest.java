@@ -103,11 +103,11 @@ public class SecureRefusalsTest extends SecureCase {
 
   @Test
   public void aFalseDataNode() throws Exception {
-    InetSocketAddress server = new InetSocketAddress(Servers.active(), 8020);
+    InetSocketAddress server = new InetSocketAddress(Roles.active(), 8020);
     for (String user : List.of("alice", "hdfs")) {
       Logs logs = new Logs();
       try (var datanode =
-          Servers.as(user, () -> new DatanodeProtocolClientSideTranslatorPB(server, conf))) {
+          Clients.as(user, () -> new DatanodeProtocolClientSideTranslatorPB(server, conf))) {
         fails(
             "org.apache.hadoop.security.",
             () -> datanode.registerDatanode(DFSTestUtil.getLocalDatanodeRegistration()));
@@ -121,13 +121,13 @@ public class SecureRefusalsTest extends SecureCase {
   public void aUserWhoAsksForTheKeysOfBlocks() throws Exception {
     PrivilegedExceptionAction<Boolean> ask =
         () ->
-            NameNodeProxies.createProxy(conf, Servers.NAMESPACE, NamenodeProtocol.class)
+            NameNodeProxies.createProxy(conf, Clients.NAMESPACE, NamenodeProtocol.class)
                 .getProxy()
                 .getBlockKeys()
                 .isBlockTokenEnabled();
     assertTrue(ask.run());
     Logs logs = new Logs();
-    fails("AccessControlException", () -> Servers.as("alice", ask));
+    fails("AccessControlException", () -> Clients.as("alice", ask));
     logs.await("allowed=false", "ugi=alice");
   }
 
@@ -144,7 +144,7 @@ public class SecureRefusalsTest extends SecureCase {
     logs.await("allowed=false", "ugi=alice", "cmd=contentSummary");
     assertEquals(1, superuser.getContentSummary(top).getFileCount());
 
-    String fsck = "https://" + Servers.active() + ":9871/fsck?ugi=hdfs&files=1&path=" + top;
+    String fsck = "https://" + Roles.active() + ":9871/fsck?ugi=hdfs&files=1&path=" + top;
     contains(Kerberos.curl("hdfs", fsck), "hidden");
     String report = Kerberos.curl("alice", fsck);
     assertFalse(report, report.contains("hidden"));

@@ -1,5 +1,6 @@
 package dev.metafs.rpc;
 
+import static dev.metafs.support.Suite.SERVERS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.Assert.assertArrayEquals;
 import static org.junit.Assert.assertNotEquals;
@@ -35,8 +36,8 @@ public class SecureSettingsTest extends SecureCase {
   }
 
   private static void restartWith(String fields) throws Exception {
-    Servers.run(Servers.property("rpc.starter"), "configure", "security: {" + fields + "}");
-    Servers.awaitHealthy();
+    SERVERS.control("configure", "security: {" + fields + "}");
+    Roles.awaitHealthy();
   }
 
   @Test

@@ -41,7 +41,7 @@ final class Session implements Callable<Void> {
 
   @Override
   public Void call() throws Exception {
-    client = Servers.client(Servers.Provider.OBSERVER);
+    client = Clients.client(Clients.Provider.OBSERVER);
     try {
       client.mkdirs(top);
       for (long step = 0; !stopped; step++) {

@@ -1,10 +1,14 @@
 package dev.metafs.rpc;
 
+import static dev.metafs.support.Conditions.until;
+import static dev.metafs.support.Suite.SERVERS;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.metafs.support.Metrics;
+import dev.metafs.support.Proxy;
 import java.util.List;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.Path;
@@ -25,26 +29,26 @@ public class SessionTest {
 
   private static final Path TOP = new Path("/sessions");
   /** An observer without a vote. The other servers reach it only through forwarders. */
-  private static final String LAGGING = Servers.address(4);
-  private static final String LAGGING_TO_OTHERS = Servers.address(104);
+  private static final String LAGGING = SERVERS.address(4);
+  private static final String LAGGING_TO_OTHERS = SERVERS.address(104);
 
-  private static Forwarder raft;
-  private static Forwarder admin;
+  private static Proxy raft;
+  private static Proxy admin;
   private static String id;
 
   @BeforeClass
   public static void laggingObserver() throws Exception {
-    Servers.awaitHealthy();
-    raft = new Forwarder(LAGGING_TO_OTHERS, 8030, LAGGING);
-    admin = new Forwarder(LAGGING_TO_OTHERS, 8031, LAGGING);
-    Servers.startAs(LAGGING, LAGGING_TO_OTHERS);
+    Roles.awaitHealthy();
+    raft = new Proxy(LAGGING_TO_OTHERS, 8030, LAGGING);
+    admin = new Proxy(LAGGING_TO_OTHERS, 8031, LAGGING);
+    SERVERS.control("start", LAGGING, "--advertise", LAGGING_TO_OTHERS);
     Admin api = new Admin(LAGGING);
-    Await.until("the lagging observer", 10, api::answers);
+    until("the lagging observer", 10, api::answers);
     id = api.status().get("nodeId").asText();
-    Servers.set(String.format("observers: [\"%s\", \"%s\"]", Servers.observer(), LAGGING));
-    new Admin(Servers.active()).addLearner(id, LAGGING, LAGGING_TO_OTHERS);
-    Await.until("the lagging observer to follow", 10, SessionTest::hasCaughtUp);
-    try (DistributedFileSystem client = Servers.client(Servers.Provider.CONFIGURED)) {
+    SERVERS.applySettings(String.format("observers: [\"%s\", \"%s\"]", Roles.observer(), LAGGING));
+    new Admin(Roles.active()).addLearner(id, LAGGING, LAGGING_TO_OTHERS);
+    until("the lagging observer to follow", 10, SessionTest::hasCaughtUp);
+    try (DistributedFileSystem client = Clients.client(Clients.Provider.CONFIGURED)) {
       client.delete(TOP, true);
       client.mkdirs(TOP);
     }
@@ -54,14 +58,14 @@ public class SessionTest {
   public static void withoutIt() throws Exception {
     raft.close();
     admin.close();
-    new Admin(Servers.active()).remove(id);
-    Servers.set(String.format("observers: [\"%s\"]", Servers.observer()));
-    Servers.kill(LAGGING);
+    new Admin(Roles.active()).remove(id);
+    SERVERS.applySettings(String.format("observers: [\"%s\"]", Roles.observer()));
+    SERVERS.kill(LAGGING);
   }
 
   private static boolean hasCaughtUp() throws Exception {
     long there = applied(LAGGING);
-    return there > 0 && there >= applied(Servers.active());
+    return there > 0 && there >= applied(Roles.active());
   }
 
   private static long applied(String host) throws Exception {
@@ -72,20 +76,20 @@ public class SessionTest {
   @Before
   public void inTouch() throws Exception {
     raft.release();
-    Await.until("the lagging observer to catch up", 20, SessionTest::hasCaughtUp);
+    until("the lagging observer to catch up", 20, SessionTest::hasCaughtUp);
   }
 
   /** Returns a client that knows only the lagging observer. */
   private static DistributedFileSystem reader(String period) throws Exception {
-    Configuration conf = Servers.conf(Servers.Provider.OBSERVER);
-    String observer = Servers.id(Servers.observer());
-    conf.set("dfs.namenode.rpc-address." + Servers.NAMESERVICE + "." + observer, LAGGING + ":8020");
-    conf.set("dfs.client.failover.observer.auto-msync-period." + Servers.NAMESERVICE, period);
-    return Servers.client(conf);
+    Configuration conf = Clients.conf(Clients.Provider.OBSERVER);
+    String observer = SERVERS.id(Roles.observer());
+    conf.set("dfs.namenode.rpc-address." + Clients.NAMESERVICE + "." + observer, LAGGING + ":8020");
+    conf.set("dfs.client.failover.observer.auto-msync-period." + Clients.NAMESERVICE, period);
+    return Clients.client(conf);
   }
 
   private static DistributedFileSystem writer() throws Exception {
-    return Servers.client(Servers.Provider.CONFIGURED);
+    return Clients.client(Clients.Provider.CONFIGURED);
   }
 
   /** Returns an unused name. */
@@ -195,9 +199,9 @@ public class SessionTest {
       writeUnseen(writer, file);
       assertTrue(reader.exists(file));
       raft.release();
-      Await.until("the lagging observer to catch up", 20, SessionTest::hasCaughtUp);
+      until("the lagging observer to catch up", 20, SessionTest::hasCaughtUp);
       Metrics before = Metrics.of(LAGGING);
-      Await.until(
+      until(
           "reads on the observer",
           5,
           () -> reader.exists(file) && before.since(LAGGING, "getFileInfo") > 0);
@@ -211,7 +215,7 @@ public class SessionTest {
       assertFalse(client.exists(file));
       writeUnseen(client, file);
       // Once the observer has noticed the loss of the leader, it rejects calls without a wait.
-      Await.until(
+      until(
           "a read that is not held up",
           15,
           () -> {
@@ -231,7 +235,7 @@ public class SessionTest {
   public void othersAreNotHeldUp() throws Exception {
     try (DistributedFileSystem writer = writer()) {
       writeUnseen(writer, fresh());
-      for (String host : List.of(Servers.active(), Servers.standby())) {
+      for (String host : List.of(Roles.active(), Roles.standby())) {
         assertTrue(applied(host) > 0);
       }
       long start = System.nanoTime();

@@ -1,12 +1,13 @@
 package dev.metafs.rpc;
 
-import static dev.metafs.rpc.Servers.Provider.CONFIGURED;
-import static dev.metafs.rpc.Servers.Provider.OBSERVER;
+import static dev.metafs.rpc.Clients.Provider.CONFIGURED;
+import static dev.metafs.rpc.Clients.Provider.OBSERVER;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertTrue;
 import static org.junit.Assume.assumeFalse;
 
+import dev.metafs.support.Tools;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -46,14 +47,14 @@ public class ShellTest {
   private final Configuration conf;
   private String top;
 
-  public ShellTest(String scheme, Servers.Provider provider) {
-    conf = Servers.conf(provider);
-    conf.set("fs.defaultFS", scheme + "://" + Servers.NAMESERVICE);
+  public ShellTest(String scheme, Clients.Provider provider) {
+    conf = Clients.conf(provider);
+    conf.set("fs.defaultFS", scheme + "://" + Clients.NAMESERVICE);
   }
 
   @BeforeClass
   public static void servers() throws Exception {
-    Servers.awaitHealthy();
+    Roles.awaitHealthy();
   }
 
   @Before
@@ -92,7 +93,7 @@ public class ShellTest {
   public void listsALargeDirectoryInPages() throws Exception {
     // The listing has two pages.
     List<String> files = IntStream.range(0, 1201).mapToObj(i -> top + "/" + (10_000 + i)).toList();
-    try (DistributedFileSystem client = Servers.client(CONFIGURED)) {
+    try (DistributedFileSystem client = Clients.client(CONFIGURED)) {
       Many.inParallel(16, files, file -> client.create(new Path(file)).close());
     }
     hadoop("-ls", "-C", top).prints(String.join("\n", files));
@@ -115,7 +116,7 @@ public class ShellTest {
     hadoop("-du", top).mentions(top + "/a");
     hadoop("-stat", "%F %b %r %n", top + "/a/one").prints("regular file 0 3 one");
     hadoop("-stat", "%F %u %g %a", top + "/a").prints("directory hdfs supergroup 755");
-    hadoop("-df").mentions(Servers.NAMESPACE.toString());
+    hadoop("-df").mentions(Clients.NAMESPACE.toString());
     hadoop("-checksum", top + "/a/one").succeeds();
   }
 
@@ -162,11 +163,11 @@ public class ShellTest {
     refusesAs("mallory", "Permission denied: user=mallory", "-touchz", top + "/x");
     refusesAs("mallory", "Permission denied", "-rm", "-skipTrash", top + "/dir/file");
     refusesAs("alice", "non-super user cannot change owner", "-chown", "mallory", top + "/dir");
-    Servers.as("alice", () -> hadoop("-ls", top + "/dir").mentions(top + "/dir/file"));
+    Clients.as("alice", () -> hadoop("-ls", top + "/dir").mentions(top + "/dir/file"));
   }
 
   private void refusesAs(String user, String text, String... arguments) throws Exception {
-    Servers.as(user, () -> hadoop(arguments).refuses(text));
+    Clients.as(user, () -> hadoop(arguments).refuses(text));
   }
 
   @Test
@@ -254,7 +255,7 @@ public class ShellTest {
     assumeFalse("contents need DataNodes, and there are some", DataNodes.areUsed());
     java.nio.file.Path file = local.newFile("full").toPath();
     Files.writeString(file, "contents");
-    String webhdfs = "webhdfs://" + Servers.NAMESERVICE + top;
+    String webhdfs = "webhdfs://" + Clients.NAMESERVICE + top;
     hadoop("-put", file.toString(), top + "/put").refuses(webhdfs + "/put");
     hadoop("-touchz", top + "/file").succeeds();
     hadoop("-appendToFile", file.toString(), top + "/file").refuses(webhdfs + "/file");
@@ -270,7 +271,7 @@ public class ShellTest {
     hadoop("-cat", path).prints("contents");
     hadoop("-tail", path).prints("contents");
     hadoop("-checksum", path).mentions("MD5-of-0MD5-of-512CRC32C");
-    hadoop("-setrep", "-w", "2", Servers.NAMESPACE + path).succeeds();
+    hadoop("-setrep", "-w", "2", Clients.NAMESPACE + path).succeeds();
     hadoop("-chmod", "600", path).succeeds();
     refusesAs("mallory", "Permission denied", "-cat", path);
     hadoop("-stat", "%b %F", path).prints("8 regular file");

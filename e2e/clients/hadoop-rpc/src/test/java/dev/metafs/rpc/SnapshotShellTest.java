@@ -3,6 +3,7 @@ package dev.metafs.rpc;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
+import dev.metafs.support.Tools;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -25,8 +26,8 @@ import org.junit.runners.Parameterized;
 @RunWith(Parameterized.class)
 public class SnapshotShellTest {
   @Parameterized.Parameters(name = "{0}")
-  public static List<Servers.Provider> providers() {
-    return List.of(Servers.Provider.CONFIGURED, Servers.Provider.OBSERVER);
+  public static List<Clients.Provider> providers() {
+    return List.of(Clients.Provider.CONFIGURED, Clients.Provider.OBSERVER);
   }
 
   @Rule public final TestName test = new TestName();
@@ -34,13 +35,13 @@ public class SnapshotShellTest {
   private final Configuration conf;
   private String top;
 
-  public SnapshotShellTest(Servers.Provider provider) {
-    conf = Servers.conf(provider);
+  public SnapshotShellTest(Clients.Provider provider) {
+    conf = Clients.conf(provider);
   }
 
   @BeforeClass
   public static void servers() throws Exception {
-    Servers.awaitHealthy();
+    Roles.awaitHealthy();
   }
 
   @Before
@@ -126,7 +127,7 @@ public class SnapshotShellTest {
   @Test
   public void printsTheDiffAlsoForAUriOfAnotherFileSystemThanTheDefault() throws Exception {
     conf.set("fs.defaultFS", "file:///");
-    top = Servers.NAMESPACE + top;
+    top = Clients.NAMESPACE + top;
     hadoop("-createSnapshot @ a").succeeds();
     hadoop("-touchz @/one/file").succeeds();
     hadoop("-mv @/two @/moved").succeeds();

@@ -1,4 +1,4 @@
-package dev.metafs.rpc;
+package dev.metafs.support;
 
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertNotEquals;
@@ -40,7 +40,7 @@ public final class Tools {
     }
 
     /** Asserts that the run succeeded and printed only {@code text}. */
-    void prints(String text) {
+    public void prints(String text) {
       succeeds();
       assertEquals(text, out.strip());
     }
