@@ -85,7 +85,7 @@ class NativeClient(unittest.TestCase):
         summary = self.client.get_content_summary(self.top)
         self.assertEqual((summary.directory_count, summary.file_count, summary.length), (3, 1, 0))
         self.assertEqual(len(self.client.glob_status(f"{self.top}/c/*")), 2)
-        with self.assertRaises(RuntimeError):
+        with self.assertRaisesRegex(RuntimeError, "is non empty"):
             self.client.delete(f"{self.top}/c", recursive=False)
         self.assertTrue(self.client.delete(f"{self.top}/c", recursive=True))
         self.assertFalse(self.client.delete(f"{self.top}/c", recursive=True))
@@ -99,7 +99,7 @@ class NativeClient(unittest.TestCase):
 
     def test_rename_over(self):
         one, two = self.make("one"), self.make("two")
-        with self.assertRaises(Exception):
+        with self.assertRaisesRegex(Exception, "already exists"):
             self.client.rename(one, two)
         self.client.rename(one, two, overwrite=True)
         self.assertEqual(self.names(), ["two"])

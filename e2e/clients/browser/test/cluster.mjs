@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import http from "node:http";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -13,9 +13,18 @@ export const WORK = process.env.METAFS_CLUSTER;
 /** The superuser's delegation token, in a secure cluster. */
 export const TOKEN = process.env.METAFS_TOKEN;
 
+const TEMPORARY_ERRORS = (
+  await readFile(new URL("../../conf/temporary-errors.txt", import.meta.url), "utf8")
+).match(/^[^#\n].*/gm);
+/** The server is down, does not lead, or has just begun to lead. */
+const NO_LEADER = /ECONN|EPIPE|socket hang up|(Standby|Retriable|SafeMode)Exception/;
+
 export const program = (name) => `${process.env.PROGRAM_DIR}/${name}`;
 export const metactl = (...words) =>
-  eventually(() => promisify(execFile)(program("metactl"), words));
+  eventually(
+    () => promisify(execFile)(program("metactl"), words),
+    (error) => TEMPORARY_ERRORS.some((text) => error.message.includes(text)),
+  );
 export const starter = (...words) => promisify(execFile)(program("metafs-cluster"), words);
 
 export async function configure(settings) {
@@ -23,13 +32,13 @@ export async function configure(settings) {
   await metactl("settings", "--set", `${WORK}/changes.yaml`);
 }
 
-/** Repeats a step until it throws no error. */
-export async function eventually(step) {
+/** Repeats a step until it throws no error. A change must say which errors are temporary. */
+export async function eventually(step, isTemporary = () => true) {
   for (const deadline = Date.now() + TIMEOUT_MS; ; await pause(200)) {
     try {
       return await step();
     } catch (error) {
-      if (Date.now() > deadline) throw error;
+      if (!isTemporary(error) || Date.now() > deadline) throw error;
     }
   }
 }
@@ -54,6 +63,7 @@ let leading = HOSTS[0];
 
 /** Calls WebHDFS at the leader. Returns JSON or bytes, and undefined for a missing file. */
 export function call(method, op, path, parameters, body) {
+  const isTemporary = (error) => method === "GET" || NO_LEADER.test(error.message);
   return eventually(async () => {
     try {
       const { code, bytes } = await send(method, webhdfs(leading, op, path, parameters), body);
@@ -64,7 +74,7 @@ export function call(method, op, path, parameters, body) {
       leading = HOSTS[(HOSTS.indexOf(leading) + 1) % HOSTS.length];
       throw error;
     }
-  });
+  }, isTemporary);
 }
 
 export const get = (op, path, parameters) => call("GET", op, path, parameters);

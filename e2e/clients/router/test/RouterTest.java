@@ -150,7 +150,8 @@ class RouterTest {
     federated.mkdirs(job);
     assertEquals("joe", two.getFileStatus(job).getOwner());
     assertFalse(one.exists(job));
-    assertThrows(IOException.class, () -> federated.rename(job, new Path("/data/job")));
+    var error = assertThrows(IOException.class, () -> federated.rename(job, new Path("/data/job")));
+    assertTrue(error.getMessage().contains("is not allowed"), error.getMessage());
   }
 
   @Test

@@ -13,7 +13,6 @@ from tablestore import (
     DefaultRetryPolicy,
     NoDelayRetryPolicy,
     OTSClientError,
-    OTSServiceError,
     PutRowItem,
     Row,
     TableInBatchGetRowItem,
@@ -136,18 +135,16 @@ def test_fault_affects_only_its_operation(client, plain, key, faults):
 def test_write_fails_when_the_connection_is_cut(client, plain, key, faults, kind, done):
     faults.set(kind, "PutRow", times=1)
     # The SDK propagates the exception of its HTTP client.
-    with pytest.raises(Exception) as caught:  # noqa: PT011
+    with pytest.raises(Exception, match="Connection (aborted|broken)"):
         put(connect(), plain, key)
-    assert not isinstance(caught.value, OTSServiceError)
     assert read(client, plain, key) == ({"a": 1} if done else None)
 
 
 def test_response_after_the_timeout_fails_the_call(client, plain, key, faults):
     faults.set("slow", "PutRow", times=1, delayMs=3_000)
     # The SDK propagates the exception of its HTTP client.
-    with pytest.raises(Exception) as caught:  # noqa: PT011
+    with pytest.raises(Exception, match="timed out"):
         put(connect(socket_timeout=0.5), plain, key)
-    assert not isinstance(caught.value, OTSServiceError)
     put(client, plain, key)
 
 

@@ -4,9 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.io.IOException;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FileSystemContractBaseTest;
+import org.apache.hadoop.fs.ParentNotDirectoryException;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.security.AccessControlException;
 import org.junit.jupiter.api.BeforeEach;
@@ -38,7 +38,7 @@ public class FileSystemContractTest extends FileSystemContractBaseTest {
     createFile(path("dir/file"));
     for (String name : new String[] {"dir/file/sub", "dir/file/deep/sub/dir"}) {
       Path below = path(name);
-      assertThrows(IOException.class, () -> fs.mkdirs(below));
+      assertThrows(ParentNotDirectoryException.class, () -> fs.mkdirs(below));
       try {
         assertFalse(fs.exists(below));
       } catch (AccessControlException expected) {

@@ -8,6 +8,7 @@ import java.io.IOException;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FSMainOperationsBaseTest;
 import org.apache.hadoop.fs.FileSystem;
+import org.apache.hadoop.fs.ParentNotDirectoryException;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.security.AccessControlException;
 import org.junit.jupiter.api.Test;
@@ -35,7 +36,7 @@ public class MainOperationsTest extends FSMainOperationsBaseTest {
     createFile(getTestRootPath(fSys, "dir/file"));
     for (String name : new String[] {"dir/file/sub", "dir/file/deep/sub/dir"}) {
       Path below = getTestRootPath(fSys, name);
-      assertThrows(IOException.class, () -> fSys.mkdirs(below));
+      assertThrows(ParentNotDirectoryException.class, () -> fSys.mkdirs(below));
       try {
         assertFalse(exists(fSys, below));
       } catch (AccessControlException expected) {

@@ -140,7 +140,7 @@ public class HaAdminTest {
     haadmin("-failover", SERVERS.id(Roles.active()), id).refuses("Failover failed");
     is("standby", standby);
     // haadmin asks for a confirmation.
-    answering("n\n", "-transitionToObserver", "-forcemanual", id).refuses("");
+    answering("n\n", "-transitionToObserver", "-forcemanual", id).refuses("Are you sure");
     is("standby", standby);
     answering("y\n", "-transitionToObserver", "-forcemanual", id).succeeds();
     is("observer", standby);
