@@ -1,0 +1,31 @@
+//! Calls about the replicated settings and the format version.
+
+use reqwest::Method;
+
+use crate::client::{Client, ClientError};
+use crate::{Done, Format, FormatRequest};
+
+impl Client {
+    /// Replaces the replicated settings.
+    pub async fn put_settings(
+        &self,
+        settings: &metafs_namespace::Settings,
+    ) -> Result<Done, ClientError> {
+        self.call(Method::PUT, "/v1/settings", Some(settings)).await
+    }
+
+    /// Gets the settings that the server has applied.
+    pub async fn settings(&self) -> Result<metafs_namespace::Settings, ClientError> {
+        self.call(Method::GET, "/v1/settings", None::<&()>).await
+    }
+
+    /// Like [`Self::settings`]. Their `inherit` names those that still follow a restored backup.
+    pub async fn settings_with_inherited(&self) -> Result<metafs_namespace::Settings, ClientError> {
+        self.call(Method::GET, "/v1/settings?inherited", None::<&()>).await
+    }
+
+    /// Raises the format version of the cluster.
+    pub async fn raise_format(&self, version: Format) -> Result<Done, ClientError> {
+        self.call(Method::PUT, "/v1/format", Some(&FormatRequest { version })).await
+    }
+}
