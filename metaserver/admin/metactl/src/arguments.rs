@@ -1,0 +1,174 @@
+//! The commands and their flags. A command with many flags declares them in its own module.
+
+use std::path::PathBuf;
+
+use clap::{CommandFactory as _, Parser, Subcommand};
+use clap_complete::Shell;
+use metafs_admin_api::{Format, NodeId};
+
+use crate::cluster_client::ConnectionOptions;
+use crate::members::MemberChange;
+use crate::output::Output;
+use crate::{
+    backup, certificates, datanodes, events, format, move_in, move_out, token, top, undelete,
+};
+
+/// Shows and changes the state of a metafs cluster.
+#[derive(Parser, Debug)]
+#[command(name = "metactl", version, max_term_width = 110)]
+pub struct Cli {
+    #[command(flatten)]
+    pub(crate) connection: ConnectionOptions,
+    /// Output format.
+    #[arg(short, long, global = true, value_enum, default_value_t)]
+    pub(crate) output: Output,
+    /// Short for `--output json`.
+    #[arg(long, global = true)]
+    pub(crate) json: bool,
+    #[command(subcommand)]
+    pub(crate) command: Command,
+}
+
+#[derive(Subcommand, Debug)]
+pub enum Command {
+    /// Shows the role and the progress of each server.
+    Status {
+        /// Also show the backup. The format is that of `jindo jfs -metaStatus -detail`, with
+        /// `_synced=1`.
+        #[arg(long)]
+        detail: bool,
+    },
+    /// Shows the members of the cluster, or adds or removes one.
+    Members {
+        #[command(subcommand)]
+        change: Option<MemberChange>,
+    },
+    /// Shows DataNodes and blocks, assigns racks, and takes DataNodes out of service.
+    #[command(subcommand)]
+    Datanodes(datanodes::Command),
+    /// Shows the users, operations and caller contexts that cause the most load.
+    Top(top::Args),
+    /// Shows the number of directories, files and bytes.
+    Count,
+    /// Shows the checksum of the namespace on each member, and the log index that it is for.
+    Checksum {
+        /// Let each member read all its rows and compare them with its checksum. Fails unless all
+        /// members are intact.
+        #[arg(long)]
+        verify: bool,
+    },
+    /// Shows what each server and the backup have. It needs no leader.
+    Survivors,
+    /// Continues a cluster that has lost its majority from the volume of one server.
+    ///
+    /// The writes that this server lacks are lost. First make sure that the servers that do not
+    /// answer are stopped. The command is refused while a quorum answers.
+    ContinueFrom {
+        /// Node id of the survivor, from `metactl survivors`.
+        node_id: NodeId,
+    },
+    /// Forms a new cluster of servers that were never used.
+    Init {
+        /// Addresses (host or host:port) of the admin APIs of all first members.
+        #[arg(required = true)]
+        members: Vec<String>,
+        /// YAML file with the first settings. Missing fields have their defaults.
+        #[arg(long)]
+        settings: Option<PathBuf>,
+        /// Format version. The default is the newest one that all these servers support.
+        #[arg(long, value_name = "VERSION")]
+        format: Option<Format>,
+    },
+    /// Shows the format version of the cluster and those that its servers support, or raises it.
+    Format {
+        #[command(subcommand)]
+        change: Option<format::Change>,
+    },
+    /// Transfers the leadership to another member.
+    TransferLeader {
+        /// Name or node id of the new leader. The default is the voter with the longest log.
+        #[arg(long)]
+        to: Option<String>,
+    },
+    /// Shows or changes the replicated settings.
+    Settings {
+        /// YAML file with the fields to change.
+        #[arg(long)]
+        set: Option<PathBuf>,
+    },
+    /// Shows the log filter of a server, or replaces it until the server restarts.
+    LogLevel {
+        /// For example `info,metafs_consensus=debug`.
+        filter: Option<String>,
+    },
+    /// Writes the whole namespace to a file.
+    Export {
+        /// The file, which must not exist. `-` is standard output.
+        file: PathBuf,
+    },
+    /// Reads an export into a cluster with an empty namespace.
+    Import {
+        /// The file. `-` is standard input.
+        file: PathBuf,
+    },
+    /// Moves a running HDFS to metafs, without copying its data.
+    #[command(subcommand)]
+    MoveIn(move_in::Command),
+    /// Moves the cluster back to HDFS, without copying its data.
+    #[command(subcommand)]
+    MoveOut(move_out::Command),
+    /// Shows the state and the progress of a restore from a backup.
+    Recovery {
+        /// Wait until the restore has ended, and show its progress. Fails if the restore fails.
+        #[arg(long)]
+        watch: bool,
+        #[command(subcommand)]
+        repair: Option<Repair>,
+    },
+    /// Lists, verifies, exports, deletes and reinstates backups, which needs no cluster, or drains a
+    /// cluster into its backup.
+    Backup(backup::Command),
+    /// Lists what was deleted or overwritten, brings it back, or releases its space.
+    Undelete(undelete::Command),
+    /// Prints the changes below a path as JSON lines. It needs the setting `events`.
+    Events(events::Args),
+    /// Shows the fingerprints of the cluster keys and certificates that each server has loaded.
+    Credentials,
+    /// Issues or renews one certificate for all servers of a standalone cluster.
+    ///
+    /// It writes tls.crt and tls.key. The first run also creates an authority: ca.crt and ca.key.
+    IssueCertificate(certificates::Args),
+    /// Exchanges the token of a ServiceAccount for a delegation token, and keeps renewing that.
+    Token(token::Args),
+    /// Shows the versions of metactl and of each server.
+    Version,
+    /// Prints the script with which a shell completes commands and flags.
+    ///
+    /// For example in ~/.bashrc: `source <(metactl completions bash)`.
+    #[command(alias = "completion")]
+    Completions {
+        /// The shell.
+        shell: Shell,
+    },
+}
+
+#[derive(Subcommand, Debug)]
+pub enum Repair {
+    /// Lists the restored files whose last bytes were only on DataNodes that are gone.
+    ///
+    /// These files were open for writing, or their last append was not uploaded. Cutting keeps the
+    /// beginning of the last block if the backup has it. Replicas of such a block that return
+    /// later are deleted, and do not become orphans.
+    CutLost {
+        /// Close the files without their lost bytes. This cannot be undone, and needs a writable
+        /// cluster.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+pub fn completions(shell: Shell) -> anyhow::Result<String> {
+    let mut script = Vec::new();
+    clap_complete::generate(shell, &mut Cli::command(), "metactl", &mut script);
+    Ok(String::from_utf8(script)?)
+}

@@ -1,0 +1,21 @@
+//! `metactl log-level`: shows or replaces the log filter of a server.
+
+use anyhow::Context as _;
+use metafs_admin_api::LogLevel;
+
+use crate::cluster_client::ClusterClient;
+use crate::output::Output;
+
+pub async fn run(
+    cluster: &ClusterClient,
+    filter: Option<String>,
+    output: Output,
+) -> anyhow::Result<String> {
+    let address = cluster.servers().first().context("pass --server")?;
+    let client = cluster.server(address)?;
+    let level = match filter {
+        Some(filter) => client.set_log_level(&LogLevel { filter }).await?,
+        None => client.log_level().await?,
+    };
+    output.show(&level, format!("{}\n", level.filter))
+}
